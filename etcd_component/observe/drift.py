@@ -18,7 +18,7 @@ from etcd_component.state.records.stack import StackRecord
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired, members, nodes, relay
 from etcd_component.status.collect.desired import DesiredCluster
-from etcd_component.status.collect.witnesses import witnesses
+from etcd_component.status.collect.reachability import peers_reaching
 from etcd_component.status.results import Observation, Report
 from etcd_component.status.survey import query_members, ssh_ports
 
@@ -154,7 +154,7 @@ class DriftObserver:
         for peer in cluster.members:
             if peer.name in self._node_threads:
                 self._wait_for(self._node_threads[peer.name])
-        return next(iter(witnesses(name, dict(self._facts))), "")
+        return next(iter(peers_reaching(name, dict(self._facts))), "")
 
 
 def _start_thread(target: Callable[..., None], *arguments: Any) -> threading.Thread:

@@ -20,9 +20,9 @@ def must_wait(plan: ClusterPlan) -> Iterator[Problem]:
     situation = plan.previous.situation
     for request in operations.reverted(plan):
         alone = replace(situation, under_way=frozenset({request.operation}))
-        ruling = table.decide(alone, Operation.REVERT)
-        if ruling.is_refused:
-            yield Problem.at(plan.place, ruling.finding(request.denial))
+        decision = table.decide(alone, Operation.REVERT)
+        if decision.is_refused:
+            yield Problem.at(plan.place, decision.finding(request.denial))
         else:
             situation = replace(situation, under_way=situation.under_way - {request.operation})
     asked = plan.operations
@@ -44,9 +44,9 @@ def _refused(
 ) -> Iterator[Problem]:
     update = [each.operation for each in plan.operations]
     for request in asked:
-        ruling = table.decide(situation, request.operation, update)
-        if ruling.is_refused:
-            yield Problem.at(plan.place, ruling.finding(request.denial))
+        decision = table.decide(situation, request.operation, update)
+        if decision.is_refused:
+            yield Problem.at(plan.place, decision.finding(request.denial))
 
 
 def must_wait_for_adoption(plan: ClusterPlan) -> Iterator[Problem]:
@@ -61,10 +61,10 @@ def must_wait_for_valid_ca(plan: ClusterPlan) -> Iterator[Problem]:
     if expired is None:
         return
     situation = Situation(troubles=frozenset({Trouble.EXPIRED_CA}))
-    cure = (Operation.REPLACE_CA,) if expired.is_replaced else ()
+    recovery = (Operation.REPLACE_CA,) if expired.is_replaced else ()
     running = plan.previous.release
-    ruling = table.decide(situation, Operation.VERSION_CHANGE, cure)
-    if running and running.version != plan.cluster.settings.version and ruling.is_refused:
+    decision = table.decide(situation, Operation.VERSION_CHANGE, recovery)
+    if running and running.version != plan.cluster.settings.version and decision.is_refused:
         text = Coded(
             "version-change-with-expired-ca",
             "{fault}, so no backup can be taken before {etcd_version} changes",
@@ -75,12 +75,12 @@ def must_wait_for_valid_ca(plan: ClusterPlan) -> Iterator[Problem]:
             edit=Edit("etcd_version", running.version),
             version=running.version,
         )
-        yield Problem(plan.place, text, ruling.named(keep))
+        yield Problem(plan.place, text, decision.named(keep))
         return
     for operation in _needing_etcd(plan):
-        if (ruling := table.decide(situation, operation, cure)).is_refused:
+        if (decision := table.decide(situation, operation, recovery)).is_refused:
             denial = Coded("ca-expired", "its CA has expired,")
-            yield Problem.at(plan.place, ruling.finding(denial))
+            yield Problem.at(plan.place, decision.finding(denial))
             return
 
 

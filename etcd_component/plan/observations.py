@@ -74,7 +74,7 @@ class UploadTrial:
     """A machine was asked whether it can take an upload. All fields are empty if it can."""
 
     home_fault: str = ""
-    home_cure: str = ""
+    home_fix: str = ""
     greeting: str | None = None
     """The login prints this line before SFTP starts."""
     greeting_source: str = ""
@@ -135,7 +135,7 @@ class LoginsView:
     """What is known of Patroni's logins before an update that ends its tokens."""
 
     reading: ScopesReading = field(default_factory=ScopesReading)
-    is_cure: bool = False
+    is_recovery: bool = False
     """Whether the update may also bring back a member, so that nothing holds it up."""
     bundles: Mapping[str, ClientBundle] = field(default_factory=dict, repr=False)
     """The recorded files of each client with `hosts`."""

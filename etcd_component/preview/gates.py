@@ -112,12 +112,12 @@ def _without_cured_alarms(report: Report, rejoins: Collection[str]) -> Report:
 
 
 def _hand_back(report: Report, plan: ClusterPlan) -> str:
-    """The table's ruling beside the one operation that leaves no trace in the state."""
+    """The table's decision beside the one operation that leaves no trace in the state."""
     seen, only = report.situation, {Operation.HAND_BACK}
     situation = Situation(seen.under_way & only, irreversible=seen.irreversible & only)
-    rulings = (table.decide(situation, each.operation) for each in plan.operations)
-    ruling = next((each for each in rulings if each.is_refused), None)
-    return ruling.named(ruling.reason + "; " + ruling.remedy) if ruling else ""
+    decisions = (table.decide(situation, each.operation) for each in plan.operations)
+    decision = next((each for each in decisions if each.is_refused), None)
+    return decision.named(decision.reason + "; " + decision.remedy) if decision else ""
 
 
 def _missing_disk(report: Report, plan: ClusterPlan) -> str:
@@ -211,7 +211,7 @@ def _cannot_reconnect(row: Row, report: Report, view: gate.View) -> str:
     serving = voters & {each.name for each in report.rows if not each.observed.error}
     links = row.facts.readings.network.links if row.facts else ()
     found = [each for each in links if each.is_peer_port and each.name in serving]
-    return reconnect.objection(row.name, found, len(voters), is_cure=view.raises_quota)
+    return reconnect.objection(row.name, found, len(voters), is_recovery=view.raises_quota)
 
 
 def _is_stopped(row: Row) -> bool:

@@ -11,7 +11,7 @@ from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.ssh import DEFAULT_PORT
 from etcd_component.ssh.failures import Failure
 from etcd_component.status.collect.desired import DesiredMember
-from etcd_component.status.collect.witnesses import with_silent_machines, witnesses
+from etcd_component.status.collect.reachability import peers_reaching, with_silent_machines
 from etcd_component.status.findings.backups.outdated import newest_backups
 from etcd_component.status.findings.cluster.sides import sides_of
 from etcd_component.status.findings.machines.causes import diagnosed
@@ -84,7 +84,7 @@ def _rows(observation: Observation, sides: tuple[Side, ...]) -> tuple[Row, ...]:
             None if sides else _lag(status, leader),
             is_unlisted=listed is not None and entry is None,
             ssh_failure=answer if isinstance(answer, Failure) else None,
-            reached_by=witnesses(name, observation.facts),
+            reached_by=peers_reaching(name, observation.facts),
             ssh_port=observation.ssh_ports.get(name, DEFAULT_PORT),
         )
 

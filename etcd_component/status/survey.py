@@ -35,7 +35,7 @@ from etcd_component.status.collect import (
 )
 from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.collect.members import ClusterStatus, Dial
-from etcd_component.status.collect.witnesses import witnesses
+from etcd_component.status.collect.reachability import peers_reaching
 from etcd_component.status.postgres import with_postgres
 from etcd_component.status.results import Observation, Report
 
@@ -126,7 +126,7 @@ def _through_peers(
         url: tunnels[urls[peers[0]]]
         for name, url in urls.items()
         if not (statuses[url].reached or isinstance(facts.get(name), Facts))
-        if (peers := witnesses(name, facts))
+        if (peers := peers_reaching(name, facts))
     }
 
 

@@ -56,21 +56,21 @@ def faults(instance: Instance, settings: BackupSettings, service: str) -> Iterat
     """
     doing(f"trying the backup targets ({', '.join(settings.targets)})")
     work = instance.paths.backup_trial
-    witness = _file_name(instance.cluster, settings.stack)
+    test_file = _file_name(instance.cluster, settings.stack)
     with files.scratch_directory(work), contextlib.ExitStack() as cleanup:
         # Writes to a private copy of a directory succeed, but that copy lacks this file.
         for name, directory in settings.directories.items():
             if missing := mounts.missing(Path(directory)):
                 yield f"target {name}: {missing}"
                 return
-            file = Path(directory, witness)
+            file = Path(directory, test_file)
             try:
                 file.touch(0o600)
             except OSError as error:
                 yield f"target {name}: {file.parent} is not writable: {error.strerror}"
                 return
             cleanup.callback(files.remove, file)
-        request = {"stack": settings.stack, "witness": witness, "targets": settings.targets}
+        request = {"stack": settings.stack, "witness": test_file, "targets": settings.targets}
         files.atomic_write(work / "request", json.dumps(request), 0o600)
         _run_service(instance, service)
         results = json.loads((work / "results").read_text(encoding="utf-8"))
@@ -128,14 +128,14 @@ def run(run: Run) -> None:
 
 
 def _try(
-    target: Mapping[str, Any], cluster: str, stack: str, witness: str, work: Path
+    target: Mapping[str, Any], cluster: str, stack: str, test_file: str, work: Path
 ) -> TrialResult:
     name = _file_name(cluster, stack)
     original, copy = work / "original", work / name
     original.write_bytes(_CONTENT)
     try:
         store = open_store(target)
-        if witness not in store.files() and target["kind"] == "directory":
+        if test_file not in store.files() and target["kind"] == "directory":
             return TrialResult(
                 f"the sandbox of the backup service hides {store.where}; use another directory, or"
                 " remove the drop-in that hides it"

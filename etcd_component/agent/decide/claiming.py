@@ -143,17 +143,17 @@ def holding(held: Held, name: str, owner: str, occupant: MachineUse) -> MachineU
         f"`etcd-node uninstall --cluster {held.cluster} --name {held.name} --remove-data --yes`"
     )
     troubles = {Trouble.LOST_STATE} if held.is_of_another(owner) else ()
-    if (ruling := table.in_trouble(Operation.CLAIM, troubles)).is_refused:
+    if (decision := table.in_trouble(Operation.CLAIM, troubles)).is_refused:
         return MachineFinding(
             Coded(
-                ruling.rule,
+                decision.rule,
                 "{name} belongs to another stack (or the state of this one was lost)",
                 name=held.name,
             ),
-            ruling.named(
+            decision.named(
                 Remedy(
                     "{adopt}; to delete that instance for good, run {removal} here",
-                    adopt=ruling.remedy,
+                    adopt=decision.remedy,
                     removal=removal,
                 )
             ),

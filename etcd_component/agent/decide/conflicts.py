@@ -23,8 +23,8 @@ def objection(
     same update finishes or takes back, although this node still has their markers.
     """
     # An earlier step may have marked the asked operation, and the table lets a begun one go on.
-    ruling = table.decide(Situation(state.under_way - {asked, *ending}), asked)
-    if not ruling.is_refused:
+    decision = table.decide(Situation(state.under_way - {asked, *ending}), asked)
+    if not decision.is_refused:
         return ""
-    found = ruling.finding(denial)
+    found = decision.finding(denial)
     return found.problem + ": " + found.fix

@@ -45,12 +45,12 @@ def without_threshold(configuration: str) -> str:
 
 def changes_nothing_else(paths: Paths, state: NodeState) -> bool:
     """Whether a restart would apply no edit by hand, and no step of an unfinished operation."""
-    is_changing = _ruling(state).is_refused or not config_file.is_composed(paths, state)
+    is_changing = _decision(state).is_refused or not config_file.is_composed(paths, state)
     return not is_changing and state.started_with.rstrip() == start.start_inputs(paths)
 
 
-def _ruling(state: NodeState) -> table.Ruling:
-    """The ruling on a restart, given the operations whose next step is this member's restart."""
+def _decision(state: NodeState) -> table.Decision:
+    """The decision on a restart, given the operations whose next step is this member's restart."""
     waits = {
         Operation.MOVE: state.is_moving,
         Operation.PORT_CHANGE: bool(state.former_peer_url),
@@ -64,9 +64,9 @@ def restart(instance: Instance, client: EtcdClient, seconds: float) -> None:
     """Restart the member with a defragmentation, and wait until it is ready. Raises Refusal."""
     paths = instance.paths
     state = node_state.read(paths)
-    ruling = _ruling(state)
-    if ruling.is_refused:
-        found = ruling.finding(
+    decision = _decision(state)
+    if decision.is_refused:
+        found = decision.finding(
             f"{instance.name} needs a restart for its defragmentation, and is not restarted"
         )
         refuse(found.problem + "; " + found.fix)

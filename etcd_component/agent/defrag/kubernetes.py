@@ -15,7 +15,7 @@ _KEYS = (b"/registry/namespaces/kube-system", b"compact_rev_key")
 
 
 def has_its_keys(session: Session, url: str) -> bool:
-    """False if the member does not say, because this question must not hold up a cure."""
+    """False if the member does not say, because this question must not hold up a recovery."""
     keys = (base64.b64encode(key).decode() for key in _KEYS)
     requests = ({"key": key, "count_only": True, "serializable": True} for key in keys)
     try:

@@ -81,8 +81,8 @@ def advice(usage: Usage, own: ObservedMember) -> str:
     total = usage.history + sum(usage.live.values())
     is_history = usage.history * 5 >= total > 0
     troubles = {Trouble.NOSPACE_HISTORY, *(() if is_history else (Trouble.NOSPACE_LIVE,))}
-    ruling = table.in_trouble(Operation.DEFRAG, troubles)
-    if not ruling.is_refused:
+    decision = table.in_trouble(Operation.DEFRAG, troubles)
+    if not decision.is_refused:
         return Text(
             "{usage}, and {history} % of that is history, which {etcd_compaction_retention}"
             " keeps.{prefixes} Drop the history with {compact}; or {quota}",
@@ -96,7 +96,7 @@ def advice(usage: Usage, own: ObservedMember) -> str:
         "{usage}, for live data.{prefixes} Fix: {fix}",
         usage=defrag.described_usage(own),
         prefixes=prefixes,
-        fix=ruling.named(ruling.remedy),
+        fix=decision.named(decision.remedy),
     )
 
 

@@ -123,7 +123,7 @@ class Waiting:
 
     def _look(self, members: Sequence[Member]) -> list[ObservedMember]:
         """Raises _NotNow unless enough voters answer, and all members are idle."""
-        # A learner that hangs must not keep the voters from their cure.
+        # A learner that hangs must not keep the voters from their recovery.
         heeds_learners = time.monotonic() - self._begun < self._session.waits.gate / 2
         asked = [each for each in members if each.is_voter or each.id == self._own.id]
         asked = [

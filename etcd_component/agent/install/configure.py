@@ -132,10 +132,10 @@ def _refuse_another_member(
 
 
 def _refuse_with_port_change(change: VersionChange) -> None:
-    ruling = table.on_one_member(minor_change(change.mine, change.version), Operation.PORT_CHANGE)
-    if ruling.is_refused:
+    decision = table.on_one_member(minor_change(change.mine, change.version), Operation.PORT_CHANGE)
+    if decision.is_refused:
         change.refuse(
-            ruling.named("the peer port changes too. Make the two changes in separate updates")
+            decision.named("the peer port changes too. Make the two changes in separate updates")
         )
 
 

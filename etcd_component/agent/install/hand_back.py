@@ -130,9 +130,9 @@ def _require_program(instance: Instance, record: NodeAdoption) -> None:
 def _require_space(instance: Instance) -> None:
     """Raises Refusal if no unit could start the member, which would look like a fault of theirs."""
     troubles = {Trouble.DISK_FULL} if disks.is_full(instance) else ()
-    if (ruling := table.in_trouble(Operation.HAND_BACK, troubles)).is_refused:
+    if (decision := table.in_trouble(Operation.HAND_BACK, troubles)).is_refused:
         problem = f"{instance.name} is not handed back, because the disk of {instance.data} is full"
-        refuse(ruling.named(f"{problem}: " + ruling.remedy + ", and run this again"))
+        refuse(decision.named(f"{problem}: " + decision.remedy + ", and run this again"))
 
 
 def _take_again(run: Run, instance: Instance, record: NodeAdoption, client: EtcdClient) -> str:

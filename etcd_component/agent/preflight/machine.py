@@ -115,14 +115,14 @@ def clock(subject: Subject) -> Iterator[MachineFinding | Remark]:
         return
     behind = subject.options.clock - int(time.time())
     troubles = () if -_EARLY <= behind <= _LATE else {Trouble.WRONG_CLOCK}
-    if (ruling := table.in_trouble(Operation.CLAIM, troubles)).is_refused:
+    if (decision := table.in_trouble(Operation.CLAIM, troubles)).is_refused:
         problem = (
             f"the clock is {behind} s behind the machine that runs Pulumi, so new certificates are"
             " not valid here yet"
             if behind > 0
             else f"the clock is {-behind} s ahead of the machine that runs Pulumi"
         )
-        yield MachineFinding(problem, ruling.named(ruling.remedy))
+        yield MachineFinding(problem, decision.named(decision.remedy))
     elif behind < -_A_LITTLE_EARLY:
         yield Remark(
             f"the clock is {-behind} s ahead of the time when this run started. If the run did not"

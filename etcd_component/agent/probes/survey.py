@@ -10,9 +10,9 @@ from etcd_component.agent.probes import (
     clock,
     crash,
     data_disk,
-    ending,
     etcd_process,
     flushes,
+    last_exit,
     network,
     runner,
 )
@@ -41,7 +41,7 @@ PROBES: dict[str, Callable[[ProbeTarget], Any]] = {
     "trial_write": data_disk.trial_write,
     "flushes": flushes.look,
     "process": etcd_process.look,
-    "ending": ending.look,
+    "ending": last_exit.look,
 }
 """By the field of `Readings` that takes the result."""
 

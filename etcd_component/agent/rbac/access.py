@@ -122,12 +122,12 @@ def _change_password(options: AccessOptions, instance: Instance, session: Sessio
         names_of_last_update(instance.paths),
     )
     if any(member.name and member.name not in declared for member in members):
-        ruling = table.in_one_update(Operation.PASSWORD_ROTATION, Operation.SHRINK)
+        decision = table.in_one_update(Operation.PASSWORD_ROTATION, Operation.SHRINK)
     else:
-        ruling = table.in_one_update(Operation.REMOVE_ACCESS, Operation.PASSWORD_ROTATION)
-    if going and ruling.is_refused:
+        decision = table.in_one_update(Operation.REMOVE_ACCESS, Operation.PASSWORD_ROTATION)
+    if going and decision.is_refused:
         refuse(
-            ruling.named(
+            decision.named(
                 Text(
                     "root's password was not changed: this update would also remove {going}, which"
                     " needs the previous password. Restore the deleted {line}, and make the two"

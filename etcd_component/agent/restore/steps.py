@@ -202,10 +202,10 @@ def give_up(
                 )
             continue
         serves = instance.own_among(members) is None
-        ruling = table.during(Operation.RESTORE, Operation.REVERT, is_irreversible=serves)
-        if ruling.is_refused:
+        decision = table.during(Operation.RESTORE, Operation.REVERT, is_irreversible=serves)
+        if decision.is_refused:
             message = Coded(
-                ruling.rule,
+                decision.rule,
                 "{name} already serves the restored data, but {instance_name} still has the"
                 " former data. Set {etcd_restore} with number: {number} again and run `pulumi"
                 " up` to finish the restore",
@@ -213,7 +213,7 @@ def give_up(
                 instance_name=instance.name,
                 number=number,
             )
-            refuse(ruling.named(message))
+            refuse(decision.named(message))
     prepared = state.prepared_restore
     if state.is_switching_to_restore(number):
         # This member was interrupted when it began to serve the restored data.

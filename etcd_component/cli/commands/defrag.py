@@ -198,13 +198,13 @@ class _Sweep:
         facts = nodes.inspect(self._cluster.name, member.files.data_dir, login)
         if not isinstance(facts, Facts) or facts.owner or facts.program:
             return
-        ruling = table.during(Operation.HAND_BACK, Operation.DEFRAG, is_irreversible=True)
-        if ruling.is_refused:
+        decision = table.during(Operation.HAND_BACK, Operation.DEFRAG, is_irreversible=True)
+        if decision.is_refused:
             message = (
-                f"{member.name} is not defragmented while {ruling.reason}; `etcd-cluster status`"
+                f"{member.name} is not defragmented while {decision.reason}; `etcd-cluster status`"
                 " shows how to go on, also with the alarm NOSPACE"
             )
-            raise ReportedError(ruling.named(message))
+            raise ReportedError(decision.named(message))
 
     def _disarm(self, survey: _Survey) -> None:
         """The smallest file shows best what a defragmentation cannot reclaim.

@@ -310,10 +310,10 @@ def by_hand(previous: StackRecord, name: str, host: str) -> str:
 
 
 def _refuse_during_migration(stack: str) -> None:
-    ruling = table.during(Operation.MIGRATION, Operation.DESTROY)
-    if ruling.is_refused:
+    decision = table.during(Operation.MIGRATION, Operation.DESTROY)
+    if decision.is_refused:
         # The name comes before the commands, which are there to be copied.
-        problem = ruling.named(f"{ruling.reason}, no changes were made")
+        problem = decision.named(f"{decision.reason}, no changes were made")
         raise ReportedError(
             problem + f". Run: etcd-cluster up {stack} && etcd-cluster destroy {stack}"
         )

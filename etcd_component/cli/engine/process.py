@@ -15,19 +15,19 @@ Reader = Callable[[str], None]
 
 
 @dataclass(frozen=True, slots=True)
-class PulumiEnding:
+class PulumiExit:
     """How Pulumi has ended. It may succeed although it was interrupted."""
 
     status: int
     was_interrupted: bool = False
 
 
-def in_terminal(words: Sequence[str], read_error: Reader | None = None) -> PulumiEnding:
+def in_terminal(words: Sequence[str], read_error: Reader | None = None) -> PulumiExit:
     """Run `pulumi` with its own display and questions. Raises ReportedError."""
     return _run(words, None, read_error)
 
 
-def with_events(words: Sequence[str], read_event: Reader, read_error: Reader) -> PulumiEnding:
+def with_events(words: Sequence[str], read_event: Reader, read_error: Reader) -> PulumiExit:
     """Run `pulumi`, and pass on each line of its events and errors. Raises ReportedError.
 
     The events come through a pipe and reach no file. Pulumi replaces the secrets in them.
@@ -45,7 +45,7 @@ def with_events(words: Sequence[str], read_event: Reader, read_error: Reader) ->
 
 def _run(
     words: Sequence[str], read_output: Reader | None, read_error: Reader | None, **variables: str
-) -> PulumiEnding:
+) -> PulumiExit:
     output, errors = (subprocess.PIPE if each else None for each in (read_output, read_error))
     with _start(words, output, errors, **variables) as process:
         pairs = (process.stdout, read_output), (process.stderr, read_error)
@@ -88,7 +88,7 @@ def _read(lines: Iterable[str], read: Reader) -> None:
         raise failure
 
 
-def _wait(process: subprocess.Popen[str], readers: Sequence[threading.Thread]) -> PulumiEnding:
+def _wait(process: subprocess.Popen[str], readers: Sequence[threading.Thread]) -> PulumiExit:
     was_interrupted = False
     while True:
         try:
@@ -100,5 +100,5 @@ def _wait(process: subprocess.Popen[str], readers: Sequence[threading.Thread]) -
         except SystemExit:
             process.send_signal(signal.SIGINT)
         else:
-            return PulumiEnding(status, was_interrupted)
+            return PulumiExit(status, was_interrupted)
         was_interrupted = True

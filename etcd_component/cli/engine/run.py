@@ -99,19 +99,19 @@ def _reported(
 ) -> int:
     shown: set[str] = set()
 
-    def run(*words: str, is_preview: bool) -> process.PulumiEnding:
+    def run(*words: str, is_preview: bool) -> process.PulumiExit:
         activity = f"{'Previewing' if is_preview else _ACTIVITIES[command]} the stack {stack}"
         with progress.shown(activity, in_logs=True) as waiting:
             report = ProgressReport(
                 waiting, shown, is_preview=is_preview, is_destroy=command == "destroy", stack=stack
             )
-            ending = process.with_events(
+            exited = process.with_events(
                 [*words, "--stack", stack], report.read_event, report.read_error
             )
         with contextlib.suppress(OSError):  # Nobody reads any more; the exit status counts.
             with_diff = bool(flags.get("diff") and (is_preview or flags.get("skip_preview")))
-            report.conclude(ending.status, with_diff=with_diff)
-        return ending
+            report.conclude(exited.status, with_diff=with_diff)
+        return exited
 
     if command == "preview":
         return run(command, *options, is_preview=True).status
@@ -123,21 +123,21 @@ def _reported(
             return run(command, *options, is_preview=False).status
         shared = (word for word in options if word.partition("=")[0] != "--continue-on-error")
         previewed = None if is_confirmed else _basis(stack)
-        ending = run(*_PREVIEWS[command], *shared, is_preview=True)
-        if ending.status:
-            return ending.status
+        exited = run(*_PREVIEWS[command], *shared, is_preview=True)
+        if exited.status:
+            return exited.status
         terminal.show("")
         question = question or f"{'Update' if command == 'up' else 'Destroy'} the stack {stack}?"
-        if ending.was_interrupted or not (is_confirmed or terminal.agrees(question)):
+        if exited.was_interrupted or not (is_confirmed or terminal.agrees(question)):
             raise ReportedError("cancelled; no changes were made")
         if not is_confirmed and _basis(stack) != previewed:
             raise ReportedError(
                 f"the configuration or the state of the stack {stack} has changed since the preview"
                 " began, so no changes were made. Run the command again for a new preview"
             )
-    ending = run(command, *options, "--yes", "--skip-preview", is_preview=False)
-    if ending.status and ending.was_interrupted:
+    exited = run(command, *options, "--yes", "--skip-preview", is_preview=False)
+    if exited.status and exited.was_interrupted:
         terminal.say("", "It was interrupted. To finish it, run the same command again.")
-    elif command == "destroy" and ending.status == 0:
+    elif command == "destroy" and exited.status == 0:
         terminal.paragraphs(f"Done. The stack {stack} and its configuration stay.")
-    return ending.status
+    return exited.status

@@ -8,12 +8,12 @@ from dataclasses import replace
 from typing import Final
 
 from etcd_component.model import Client, Node, resource_names
-from etcd_component.plan.delivery import early_edits, endings
+from etcd_component.plan.delivery import early_edits, invalidations
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.delivery import request
 from etcd_component.shared.io.parallel import MOST_AT_ONCE, for_each
-from etcd_component.shared.operations.operations import CURES
+from etcd_component.shared.operations.operations import RECOVERIES
 from etcd_component.shared.protocol.delivery import LOOK, DeliveryReport, DeliveryRequest
 from etcd_component.status.collect.visit import visit
 
@@ -39,9 +39,9 @@ class PreviewLook:
         plans = (
             each
             for each in stack.clusters
-            if endings.may_wait(each)
+            if invalidations.may_wait(each)
             and each.cluster.name not in stack.observed.servers
-            and not any(asked.operation in CURES for asked in each.operations)
+            and not any(asked.operation in RECOVERIES for asked in each.operations)
         )
         self._look = _Look(() if stack.configuration.unknown else plans, tries_login=False)
         self._deadline = time.monotonic() + _PREVIEW_SECONDS

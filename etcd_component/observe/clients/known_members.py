@@ -43,7 +43,7 @@ def wait_now(
 ) -> Wait | None:
     """Return the wait before departures that are due. `before` is from the update's start."""
     reading = before.result()
-    if reading.error and not any(each.delays_cure for each in departures):
+    if reading.error and not any(each.delays_recovery for each in departures):
         reading = scopes.read(plan.previous, plan.cluster, leases=False)
     if not (exposed := known_members.exposed(plan, reading)):
         return None

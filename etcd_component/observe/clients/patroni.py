@@ -45,7 +45,7 @@ def before_adoption(cluster: Cluster, waiting: Mapping[str, Found]) -> PatroniVi
 
 
 def _needs_keys(plan: ClusterPlan, *, is_preview: bool) -> bool:
-    may_announce_wait = is_preview and not all(each.delays_cure for each in plan.departures)
+    may_announce_wait = is_preview and not all(each.delays_recovery for each in plan.departures)
     return may_announce_wait or demotions.needs_keys(plan, is_preview=is_preview)
 
 

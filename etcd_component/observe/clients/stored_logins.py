@@ -20,7 +20,7 @@ from etcd_component.status.collect.desired import DesiredMember
 from etcd_component.status.collect.scopes import ScopeReader
 from etcd_component.status.collect.visit import visit
 
-_CURE = "a recovery waits for no database server"
+_RECOVERY = "a recovery waits for no database server"
 
 
 def observed(stack: StackPlan) -> dict[str, LoginsView]:
@@ -62,7 +62,7 @@ def _request(plan: ClusterPlan, seen: LoginsView, client: Client, address: str) 
 
 def _view(stack: StackPlan, plan: ClusterPlan) -> LoginsView:
     if tokens.is_rescue(plan) or not tokens.may_end(plan):
-        return LoginsView(skipped=_CURE)
+        return LoginsView(skipped=_RECOVERY)
     if stack.configuration.unknown:
         return LoginsView(skipped="only the update knows all arguments, and may then reload it")
     # The state has no way to the members of an adoption yet.
@@ -78,11 +78,11 @@ def _view(stack: StackPlan, plan: ClusterPlan) -> LoginsView:
     untargeted = tokens.untargeted(stack, plan)
     down = frozenset() if inspected else _down(plan) - untargeted
     if not tokens.may_end(plan, down | untargeted):
-        return LoginsView(skipped=_CURE)
+        return LoginsView(skipped=_RECOVERY)
     bundles = {e.name: client_servers.recorded_bundle(plan, e) for e in plan.delivery.clients}
     working = {each.name: found for each in clients if (found := _working_bundle(plan, each))}
     seen = LoginsView(
-        keys.reading, tokens.is_cure(plan, down), bundles | working, frozenset(working)
+        keys.reading, tokens.is_recovery(plan, down), bundles | working, frozenset(working)
     )
     return replace(seen, reports=reports(plan, seen))
 

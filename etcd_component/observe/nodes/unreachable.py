@@ -42,7 +42,7 @@ def with_absent_marked(plan: ClusterPlan) -> tuple[Cluster, Sequence[ObservedMem
     marked = unreachable.left_out(plan, silent, members) if members else cluster
     if marked is cluster:
         return cluster, ()
-    if reached == asked and unreachable.restart_ruling(cluster, members).is_refused:
+    if reached == asked and unreachable.restart_decision(cluster, members).is_refused:
         return cluster, ()  # The node refuses by itself, and names the mount.
     return marked, members
 

@@ -140,11 +140,11 @@ def ending_version_change(cluster: Cluster, members: Collection[Found]) -> Clust
     settings, oldest = cluster.settings, oldest_version(members)
     known = [*filter(None, (found.cluster_version for found in members)), oldest]
     minor = minor_of(min(known, key=numbers))
-    ruling = table.during(Operation.ADOPTION, minor_change(minor, settings.minor))
-    if settings.minor != minor and ruling.is_refused:
+    decision = table.during(Operation.ADOPTION, minor_change(minor, settings.minor))
+    if settings.minor != minor and decision.is_refused:
         raise InvalidValue(
             f"a change of its version is half done, and the cluster is at etcd {minor}",
-            ruling.named(
+            decision.named(
                 Text(
                     "set {etcd_version} to {release}, and change it after the adoption",
                     release=oldest if minor_of(oldest) == minor else f"a release of {minor}",

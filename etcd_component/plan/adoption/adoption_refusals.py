@@ -63,7 +63,7 @@ def _own_cluster(plan: ClusterPlan) -> Iterator[Problem]:
 
 def _lost(plan: ClusterPlan) -> Iterator[Problem]:
     lost = [each.name for each in plan.cluster.instances if each.lost]
-    if lost and (ruling := table.during(Operation.ADOPTION, Operation.REMOVE_LOST)).is_refused:
+    if lost and (decision := table.during(Operation.ADOPTION, Operation.REMOVE_LOST)).is_refused:
         yield Problem(
             plan.place,
             Coded(
@@ -71,7 +71,7 @@ def _lost(plan: ClusterPlan) -> Iterator[Problem]:
                 "only running members can be adopted, but {etcd_lost} is set for {names}",
                 names=join_words(lost),
             ),
-            ruling.named(
+            decision.named(
                 by_hand(
                     Action.OTHER,
                     Text(

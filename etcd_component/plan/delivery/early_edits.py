@@ -9,8 +9,8 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import join
 from etcd_component.model import Client
 from etcd_component.model.words import join_words
-from etcd_component.plan.delivery import coverage, endings, lockouts, verification
-from etcd_component.plan.delivery.endings import Ending
+from etcd_component.plan.delivery import coverage, invalidations, lockouts, verification
+from etcd_component.plan.delivery.invalidations import Invalidation
 from etcd_component.plan.delivery.verification import Reason, Reports, ServerObstacle, Successor
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni.instructions import accepting, without_edit
@@ -42,21 +42,23 @@ def needs_look(plan: ClusterPlan) -> bool:
         for each in plan.client_needs
     )
     may_matter = (has_patroni and ends_login) or lockouts.are_foreseen(plan)
-    return (may_matter and endings.may_wait(plan)) or bool(endings.planned(plan))
+    return (may_matter and invalidations.may_wait(plan)) or bool(invalidations.planned(plan))
 
 
 def refusals(stack: StackPlan) -> Iterator[Problem]:
     """Refuse to end a CA or a certificate while a server is not verified to do without it."""
     for plan in stack.clusters:
         seen = Evidence(stack, plan)
-        for ending in seen.endings:
-            if found := seen.blocking(ending):
+        for invalidation in seen.invalidations:
+            if found := seen.blocking(invalidation):
                 text = Coded(
                     "client-servers-not-ready",
                     "it is too early for this edit, by which {event}",
-                    event=ending.event,
+                    event=invalidation.event,
                 )
-                lines = join(_NEXT_LINE, [*map(str, found), *_ways(plan, seen, ending, found)])
+                lines = join(
+                    _NEXT_LINE, [*map(str, found), *_ways(plan, seen, invalidation, found)]
+                )
                 yield Problem(
                     plan.place, text, by_hand(Action.DECIDE, "these are not ready:\n  " + lines)
                 )
@@ -66,8 +68,8 @@ def warnings(stack: StackPlan) -> Iterator[Problem]:
     """Name the servers that an accepted demotion or a half-done edit leaves behind."""
     for plan in stack.clusters:
         seen = Evidence(stack, plan)
-        for ending in seen.endings:
-            if found := seen.endangered(ending):
+        for invalidation in seen.invalidations:
+            if found := seen.endangered(invalidation):
                 steps = (
                     "Correct that, and run `pulumi up` until it names no server. Until then Patroni"
                     f" demotes its primary there unless it is paused. {RESUME}."
@@ -76,7 +78,7 @@ def warnings(stack: StackPlan) -> Iterator[Problem]:
                 text = Coded(
                     "client-servers-left-behind",
                     "{event}, although these are not ready, and may be locked out",
-                    event=ending.event,
+                    event=invalidation.event,
                 )
                 yield Problem(plan.place, text, lines, is_warning=True, separator=":\n  ")
 
@@ -89,31 +91,31 @@ class Evidence:
         self._plan = plan
         self._reports = stack.observed.servers.get(plan.cluster.name, {})
         self.view = stack.observed.patroni.get(plan.cluster.name, _UNREAD)
-        self.endings = endings.planned(plan) if self._reports else []
+        self.invalidations = invalidations.planned(plan) if self._reports else []
 
-    def blocking(self, ending: Ending) -> list[ServerObstacle]:
+    def blocking(self, invalidation: Invalidation) -> list[ServerObstacle]:
         """Return the obstacles for which the edit is refused."""
-        found = [] if ending.has_begun else self.endangered(ending)
+        found = [] if invalidation.has_begun else self.endangered(invalidation)
         accepted = self._plan.cluster.settings.accept_demotion
         return [each for each in found if not verification.is_waived(each, accepted)]
 
-    def endangered(self, ending: Ending) -> list[ServerObstacle]:
+    def endangered(self, invalidation: Invalidation) -> list[ServerObstacle]:
         """Return the obstacles of all clients that the edit may cut off."""
         found = {
             each.text: each
             for client in self._plan.delivery.clients
-            if client in ending.suspects or self._is_cut_off(client, ending)
-            for each in self._against(client, ending)
+            if client in invalidation.suspects or self._is_cut_off(client, invalidation)
+            for each in self._against(client, invalidation)
         }
         return [*found.values()]
 
     def proven_scopes(self) -> frozenset[str]:
         """Return the prefixes of the scopes that are verified to outlast the change of TLS."""
-        if not self.endings or not trust_change.depends_only_on_files(self._plan):
+        if not self.invalidations or not trust_change.depends_only_on_files(self._plan):
             return frozenset()
         clients = self._plan.delivery.clients
         return self._besides(
-            [o for e in self.endings for c in clients for o in self._against(c, e)]
+            [o for e in self.invalidations for c in clients for o in self._against(c, e)]
         )
 
     def with_own_login(self) -> frozenset[str]:
@@ -151,16 +153,16 @@ class Evidence:
         scopes = (each for each in reading.scopes if coverage.delivering(self._plan, each.prefix))
         return replace(reading, scopes=tuple(scopes))
 
-    def _is_cut_off(self, client: Client, ending: Ending) -> bool:
+    def _is_cut_off(self, client: Client, invalidation: Invalidation) -> bool:
         programs = verification.own_programs(self._reports[client.name].values())
-        return any(p.settings.certificate and not ending.spares(p.settings) for p in programs)
+        return any(p.settings.certificate and not invalidation.spares(p.settings) for p in programs)
 
-    def _against(self, client: Client, ending: Ending) -> list[ServerObstacle]:
+    def _against(self, client: Client, invalidation: Invalidation) -> list[ServerObstacle]:
         judged = {
-            name: {address: _judged(each, ending) for address, each in reports.items()}
+            name: {address: _judged(each, invalidation) for address, each in reports.items()}
             for name, reports in self._reports.items()
         }
-        return self._unverified(client, judged, ending.successor)
+        return self._unverified(client, judged, invalidation.successor)
 
     def _unverified(
         self, client: Client, reports: Mapping[str, Reports], successor: Successor
@@ -174,12 +176,12 @@ class Evidence:
         )
 
 
-def _judged(report: DeliveryReport, ending: Ending) -> DeliveryReport:
+def _judged(report: DeliveryReport, invalidation: Invalidation) -> DeliveryReport:
     """Compare the certificates with what the edit needs, and no longer with the state."""
 
     def compared(seen: FoundSettings) -> FoundSettings:
         others = tuple(each for each in seen.differs if each not in {CERTIFICATE, TRUST})
-        lacking = () if ending.spares(seen) else (CERTIFICATE, TRUST)
+        lacking = () if invalidation.spares(seen) else (CERTIFICATE, TRUST)
         return replace(seen, differs=others + lacking)
 
     programs = tuple(replace(each, settings=compared(each.settings)) for each in report.programs)
@@ -187,13 +189,13 @@ def _judged(report: DeliveryReport, ending: Ending) -> DeliveryReport:
 
 
 def _ways(
-    plan: ClusterPlan, seen: Evidence, ending: Ending, found: Sequence[ServerObstacle]
+    plan: ClusterPlan, seen: Evidence, invalidation: Invalidation, found: Sequence[ServerObstacle]
 ) -> Iterator[str]:
     """A refused update delivers nothing, so only one without the edit brings missing files."""
-    if not ending.first_step and all(each.reason is Reason.UNKNOWN_SERVERS for each in found):
+    if not invalidation.first_step and all(each.reason is Reason.UNKNOWN_SERVERS for each in found):
         yield "If that takes an update, leave this edit out of it"
     else:
-        steps = filter(None, ("take back this edit", ending.first_step, "run `pulumi up`"))
+        steps = filter(None, ("take back this edit", invalidation.first_step, "run `pulumi up`"))
         yield f"To deliver what they lack, {join_words(steps)}. Then repeat the edit"
     yield from without_edit(plan)
     if all(each.prefixes for each in found):

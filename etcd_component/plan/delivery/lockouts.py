@@ -13,7 +13,7 @@ from etcd_component.plan.delivery.types import CredentialRotation
 from etcd_component.plan.delivery.verification import Reports, ServerObstacle
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, StackPlan
-from etcd_component.shared.operations.operations import CURES
+from etcd_component.shared.operations.operations import RECOVERIES
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import (
     CERTIFICATE,
@@ -28,12 +28,12 @@ _FIXED_LOGIN = "it reads its login from a variable, a flag or a file that update
 
 
 def are_foreseen(plan: ClusterPlan) -> bool:
-    """Tell whether the review looks for such servers. No cure waits for that."""
+    """Tell whether the review looks for such servers. No recovery waits for that."""
     kinds = {each.kind for each in plan.delivery.rotations.unfinished}
-    is_cure = any(each.operation in CURES for each in plan.operations)
+    is_recovery = any(each.operation in RECOVERIES for each in plan.operations)
     return (
         bool(plan.cluster.settings.accept_demotion and kinds & {PATRONI, VIP_MANAGER})
-        and not is_cure
+        and not is_recovery
     )
 
 

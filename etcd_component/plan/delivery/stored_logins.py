@@ -139,7 +139,7 @@ def _unmended(stack: StackPlan, plan: ClusterPlan, seen: LoginsView) -> list[Liv
 
 
 def _holds_up(plan: ClusterPlan, seen: LoginsView, patroni: LivePatroni) -> bool:
-    if seen.is_cure or is_accepted(patroni.scope.prefix, plan.cluster.settings.accept_demotion):
+    if seen.is_recovery or is_accepted(patroni.scope.prefix, plan.cluster.settings.accept_demotion):
         return False
     # Without recorded files no update can watch a reload, so a refusal would have no way out.
     return patroni.login.is_rejected or patroni.client in seen.deliverable
@@ -164,7 +164,7 @@ def _way_out(stack: StackPlan, seen: LoginsView, patroni: LivePatroni) -> str:
     has_other_login = not {USER, PASSWORD}.isdisjoint(program.settings.differs)
     if program.problem and (has_other_login or not program.is_running):
         return program.problem
-    if stack.run.is_limited and not seen.is_cure:
+    if stack.run.is_limited and not seen.is_recovery:
         return Remedy("Run {up} without --target and --exclude, which mends that first", up=UP)
     return (_failure(patroni) or correct) if seen.is_mended else ""
 

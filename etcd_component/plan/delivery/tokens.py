@@ -20,7 +20,7 @@ def concerned(stack: StackPlan) -> list[ClusterPlan]:
         if plan.mode is not Mode.CREATE
         and patroni_clients(plan)
         and stack.run.may_update(plan.cluster.name)
-        and (is_rescue(plan) or is_cure(plan) or may_end(plan, untargeted(stack, plan)))
+        and (is_rescue(plan) or is_recovery(plan) or may_end(plan, untargeted(stack, plan)))
     ]
 
 
@@ -42,7 +42,7 @@ def is_rescue(plan: ClusterPlan) -> bool:
     )
 
 
-def is_cure(plan: ClusterPlan, down: Collection[str] = ()) -> bool:
+def is_recovery(plan: ClusterPlan, down: Collection[str] = ()) -> bool:
     """Tell whether the update may bring back a member, or removes one that is lost or `down`."""
     treated = {*_restarting(plan), *names_of(plan.leaving)}.intersection(down)
     return bool(treated or plan.rejoining or plan.members_to(MemberAction.REMOVE_LOST))

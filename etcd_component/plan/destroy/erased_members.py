@@ -157,15 +157,15 @@ def warning(record: ClusterRecord, *, shares_stack: bool) -> str:
 
 def lost_credentials(stack: StackPlan) -> Iterator[Problem]:
     """Refuse to update a cluster whose root password a destroy has deleted from the state."""
-    ruling = table.during(Operation.DESTROY, Operation.REVERT, is_irreversible=True)
+    decision = table.during(Operation.DESTROY, Operation.REVERT, is_irreversible=True)
     for plan in stack.clusters:
-        if not (plan.previous.has_lost_credentials and ruling.is_refused):
+        if not (plan.previous.has_lost_credentials and decision.is_refused):
             continue
         if found := remains(plan.previous):
             text = Coded(
                 "destroy-erased-members",
                 "{reason}, and {loss}",
-                reason=ruling.reason,
+                reason=decision.reason,
                 loss=found.loss,
             )
             remedy = data_recovery(found, shares_stack=len(stack.previous.clusters) > 1)
@@ -174,8 +174,8 @@ def lost_credentials(stack: StackPlan) -> Iterator[Problem]:
             text = Coded(
                 "destroy-deleted-credentials",
                 "{reason}, but not uninstalled {names}",
-                reason=ruling.reason,
+                reason=decision.reason,
                 names=names,
             )
-            remedy = ruling.remedy
-        yield Problem(plan.place, text, ruling.named(remedy))
+            remedy = decision.remedy
+        yield Problem(plan.place, text, decision.named(remedy))

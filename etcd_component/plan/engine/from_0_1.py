@@ -32,8 +32,8 @@ def early_removal(plan: StackPlan) -> Iterator[Problem]:
     ]
     if names and plan.run.whole_stack:
         removed += [(each, Operation.DESTROY) for each in _removed_monitors(previous, monitor)]
-    rulings = [(what, table.during(Operation.MIGRATION, asked)) for what, asked in removed]
-    if refused := [(what, ruling) for what, ruling in rulings if ruling.is_refused]:
+    decisions = [(what, table.during(Operation.MIGRATION, asked)) for what, asked in removed]
+    if refused := [(what, decision) for what, decision in decisions if decision.is_refused]:
         _, first = refused[0]
         yield Problem(
             "the first update after the migration from release 0.1",

@@ -78,7 +78,7 @@ def of_upload(trial: UploadTrial, place: str = "") -> Iterator[Problem]:
             reason=trial.home_fault,
         )
         other = "give root a home on a local disk" if trial.is_roots_home else _OTHER_LOGIN
-        advice: str = join("; or ", filter(None, (trial.home_cure, other)))
+        advice: str = join("; or ", filter(None, (trial.home_fix, other)))
         yield Problem(place, text, by_hand(Action.OTHER, advice), separator=". Fix: ")
     if trial.greeting is not None:
         text = Coded(

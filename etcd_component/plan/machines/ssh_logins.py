@@ -1,4 +1,4 @@
-"""A failed SSH login stops a preview, unless that would hold back the cure of a cluster."""
+"""A failed SSH login stops a preview, unless that would hold back the recovery of a cluster."""
 
 from collections.abc import Iterator
 
@@ -10,7 +10,7 @@ from etcd_component.shared.operations.operations import Operation
 from etcd_component.ssh import sudoers
 from etcd_component.ssh.failures import Kind
 
-_CURES = frozenset(
+_RECOVERIES = frozenset(
     {Operation.RESTORE, Operation.REMOVE_LOST, Operation.REJOIN, Operation.RAISE_QUOTA}
 )
 _CERTAIN = frozenset({Kind.HOST_KEY, Kind.SUDO})
@@ -21,7 +21,7 @@ _CERTAIN_WITH_OPENSSH = _CERTAIN | {Kind.DENIED}
 def refused(plan: StackPlan) -> Iterator[Problem]:
     """Refuse a login that is certain to end the update, and warn of the other failed ones."""
     may_refuse = plan.run.needs_all_steps and not plan.run.has_prerequisites
-    essential = _cured(plan) if is_cure(plan) else {*plan.configuration.nodes}
+    essential = _recovering(plan) if is_recovery(plan) else {*plan.configuration.nodes}
     failures = plan.observed.refused_logins
     for name, failed in failures.items():
         # One refused password fails all machines, in the same words.
@@ -45,15 +45,15 @@ def refused(plan: StackPlan) -> Iterator[Problem]:
             yield Problem(place, text, failed.remedy, is_warning=True)
 
 
-def is_cure(stack: StackPlan) -> bool:
-    """Tell whether the update cures a cluster, which must not wait for another machine."""
+def is_recovery(stack: StackPlan) -> bool:
+    """Tell whether the update recovers a cluster, which must not wait for another machine."""
     for plan in stack.clusters:
-        if _CURES & ({each.operation for each in plan.operations} | plan.previous.under_way):
+        if _RECOVERIES & ({each.operation for each in plan.operations} | plan.previous.under_way):
             return True
-    return bool(_cured(stack))
+    return bool(_recovering(stack))
 
 
-def _cured(stack: StackPlan) -> set[str]:
+def _recovering(stack: StackPlan) -> set[str]:
     return {
         each.name
         for plan in stack.clusters

@@ -68,17 +68,17 @@ def no_voter_to_spare(stack: StackPlan) -> Iterator[Problem]:
     """Refuse a higher quota if the other members could not restart without the absent ones."""
     for name, members in stack.observed.beside_absent.items():
         plan = stack.cluster(name)
-        if (ruling := restart_ruling(plan.cluster, members)).is_refused:
+        if (decision := restart_decision(plan.cluster, members)).is_refused:
             text = Coded(
                 "quota-restart-without-spare-voter",
                 "no member can restart with a higher {etcd_quota} while {reason} ({down})",
-                reason=ruling.reason,
+                reason=decision.reason,
                 down=defrag.absent(_voters(plan.cluster, members)),
             )
-            yield Problem(plan.place, text, ruling.named(ruling.remedy))
+            yield Problem(plan.place, text, decision.named(decision.remedy))
 
 
-def restart_ruling(cluster: Cluster, members: Sequence[ObservedMember]) -> table.Ruling:
+def restart_decision(cluster: Cluster, members: Sequence[ObservedMember]) -> table.Decision:
     """Ask the table whether the members that run may restart with a higher quota."""
     voters = _voters(cluster, members)
     troubles = quorum_troubles(len(voters), sum(each.takes_part for each in voters))

@@ -70,7 +70,7 @@ def _only_warns(plan: StackPlan) -> bool:
 
     An update fails only after its other steps, but a failed preview would prevent those too.
     """
-    return plan.run.is_preview and (ssh_logins.is_cure(plan) or not plan.run.needs_all_steps)
+    return plan.run.is_preview and (ssh_logins.is_recovery(plan) or not plan.run.needs_all_steps)
 
 
 def _place(login: Login) -> str:

@@ -34,7 +34,7 @@ def needs_keys(plan: ClusterPlan, *, is_preview: bool) -> bool:
     if plan.mode is Mode.CREATE:
         return False
     if _is_rescue(plan):
-        # No cure waits for the keys. Only the preview of a restore asks whether to advise a pause.
+        # No recovery waits for the keys. Only a restore's preview asks whether to advise a pause.
         may_pause = any(PATRONI in each.kinds for each in plan.client_needs)
         return is_preview and may_pause and bool(plan.restore and not plan.restore.wanted.survivor)
     # A plain restart is never refused, so a preview spends that time only on a declared Patroni.

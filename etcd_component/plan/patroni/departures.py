@@ -22,7 +22,7 @@ def planned(plan: ClusterPlan) -> Iterator[Departure]:
     ) -> Iterator[Departure]:
         others = {name: node for name, node in voters.items() if name not in going}
         if going and others:
-            is_urgent = _delays_cure(plan, change)
+            is_urgent = _delays_recovery(plan, change)
             # Patroni knows some adopted member, but the others may have joined just before.
             # After a restore, a member with a founder's name may be the successor of a lost one.
             is_unsure = (plan.adoption or plan.restore_number) and not founders.isdisjoint(going)
@@ -74,7 +74,7 @@ def _founders(plan: ClusterPlan) -> frozenset[str]:
     )
 
 
-def _delays_cure(plan: ClusterPlan, change: DepartureKind) -> bool:
+def _delays_recovery(plan: ClusterPlan, change: DepartureKind) -> bool:
     if change is DepartureKind.REMOVAL:
         return False  # Members leave after all other steps.
     if plan.pki.replaces_expired_ca:

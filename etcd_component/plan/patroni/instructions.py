@@ -10,7 +10,7 @@ from etcd_component.plan.access.client_commands import vip_manager
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni.risk import RESUME, Certain, Possible
 from etcd_component.plan.types import ClusterPlan, StackPlan
-from etcd_component.shared.operations.operations import CURES
+from etcd_component.shared.operations.operations import RECOVERIES
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, client_prefix
 
 
@@ -97,9 +97,11 @@ class Instructions:
 
 
 def without_edit(plan: ClusterPlan) -> Iterator[str]:
-    """Point out a cure that only the refused edit holds up."""
-    if cures := [each.operation.noun for each in plan.operations if each.operation in CURES]:
-        yield f"Without this edit, the {join_words(cures)} can go ahead at once"
+    """Point out a recovery that only the refused edit holds up."""
+    if recoveries := [
+        each.operation.noun for each in plan.operations if each.operation in RECOVERIES
+    ]:
+        yield f"Without this edit, the {join_words(recoveries)} can go ahead at once"
 
 
 def accepting(scopes: Iterable[str], accepted: Sequence[str]) -> str:

@@ -70,7 +70,7 @@ def wait_before(
     needs_space = departure.change is not DepartureKind.REMOVAL and any(
         s.is_full for s in seen.values()
     )
-    if departure.delays_cure or needs_space or not (usable and going & serving):
+    if departure.delays_recovery or needs_space or not (usable and going & serving):
         text = Coded(
             "departure-without-wait",
             "{reason}. A recovery comes first, so the update does not wait for that",

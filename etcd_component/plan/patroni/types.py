@@ -29,7 +29,7 @@ class Departure:
     """The members that have been there from the start, so Patroni knows their first endpoints."""
     arriving: frozenset[str]
     """The members that get their endpoints earlier in the same update."""
-    delays_cure: bool
+    delays_recovery: bool
     """A wait would hold back a step that ends an outage or brings back a spare voter."""
 
 

@@ -15,11 +15,11 @@ from etcd_component.shared.pki import certificates
 
 
 def planned(plan: ClusterPlan) -> TrustChange:
-    """Return those voters. A cure or a revert has none, because nothing may stop it."""
-    is_cure = (
+    """Return those voters. A recovery or a revert has none, because nothing may stop it."""
+    is_recovery = (
         plan.restore or plan.abandoned_restore or plan.unfinished_destroy or plan.pki.expired_ca
     )
-    if plan.mode is not Mode.UPDATE or is_cure:
+    if plan.mode is not Mode.UPDATE or is_recovery:
         return TrustChange()
     voters = [each for each in plan.members_to(MemberAction.KEEP) if not each.instance.learner]
     # The others may need their certificates before they can serve any client.

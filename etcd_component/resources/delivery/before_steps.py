@@ -30,7 +30,7 @@ def mend(
         for e in plan.delivery.clients
     ]
     accepted = plan.cluster.settings.accept_demotion
-    if seen.is_cure:
+    if seen.is_recovery:
         # The tokens end anyway, so a primary needs its reload even if that of a replica fails.
         accepted = tuple(each.scope.prefix for each in patronis)
     deployer = Deployer(visit.visit, lambda: seen.reading, accepted, payloads)

@@ -133,7 +133,7 @@ def _answers_a_node(instance: Instance, instances: Sequence[Instance]) -> bool:
     # Each further login would count towards a firewall's rate limit.
     peers = [each for each in instances if each is not instance][:2]
     logins = {each.name: each.node.login for each in (instance, *peers)}
-    return bool(signs_of_life.witness(logins, instance.node.address, instance.client_port))
+    return bool(signs_of_life.first_to_reach(logins, instance.node.address, instance.client_port))
 
 
 def _connect(instance: Instance) -> OSError | None:

@@ -297,11 +297,11 @@ def _cluster(found: Found) -> Iterator[MachineFinding]:
     # Root's password of ours may be lost, so the adoption resets it and makes room; see `_quota`.
     alarm = {Trouble.NOSPACE_HISTORY} if found.is_full and not found.installed else ()
     # No stack has root's login yet, as after the loss of a state.
-    ruling = table.in_trouble(Operation.ADOPTION, {Trouble.LOST_STATE, *alarm})
-    if ruling.is_refused:
+    decision = table.in_trouble(Operation.ADOPTION, {Trouble.LOST_STATE, *alarm})
+    if decision.is_refused:
         yield MachineFinding(
-            Coded(ruling.rule, "the member is unhealthy: {why}", why=found.unhealthy),
-            ruling.named(ruling.remedy),
+            Coded(decision.rule, "the member is unhealthy: {why}", why=found.unhealthy),
+            decision.named(decision.remedy),
         )
     elif found.unhealthy or not found.cluster_id:
         yield MachineFinding(

@@ -32,8 +32,8 @@ def skewed(nodes: Mapping[str, Readings]) -> Iterator[Cause]:
         leads = {other: _lead(clock, clocks[other]) for other in clocks if other != name}
         apart = [other for other, lead in leads.items() if abs(lead) > _TOLERATED]
         is_outvoted = 2 * len(apart) > len(leads)
-        has_witness = any(not _lead(clocks[other], _OF_THE_READER) for other in apart)
-        if (is_outvoted or has_witness) and _lead(clock, _OF_THE_READER):
+        is_confirmed = any(not _lead(clocks[other], _OF_THE_READER) for other in apart)
+        if (is_outvoted or is_confirmed) and _lead(clock, _OF_THE_READER):
             lead = leads[apart[0]]
             side = "ahead of" if lead > 0 else "behind"
             problem = f"its clock is at least {int(abs(lead))} s {side} that of {apart[0]}"

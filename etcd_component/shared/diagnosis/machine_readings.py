@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 STOPPED, EXITED, SIGNALLED, OUT_OF_MEMORY = "stopped", "exited", "signalled", "out-of-memory"
-"""The kinds of `EtcdEnding`."""
+"""The kinds of `EtcdExit`."""
 
 
 @dataclass(frozen=True)
@@ -62,7 +62,7 @@ class EtcdProcess:
 
 
 @dataclass(frozen=True)
-class EtcdEnding:
+class EtcdExit:
     """How etcd last ended in this boot; empty also if it runs since a requested start."""
 
     kind: str = ""

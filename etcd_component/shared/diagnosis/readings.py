@@ -8,7 +8,7 @@ from etcd_component.shared.diagnosis.links import Network
 from etcd_component.shared.diagnosis.machine_readings import (
     Clock,
     DataDisk,
-    EtcdEnding,
+    EtcdExit,
     EtcdProcess,
     Flushes,
     TrialWrite,
@@ -40,5 +40,5 @@ class Readings:
     trial_write: TrialWrite = field(default_factory=TrialWrite)
     flushes: Flushes = field(default_factory=Flushes)
     process: EtcdProcess = field(default_factory=EtcdProcess)
-    ending: EtcdEnding = field(default_factory=EtcdEnding)
+    ending: EtcdExit = field(default_factory=EtcdExit)
     clock: Clock = field(default_factory=Clock)

@@ -16,10 +16,10 @@ if TYPE_CHECKING:
     from etcd_component.shared.diagnosis.links import Link
 
 
-def objection(name: str, found: Sequence[Link], voters: int, *, is_cure: bool) -> str:
+def objection(name: str, found: Sequence[Link], voters: int, *, is_recovery: bool) -> str:
     """Why the member must not restart, by its links to healthy voters' peer ports; or empty.
 
-    A cure needs only a quorum of the `voters`. So does a refused connection, because a voter
+    A recovery needs only a quorum of the `voters`. So does a refused connection, because a voter
     announces a new peer port before it listens there. TLS does not count: a restart may be what
     loads the right CA.
     """
@@ -30,10 +30,10 @@ def objection(name: str, found: Sequence[Link], voters: int, *, is_cure: bool) -
     reached = {name, *(each.name for each in found if each not in (*blocked, *refused))}
     if len(reached) < quorum(voters):
         blocked += refused
-    elif is_cure:
+    elif is_recovery:
         return ""
-    ruling = table.in_trouble(Operation.RESTART, {Trouble.PEER_PORT_CLOSED} if blocked else ())
-    if not ruling.is_refused:
+    decision = table.in_trouble(Operation.RESTART, {Trouble.PEER_PORT_CLOSED} if blocked else ())
+    if not decision.is_refused:
         return ""
     causes = network.causes_among_running(name, blocked)
-    return ruling.named(before_symptom(causes, f"{name} is not restarted"))
+    return decision.named(before_symptom(causes, f"{name} is not restarted"))

@@ -1,4 +1,4 @@
-"""Whether a member may stop for a moment: the health of the others, and the table's ruling on it.
+"""Whether a member may stop for a moment: the health of the others, and the table's decision on it.
 
 A restart needs all other voters. What brings back space needs only a quorum of them. Learners do
 not count for the quorum, so they never block a restart, which may even fix them.
@@ -90,7 +90,7 @@ class Pass:
     unhealthy_learners: tuple[str, ...] = ()
     """The problems of other learners."""
     absent_voters: tuple[str, ...] = ()
-    """The problems of the voters without which a cure goes on."""
+    """The problems of the voters without which a recovery goes on."""
     candidates: tuple[Member, ...] = field(default=(), compare=False)
     """The other healthy voters in the leader's zone; if it has none, those of all zones."""
 
@@ -99,7 +99,7 @@ class Pass:
 class LacksVoter(Refuse):
     """A refusal for a voter that is away, which waiting may end. The reason is its fault."""
 
-    ruling: table.Ruling
+    decision: table.Decision
 
 
 @dataclass(frozen=True)
@@ -117,8 +117,8 @@ def refusal(view: View, asked: Operation = Operation.RESTART) -> Refuse | None:
     faults = _faults(voters, view.reference)
     count = len(voters) + (view.own is None or view.own.is_voter)
     troubles = quorum_troubles(count, count - len(faults))
-    if (ruling := table.in_trouble(asked, troubles)).is_refused:
-        return LacksVoter(faults[0], ruling)
+    if (decision := table.in_trouble(asked, troubles)).is_refused:
+        return LacksVoter(faults[0], decision)
     if view.own is None:
         return Refuse(
             codes.Coded(
@@ -173,10 +173,10 @@ def _space_fault(
         troubles |= {Trouble.NOSPACE_HISTORY}
     if view.has_full_disk:
         troubles |= {Trouble.DISK_FULL}
-    ruling = table.in_trouble(asked, troubles)
-    if not ruling.is_refused:
+    decision = table.in_trouble(asked, troubles)
+    if not decision.is_refused:
         return ""
-    return ruling.named(ruling.reason + ": " + ruling.remedy)
+    return decision.named(decision.reason + ": " + decision.remedy)
 
 
 def choose_successor(voters: Sequence[Member]) -> Member | None:

@@ -283,12 +283,12 @@ def join_objection(
         return ""
     change = minor_change(apart[-1].version, version)
     if rejoins:
-        ruling = table.on_one_member(change, Operation.REJOIN)
+        decision = table.on_one_member(change, Operation.REJOIN)
     else:
-        ruling = table.during(change, Operation.GROW)
-    if not ruling.is_refused:
+        decision = table.during(change, Operation.GROW)
+    if not decision.is_refused:
         return ""
-    return ruling.named(_other_minor(ruling.rule, name, version, known, apart, rejoins=rejoins))
+    return decision.named(_other_minor(decision.rule, name, version, known, apart, rejoins=rejoins))
 
 
 def _other_minor(
@@ -343,9 +343,9 @@ def restore_objection(name: str, mine: str, version: str) -> str:
     """
     if not is_change(mine, version):
         return ""
-    ruling = table.on_one_member(minor_change(mine, version), Operation.RESTORE)
+    decision = table.on_one_member(minor_change(mine, version), Operation.RESTORE)
     message = Coded(
-        ruling.rule,
+        decision.rule,
         "{name} would restore with etcd {mine}, and the others could not join it with {version}."
         " {fix}",
         name=name,
@@ -356,7 +356,7 @@ def restore_objection(name: str, mine: str, version: str) -> str:
             back=Edit("etcd_version", mine),
         ),
     )
-    return ruling.named(message) if ruling.is_refused else ""
+    return decision.named(message) if decision.is_refused else ""
 
 
 def without_member(name: str) -> Text:

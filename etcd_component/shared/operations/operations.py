@@ -116,11 +116,11 @@ DETAILS = (
 )
 """Parts of an update or a command that have rules of their own. The status never names them."""
 
-CURES = (Operation.RAISE_QUOTA, Operation.REMOVE_LOST)
+RECOVERIES = (Operation.RAISE_QUOTA, Operation.REMOVE_LOST)
 """The edits that bring back writes or a spare voter."""
 
 _ONLY_ASKED = (
-    *CURES,
+    *RECOVERIES,
     *DETAILS,
     Operation.PATCH_RELEASE,
     Operation.CERT_LOGINS,

@@ -35,7 +35,7 @@ class OperationStage(Enum):
 
 @dataclass(frozen=True)
 class TableRow:
-    """A ruling on the operations in `asked` while all of `when` are in one of the `stages`."""
+    """A decision on the operations in `asked` while all of `when` are in one of the `stages`."""
 
     name: str
     """Refusals print it. Write it out in full, so that a search finds it."""
@@ -46,7 +46,7 @@ class TableRow:
     reason: str = ""
     """The situation in words, to follow "while". For BEGINNING, the table has the words."""
     ways: tuple[Remedy, ...] = ()
-    """Alternative remedies. A ruling names those that the table admits."""
+    """Alternative remedies. A decision names those that the table admits."""
     stages: tuple[OperationStage, ...] = (OperationStage.PRESENT,)
     unless: tuple[Operation, ...] = ()
     """Operations that cure the trouble first if the same update has them."""

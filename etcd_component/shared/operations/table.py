@@ -1,6 +1,6 @@
 """The one table: what becomes of an operation, given what is under way and what ails the cluster.
 
-The plan, the preview, the status and the agent all ask here, each with what it can see. A ruling
+The plan, the preview, the status and the agent all ask here, each with what it can see. A decision
 names only remedies that the table admits in the same situation, so advice cannot go in a circle.
 """
 
@@ -41,7 +41,7 @@ _Message = TypeVar("_Message", Remedy, str)
 
 
 @dataclass(frozen=True)
-class Ruling:
+class Decision:
     """What becomes of an operation."""
 
     outcome: Outcome = Outcome.GO_ON
@@ -75,45 +75,47 @@ class Ruling:
         return MachineFinding(problem, self.named(self.remedy))
 
 
-def decide(situation: Situation, asked: Operation, alongside: Collection[Operation] = ()) -> Ruling:
-    """The ruling on an operation; `alongside` are all that the same update asks for."""
+def decide(
+    situation: Situation, asked: Operation, alongside: Collection[Operation] = ()
+) -> Decision:
+    """The decision on an operation; `alongside` are all that the same update asks for."""
     row = _row(situation, asked, alongside)
     if row is None:
         return _beside(situation, asked, alongside)
     if not row.ways:
-        return Ruling(row.outcome, rule=row.name)
+        return Decision(row.outcome, rule=row.name)
     ways = tuple(way for way in row.ways if admits(situation, way))
     if not ways and (blocked := asked_by(row.ways[0])):
         ways = decide(situation, blocked).ways
-    return Ruling(row.outcome, row.reason, ways, row.name, row.clause)
+    return Decision(row.outcome, row.reason, ways, row.name, row.clause)
 
 
-def in_trouble(asked: Operation, troubles: Collection[Trouble]) -> Ruling:
-    """The ruling for a check that sees troubles, but not what is under way."""
+def in_trouble(asked: Operation, troubles: Collection[Trouble]) -> Decision:
+    """The decision for a check that sees troubles, but not what is under way."""
     return decide(Situation(troubles=frozenset(troubles)), asked)
 
 
-def during(half_done: Operation, asked: Operation, *, is_irreversible: bool = False) -> Ruling:
-    """The ruling for a check that has found one operation half done, and sees nothing else."""
+def during(half_done: Operation, asked: Operation, *, is_irreversible: bool = False) -> Decision:
+    """The decision for a check that has found one operation half done, and sees nothing else."""
     found = frozenset({half_done})
     return decide(Situation(found, irreversible=found if is_irreversible else frozenset()), asked)
 
 
-def in_one_update(asked: Operation, other: Operation) -> Ruling:
-    """The ruling for a check that has found an update to begin both operations."""
+def in_one_update(asked: Operation, other: Operation) -> Decision:
+    """The decision for a check that has found an update to begin both operations."""
     return decide(Situation(), asked, (other,))
 
 
-def on_one_member(asked: Operation, other: Operation) -> Ruling:
-    """The ruling for a node whose member would undergo both operations at once."""
+def on_one_member(asked: Operation, other: Operation) -> Decision:
+    """The decision for a node whose member would undergo both operations at once."""
     for row in ROWS:
         if (
             OperationStage.SAME_MEMBER in row.stages
             and row.when == (other,)
             and asked in row.operations
         ):
-            return Ruling(row.outcome, rule=row.name)
-    return Ruling()
+            return Decision(row.outcome, rule=row.name)
+    return Decision()
 
 
 def admits(situation: Situation, advice: Remedy) -> bool:
@@ -159,12 +161,14 @@ def _row(
         # What is under way never waits for something else that is, or each could wait for ever.
         is_about_operations = situation.under_way.issuperset(row.when)
         named = operations - situation.under_way if is_about_operations else operations
-        if named.intersection(row.operations) and not any(cure in alongside for cure in row.unless):
+        if named.intersection(row.operations) and not any(
+            recovery in alongside for recovery in row.unless
+        ):
             return row
     return None
 
 
-def _beside(situation: Situation, asked: Operation, alongside: Collection[Operation]) -> Ruling:
+def _beside(situation: Situation, asked: Operation, alongside: Collection[Operation]) -> Decision:
     update = set(alongside)
     for row in ROWS:
         if not update.issuperset(row.when) or update.intersection(row.unless):
@@ -172,15 +176,15 @@ def _beside(situation: Situation, asked: Operation, alongside: Collection[Operat
         if asked not in row.operations:
             continue
         if OperationStage.SAME_UPDATE in row.stages:
-            return Ruling(row.outcome, row.reason, row.ways, row.name, row.clause)
+            return Decision(row.outcome, row.reason, row.ways, row.name, row.clause)
         if OperationStage.BEGINNING in row.stages and {asked, *row.when}.isdisjoint(
             situation.under_way
         ):
             return _one_after_another(row)
-    return Ruling()
+    return Decision()
 
 
-def _one_after_another(row: TableRow) -> Ruling:
+def _one_after_another(row: TableRow) -> Decision:
     (first,) = row.when
     assert isinstance(first, Operation)
     fix = Remedy(
@@ -190,4 +194,4 @@ def _one_after_another(row: TableRow) -> Ruling:
         first=first.noun,
         note=row.note,
     )
-    return Ruling(row.outcome, f"the same update begins the {first.noun}", (fix,), row.name)
+    return Decision(row.outcome, f"the same update begins the {first.noun}", (fix,), row.name)

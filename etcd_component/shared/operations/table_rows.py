@@ -1,4 +1,4 @@
-"""The rows of the table: which operations wait for which, and for which cure. `table` reads them.
+"""The rows that `table` reads: which operations wait for which, and for which recovery.
 
 The first row that applies decides, and what no row names goes on. docs/reference/half-done.md
 is generated from these rows, and tests/unit/table requires that each cell has an effect.
@@ -88,7 +88,7 @@ _NEED_PEERS = (Op.CREATE, Op.RESTART, Op.GROW, Op.REJOIN, Op.REPAIR, Op.CONTINUE
 _HALF_DONE_OR_BEGINNING = (OperationStage.PRESENT, OperationStage.BEGINNING)
 
 _TROUBLES = (
-    # These write to every disk. The cure of one member, or of one after another, does not.
+    # These write to every disk. The recovery of one member, or of one after another, does not.
     TableRow(
         "data-disk-full",
         (Trouble.DISK_FULL,),

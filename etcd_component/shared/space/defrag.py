@@ -211,17 +211,17 @@ def objection(members: Sequence[ObservedMember]) -> str:
     """Why the voters that are away allow no defragmentation, with the remedy; empty if they do."""
     voters = [member for member in members if member.is_voter]
     troubles = operations.quorum_troubles(len(voters), sum(each.takes_part for each in voters))
-    ruling = table.in_trouble(operations.Operation.DEFRAG, troubles)
-    if not ruling.is_refused:
+    decision = table.in_trouble(operations.Operation.DEFRAG, troubles)
+    if not decision.is_refused:
         return ""
     message = Coded(
-        ruling.rule,
+        decision.rule,
         "{absent}; {reason}. Fix: {fix}",
         absent=absent(members),
-        reason=ruling.reason,
-        fix=Remedy("{remedy}. Then run {defrag}", remedy=ruling.remedy, defrag=DEFRAG),
+        reason=decision.reason,
+        fix=Remedy("{remedy}. Then run {defrag}", remedy=decision.remedy, defrag=DEFRAG),
     )
-    return ruling.named(message)
+    return decision.named(message)
 
 
 def successor(

@@ -40,12 +40,12 @@ def of_machine(previous: StackRecord, host: str) -> str:
         if not route.is_proxied(logins[own.name]) and _accepts(own.address, port):
             return f"its etcd accepts connections on port {port}"
         peers = (each.name for each in records if each.cluster == own.cluster and each is not own)
-        if name := witness({each: logins[each] for each in peers}, own.address, port):
+        if name := first_to_reach({each: logins[each] for each in peers}, own.address, port):
             return f"{name} reaches its etcd"
     return ""
 
 
-def witness(nodes: Mapping[str, Login], address: str, port: int) -> str:
+def first_to_reach(nodes: Mapping[str, Login], address: str, port: int) -> str:
     """Return the name of one of these nodes that can connect to a port; empty if none can."""
     answers = for_each(lambda login: _reaches(login, address, port), nodes.values())
     return next((name for name, reaches in zip(nodes, answers, strict=True) if reaches), "")

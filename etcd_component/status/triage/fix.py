@@ -35,12 +35,12 @@ def steps_for(side: Side, report: Report) -> tuple[Step, ...]:
 
 
 def _urgency(finding: Finding, report: Report) -> Urgency:
-    has_cure = bool(finding.steps)
+    has_fix = bool(finding.steps)
     if finding.is_held_back:
         # A repair would start a stopped member too, but its update may be refused after that.
         if report.has_quorum and all(map(_is_on_node, finding.own_steps)):
             return Urgency.UNFINISHED
-        return Urgency.OBSTACLE if has_cure else Urgency.UNEXPLAINED
+        return Urgency.OBSTACLE if has_fix else Urgency.UNEXPLAINED
     # Drift may be why a member fails, so it is repaired before anything is investigated.
     unhealthy = {row.name for row in report.rows if not row.observed.healthy}
     is_outage = Trait.OUTAGE in finding.type.traits or (
@@ -52,15 +52,15 @@ def _urgency(finding: Finding, report: Report) -> Urgency:
         and Operation.MOVE in report.situation.under_way
     ):
         return Urgency.OUTAGE  # It has lost its address, and the move gives it the new one.
-    is_silent = finding.type is NO_ANSWER and has_cure and _is_silent(finding.member, report)
+    is_silent = finding.type is NO_ANSWER and has_fix and _is_silent(finding.member, report)
     present = sum(row.observed.is_voter and not _is_silent(row.name, report) for row in report.rows)
     applies = {
         Urgency.SILENT_MAJORITY: is_silent and not report.has_quorum and present < report.quorum,
         Urgency.CAUSE: finding.is_cause,
         Urgency.SILENT_MACHINE: is_silent,
-        Urgency.OUTAGE: is_outage and has_cure,
+        Urgency.OUTAGE: is_outage and has_fix,
         Urgency.UNEXPLAINED_OUTAGE: is_outage,
-        Urgency.OTHER: has_cure,
+        Urgency.OTHER: has_fix,
     }
     return min([finding.type.urgency, *(urgency for urgency in applies if applies[urgency])])
 

@@ -60,19 +60,19 @@ def _of_quorum(rows: tuple[Row, ...], is_up: Callable[[Row], bool]) -> frozenset
     return quorum_troubles(len(voters), up)
 
 
-def ruling_on(remedy: Remedy, situation: Situation, rows: tuple[Row, ...]) -> table.Ruling:
-    """Return the table's ruling on the first step of a remedy."""
+def decision_on(remedy: Remedy, situation: Situation, rows: tuple[Row, ...]) -> table.Decision:
+    """Return the table's decision on the first step of a remedy."""
     asked = table.asked_by(remedy)
     if asked is not Operation.CONTINUE:
-        return table.decide(situation, asked) if asked else table.Ruling()
+        return table.decide(situation, asked) if asked else table.Decision()
     # The update itself brings back the members that it has stopped, and those that wait for others.
     troubles = situation.troubles - _of_quorum(rows, lambda row: row.is_up)
     has_quorum = any(row.observed.healthy for row in rows)
     troubles |= _of_quorum(rows, lambda row: row.is_up or _comes_back(row, has_quorum=has_quorum))
-    cures = [Operation.RAISE_QUOTA] if any(row.awaits_higher_quota for row in rows) else []
-    ruling = table.decide(replace(situation, troubles=troubles), asked, cures)
+    recoveries = [Operation.RAISE_QUOTA] if any(row.awaits_higher_quota for row in rows) else []
+    decision = table.decide(replace(situation, troubles=troubles), asked, recoveries)
     # The remedy has to work while they are down.
-    return table.decide(situation, asked, cures) if ruling.is_refused else ruling
+    return table.decide(situation, asked, recoveries) if decision.is_refused else decision
 
 
 def _comes_back(row: Row, *, has_quorum: bool) -> bool:
@@ -96,28 +96,28 @@ def _is_stopped(row: Row) -> bool:
 def admitted(view: ClusterView) -> Iterator[Finding]:
     """Replace advice that the table does not admit now with the table's own remedy."""
     situation, rows, findings = view.situation, view.rows, list(view.findings)
-    rulings = [_ruling_for(each, situation, rows, findings) for each in findings]
+    decisions = [_decision_for(each, situation, rows, findings) for each in findings]
     curable = [
         each
-        for each, ruling in zip(findings, rulings, strict=True)
-        if each.own_steps and not ruling.is_refused
+        for each, decision in zip(findings, decisions, strict=True)
+        if each.own_steps and not decision.is_refused
     ]
     said: set[Remedy] = set()
-    for finding, ruling in zip(findings, rulings, strict=True):
-        if not ruling.is_refused:
+    for finding, decision in zip(findings, decisions, strict=True):
+        if not decision.is_refused:
             yield finding
             continue
-        is_repeated = ruling.remedy in said
-        said.add(ruling.remedy)
+        is_repeated = decision.remedy in said
+        said.add(decision.remedy)
         if is_repeated and finding.type is NOT_FINISHED:
             continue  # The finding about the whole update has said it.
-        first, *others = ruling.ways
+        first, *others = decision.ways
         if (exact := _by_evidence(first, rows, curable)) is not None:
             first, others = exact, []
         blocked = Text(
             "by the rule {rule}, that cannot be fixed while {reason}",
-            rule=ruling.rule,
-            reason=ruling.reason,
+            rule=decision.rule,
+            reason=decision.reason,
         )
         if is_repeated:
             remedy = Remedy("{blocked}", blocked=blocked, first=first)
@@ -131,9 +131,9 @@ def admitted(view: ClusterView) -> Iterator[Finding]:
         )
 
 
-def _ruling_for(
+def _decision_for(
     finding: Finding, situation: Situation, rows: tuple[Row, ...], findings: list[Finding]
-) -> table.Ruling:
+) -> table.Decision:
     # A trouble does not hold back its own cure.
     situation = replace(situation, troubles=situation.troubles.difference([finding.trouble]))
     match finding.steps:
@@ -141,10 +141,10 @@ def _ruling_for(
             return table.in_trouble(Operation.SHRINK, situation.troubles)  # It needs a quorum.
         case (Edit(), then, *_) if not (finding.is_cause or table.asked_by(finding.remedy)):
             # The table has no rule for this edit, but for the update that applies it.
-            return ruling_on(Remedy("", then=then), situation, rows)
-    ruling = ruling_on(finding.remedy, situation, rows)
-    if ruling.is_refused or Trait.FIXED_BY_RESTART not in finding.type.traits:
-        return ruling
+            return decision_on(Remedy("", then=then), situation, rows)
+    decision = decision_on(finding.remedy, situation, rows)
+    if decision.is_refused or Trait.FIXED_BY_RESTART not in finding.type.traits:
+        return decision
     # The same update first brings back the members that it repairs or lets rejoin.
     back = {each.member for each in findings if each.kind in {RemedyKind.REPAIR, RemedyKind.REJOIN}}
     troubles = situation.troubles - _of_quorum(rows, lambda row: row.is_up)

@@ -10,7 +10,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Self
 
-from etcd_component.plan.delivery import endings
+from etcd_component.plan.delivery import invalidations
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.diagnosis.rejections import (
     HANDSHAKE,
@@ -66,7 +66,7 @@ class TrustChangeWatch:
         cls, plan: ClusterPlan, members: Members, *, restarts: bool, proven: Collection[str]
     ) -> Self:
         """Return the watch over the change of an update."""
-        suffices = partial(endings.pause_suffices, plan)
+        suffices = partial(invalidations.pause_suffices, plan)
         return cls(members, restarts=restarts, proven=proven, pause_suffices=suffices)
 
     def check(self, changed: Sequence[str], unchanged: Sequence[str]) -> None:

@@ -77,5 +77,7 @@ def test_the_one_test_of_the_words_needs_them_too():
 
 
 def test_a_refusal_by_the_table_has_the_name_of_its_row_as_its_code():
-    ruling = table.in_trouble(Operation.RESTART, {Trouble.DISK_FULL})
-    assert code_of(ruling.named("no")) == code_of(ruling.finding("no").problem) == "data-disk-full"
+    decision = table.in_trouble(Operation.RESTART, {Trouble.DISK_FULL})
+    assert (
+        code_of(decision.named("no")) == code_of(decision.finding("no").problem) == "data-disk-full"
+    )

@@ -16,7 +16,7 @@ NO_MESSAGES = {
     "agent/defrag/job.py:_compact": "etcd's error",
     "agent/install/etcdctl.py:install": "the content of a file",
     "agent/member/units/boot_drop_in.py:is_intact": "the content of a file",
-    "agent/probes/ending.py:read": "systemd's log",
+    "agent/probes/last_exit.py:read": "systemd's log",
     "agent/probes/rejections.py:_rejection": "etcd's log",
     "agent/runtime/node_state.py:_before_version_change": "a marker in a file",
     "agent/system/systemd.py:_message": "etcd's log",

@@ -10,7 +10,7 @@ import pytest
 from etcd_component.cli import progress, terminal
 from etcd_component.cli.commands import backups
 from etcd_component.cli.engine import process, run
-from etcd_component.cli.engine.process import PulumiEnding
+from etcd_component.cli.engine.process import PulumiExit
 from etcd_component.cli.engine.report import ProgressReport
 from etcd_component.model import resource_types, summary_mark
 from etcd_component.model.errors import ReportedError
@@ -207,7 +207,7 @@ def test_nothing_else_is_swallowed(printed, event, text):
 
 @pytest.fixture
 def engine(monkeypatch):
-    engine = SimpleNamespace(calls=[], ending=PulumiEnding(0), agrees=True)
+    engine = SimpleNamespace(calls=[], ending=PulumiExit(0), agrees=True)
 
     def start(words, *_):
         engine.calls.append(" ".join(words).replace(" --stack prod", ""))
@@ -234,13 +234,13 @@ def test_nothing_changes_unless_the_preview_is_complete_and_confirmed(engine, co
     engine.agrees = False
     with pytest.raises(ReportedError, match="no changes"):
         run.pulumi(command, "prod")
-    engine.ending = PulumiEnding(0, was_interrupted=True)
+    engine.ending = PulumiExit(0, was_interrupted=True)
     with pytest.raises(ReportedError, match="no changes"):
         run.pulumi(command, "prod", yes=True)
-    engine.ending = PulumiEnding(7)
+    engine.ending = PulumiExit(7)
     assert run.pulumi(command, "prod", yes=True) == 7
     monkeypatch.setattr(run, "_is_interactive", lambda: False)
-    engine.agrees, engine.ending = True, PulumiEnding(0)
+    engine.agrees, engine.ending = True, PulumiExit(0)
     run.pulumi(command, "prod")
     assert not any("--yes" in call for call in engine.calls)
 

@@ -19,7 +19,15 @@ from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
 from tests.unit.helpers.program.recording import NOW, recorded
 from tests.unit.helpers.state.exported import export, record_of, stack_of
 from tests.unit.helpers.state.half_done import begun, exported, interrupted, interrupted_exports
-from tests.unit.helpers.state.operations import BEGUN, CREATED, CURES, EDITS, NAMES, STARTS, update
+from tests.unit.helpers.state.operations import (
+    BEGUN,
+    CREATED,
+    EDITS,
+    NAMES,
+    RECOVERIES,
+    STARTS,
+    update,
+)
 
 REFUSED = {
     Operation.CREATE: {Operation.UPGRADE, Operation.DOWNGRADE},
@@ -106,7 +114,7 @@ def test_generation_of_the_password_that_root_has_cannot_be_lowered():
 def test_each_other_edit_goes_on_or_waits_with_advice_that_works(start, operation):
     model, points, finished = update(start, operation)
     waiting = set()
-    for asked, edit in (EDITS | CURES).items():
+    for asked, edit in (EDITS | RECOVERIES).items():
         for point, state in points.items():
             for problem in conflicts.must_wait(plan_of(state, edit(model))):
                 waiting.add(asked)

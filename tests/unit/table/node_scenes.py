@@ -50,13 +50,15 @@ def stop_at_the_gate(cell, _):
         5, away, quota=8000, desired_quota=wanted, has_full_disk=trouble is Trouble.DISK_FULL
     )
     verdict = gate.decide(view, Op.DEFRAG if cell.asked is Op.DEFRAG else Op.RESTART)
-    return verdict.ruling.named(verdict.reason) if isinstance(verdict, gate.LacksVoter) else verdict
+    return (
+        verdict.decision.named(verdict.reason) if isinstance(verdict, gate.LacksVoter) else verdict
+    )
 
 
 @ON_NODES.of([Trouble.PEER_PORT_CLOSED], Op.RESTART)
 def restart_behind_a_firewall(*_):
     link = links.Link("etcd-2", "10.0.0.2", 2380, links.REJECTED)
-    return reconnect.objection("etcd-1", [link], 2, is_cure=False)
+    return reconnect.objection("etcd-1", [link], 2, is_recovery=False)
 
 
 @ON_NODES.of([Trouble.WRONG_CLOCK], Op.CLAIM)

@@ -53,7 +53,7 @@ __all__ = ["fake", "model", "observation", "previous", "state"]
 SCENES = Scenes()
 EDITS = {
     **operations.EDITS,
-    **operations.CURES,
+    **operations.RECOVERIES,
     Op.ADOPTION: setting(adopt="abc"),
     Op.PATCH_RELEASE: setting(version="3.6.16"),
     Op.CERT_LOGINS: setting(cert_logins=True),

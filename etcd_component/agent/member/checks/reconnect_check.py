@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 def require(
-    instance: Instance, healthy: Sequence[Member], voters: int, *, is_cure: bool = False
+    instance: Instance, healthy: Sequence[Member], voters: int, *, is_recovery: bool = False
 ) -> None:
     """Raises Refusal if new connections to the other, `healthy` voters fail twice in a row."""
     peers = [Peer(each.label, each.peer_url) for each in healthy]
@@ -26,7 +26,7 @@ def require(
 
     def look() -> str:
         found = network.links_to(instance.paths, peers)
-        return objection(instance.name, found, voters, is_cure=is_cure)
+        return objection(instance.name, found, voters, is_recovery=is_recovery)
 
     if look() and (reason := look()):
         refuse(reason)

@@ -73,18 +73,18 @@ def pass_gate(
     while next(remaining, None) is not None:
         doing("checking the other members before the restart")
         view = turn.look(partial(_view_with_reconnect_check, instance, session), _is_open)
-        decision = decide(view)
-        if isinstance(decision, Pass):
-            _treat_learners(instance, session, decision)
-            for fault in decision.absent_voters:
+        result = decide(view)
+        if isinstance(result, Pass):
+            _treat_learners(instance, session, result)
+            for fault in result.absent_voters:
                 warn(f"{instance.name}: the higher quota is rolled out although {fault}")
-            return decision
+            return result
         if not systemd.is_active(unit or paths.unit):
             return None
         may_disarm = view.is_full and not view.has_full_disk
-        if isinstance(decision, LacksSpace) and not (may_disarm and _disarms(session, view)):
-            refuse(f"{instance.name} is not restarted: " + decision.reason)
-        reason = decision.reason
+        if isinstance(result, LacksSpace) and not (may_disarm and _disarms(session, view)):
+            refuse(f"{instance.name} is not restarted: " + result.reason)
+        reason = result.reason
         # A member gives no status while it is defragmented, which may take longer than the gate.
         if defrag_wait.await_defragmentation(session.client, view.listed, run.waits.busy):
             remaining = attempts(run.waits.gate, _PAUSE)
@@ -99,11 +99,11 @@ def pass_gate(
         up=UP,
         lost=Edit("etcd_lost", True),
     )
-    if not isinstance(decision, LacksVoter):
+    if not isinstance(result, LacksVoter):
         raise Symptom(message, fix)
     is_silent = any(each.is_voter and each.error for each in view.others or ())
     scope = CauseScope.NETWORK if is_silent else CauseScope.ANY
-    raise Symptom(message, decision.ruling.named(fix), scope=scope)
+    raise Symptom(message, result.decision.named(fix), scope=scope)
 
 
 def _view_with_reconnect_check(instance: Instance, session: Session) -> View:
@@ -119,7 +119,7 @@ def _view_with_reconnect_check(instance: Instance, session: Session) -> View:
     if _is_open(view):
         others = [each for each in view.others or () if each.is_voter]
         healthy = [each.listed for each in others if each.listed and not each.error]
-        reconnect_check.require(instance, healthy, len(others) + 1, is_cure=view.raises_quota)
+        reconnect_check.require(instance, healthy, len(others) + 1, is_recovery=view.raises_quota)
     return view
 
 
@@ -155,17 +155,17 @@ def await_others(run: Run, instance: Instance, client: EtcdClient, turn: Turn, v
     next_start.require_none(instance, next_start.in_data(instance))
     for _ in attempts(run.waits.gate, _PAUSE):
         waiting = turn.look(not_ready, lambda names: not names)
-        ruling = table.in_trouble(Operation.RESTART, {Trouble.VOTER_AWAY} if waiting else ())
-        if not ruling.is_refused:
+        decision = table.in_trouble(Operation.RESTART, {Trouble.VOTER_AWAY} if waiting else ())
+        if not decision.is_refused:
             return
     message = Coded(
-        ruling.rule,
+        decision.rule,
         "{name} is not {verb}, because the cluster could lose its quorum; not ready: {waiting}",
         name=instance.name,
         verb=verb,
         waiting=", ".join(waiting),
     )
-    raise Symptom(message, ruling.named("Fix that and run this again"), scope=CauseScope.UNKNOWN)
+    raise Symptom(message, decision.named("Fix that and run this again"), scope=CauseScope.UNKNOWN)
 
 
 def view_of(instance: Instance, session: Session, down: Collection[int] = ()) -> View:

@@ -83,8 +83,8 @@ def _is_ended_by_hand_back(operation: Operation, situation: Situation) -> bool:
     """Tell whether the update needs a member that the former tool has again."""
     if operation is Operation.SHRINK:
         return False  # Members that joined after the adoption have to leave first.
-    ruling = table.during(Operation.HAND_BACK, operation, is_irreversible=True)
-    return Operation.HAND_BACK in situation.irreversible and ruling.is_refused
+    decision = table.during(Operation.HAND_BACK, operation, is_irreversible=True)
+    return Operation.HAND_BACK in situation.irreversible and decision.is_refused
 
 
 def _update(
@@ -139,19 +139,22 @@ def _destroy(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
         declare = Manual(Action.UNDO_EDIT, "declare it again if it was deleted")
         keep = Remedy("to keep the cluster, {declare}, and run {up}", declare=declare, up=UP)
     has_quorum = any(row.observed.healthy for row in rows)
-    found, ruling = cluster.remains, table.decide(cluster.situation, Operation.REVERT)
-    if found and (ruling.is_refused or not has_quorum):
+    found, decision = cluster.remains, table.decide(cluster.situation, Operation.REVERT)
+    if found and (decision.is_refused or not has_quorum):
         problem += f", and {found.loss}"
         recovery = erased_members.data_recovery(found, shares_stack=cluster.shares_stack)
-        if ruling.is_refused:
+        if decision.is_refused:
             # The recovery finishes the destroy too, once the last copy of the data is safe.
             return Finding(type_, problem, recovery)
         # A plain destroy gets this far only after all nodes have agreed, so it is to be finished.
         has_data = found.kept is erased_members.Kept.DATA
         return Finding(type_, problem, finish, alternative=keep if has_data else recovery)
-    if ruling.is_refused:
+    if decision.is_refused:
         return Finding(
-            type_, f"{problem}; no update can continue: {ruling.reason}", _ADOPT, alternative=finish
+            type_,
+            f"{problem}; no update can continue: {decision.reason}",
+            _ADOPT,
+            alternative=finish,
         )
     declared = [row for row in rows if row.declared]
     removed = [row.name for row in declared if _is_uninstalled(row)]

@@ -10,7 +10,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from etcd_component.agent.probes import data_disk, ending, etcd_process, flushes, runner, survey
+from etcd_component.agent.probes import data_disk, etcd_process, flushes, last_exit, runner, survey
 from etcd_component.agent.probes.target import ProbeTarget
 from etcd_component.agent.report import facts
 from etcd_component.agent.runtime import formats, frame
@@ -291,8 +291,8 @@ AGAIN = [
         (["etcd.service: Deactivated successfully."], "status 0 or on a signal such as TERM"),
     ],
 )
-def test_the_last_ending_is_read_from_the_journal(messages, expected):
-    assert str(ending.read([(5, each) for each in messages], 8)).endswith(f"{expected}, 3 s ago")
+def test_the_last_exit_is_read_from_the_journal(messages, expected):
+    assert str(last_exit.read([(5, each) for each in messages], 8)).endswith(f"{expected}, 3 s ago")
 
 
 @pytest.mark.parametrize(
@@ -309,7 +309,7 @@ def test_an_error_counts_only_while_etcd_fails(
     target, machine, monkeypatch, active, sub, age, counts
 ):
     machine.unit = replace(machine.unit, active=active, sub=sub, restarts=1)
-    monkeypatch.setattr(ending, "time", SimpleNamespace(monotonic=lambda: age))
+    monkeypatch.setattr(last_exit, "time", SimpleNamespace(monotonic=lambda: age))
     monkeypatch.setattr(systemd, "events", lambda _: [(0, KILLED)])
     monkeypatch.setattr(systemd, "journal", lambda *_, **__: "panic: too many open files")
-    assert bool(ending.look(target).last_words) == counts
+    assert bool(last_exit.look(target).last_words) == counts

@@ -12,7 +12,7 @@ from etcd_component.agent.runtime import frame
 from etcd_component.agent.system import systemd
 from etcd_component.etcd_api.errors import AnswerTimeout, PermissionDenied
 from etcd_component.shared.diagnosis.links import Network
-from etcd_component.shared.diagnosis.machine_readings import EtcdEnding, Flushes
+from etcd_component.shared.diagnosis.machine_readings import EtcdExit, Flushes
 from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
 from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.command_lines import ROLLOUT, events, start
@@ -60,7 +60,7 @@ def test_only_the_network_explains_a_voter_that_does_not_answer(etcd):
     ],
 )
 def test_a_firewall_does_not_explain_a_crash_on_the_machine(etcd, words, is_blamed):
-    ending = EtcdEnding(last_words=words)
+    ending = EtcdExit(last_words=words)
     survey.PROBES.update(ending=lambda _: ending, network=lambda _: Network(REJECTED_LINKS))
     run = Mock(options=Mock(peers=""))
     with pytest.raises(Refusal, match="does not become ready") as raised:

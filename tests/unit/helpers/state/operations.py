@@ -25,7 +25,7 @@ EDITS = {
     Operation.REJOIN: host(2, rejoin=1),
     Operation.RESTORE: setting(restore=Restore(1, "etcd-1", survivor="etcd-1")),
 }
-CURES = {
+RECOVERIES = {
     Operation.RAISE_QUOTA: setting(quota_bytes=2 * CREATED.settings.quota_bytes),
     Operation.REMOVE_LOST: host(3, lost=True),
 }

@@ -67,7 +67,9 @@ def of_deletions(previous, login):
         (cluster(3), (0, "0\n", ""), ""),
     ],
 )
-def test_the_cure_of_another_member_is_not_refused(monkeypatch, previous, model, answer, expected):
+def test_the_recovery_of_another_member_is_not_refused(
+    monkeypatch, previous, model, answer, expected
+):
     monkeypatch.setattr(client, "run_once", lambda *_: answer)
     assert outcome(model, previous) == expected
     assert outcome(model, previous, may_refuse=False) == (expected and "warning")
@@ -103,7 +105,7 @@ def test_a_deletion_gets_the_fix_for_sudo_unless_another_login_works(monkeypatch
         (edited(2, rejoin=1), False, True, False),
     ],
 )
-def test_a_deletion_that_would_fail_lets_a_cure_run_first(
+def test_a_deletion_that_would_fail_lets_a_recovery_run_first(
     monkeypatch, previous, model, is_preview, is_whole, only_warns
 ):
     line = Mock(is_whole_update=is_whole, is_on=lambda _: False, replaced=())

@@ -15,7 +15,7 @@ from etcd_component.advice.database_servers import AFTER_LEADER
 from etcd_component.model import Permission, Restore, User
 from etcd_component.observe.clients import client_servers
 from etcd_component.plan.checks import CheckStage, checked
-from etcd_component.plan.delivery import early_edits, endings, lockouts
+from etcd_component.plan.delivery import early_edits, invalidations, lockouts
 from etcd_component.plan.patroni import known_members
 from etcd_component.preview.changes import deliveries
 from etcd_component.preview.changes.clients import connection_resets, notices
@@ -191,7 +191,7 @@ def test_a_scope_without_hosts_keeps_its_guard():
         (SIGNED, {**REMOVED, "restore": Restore(1, file="/old.db")}),
     ],
 )
-def test_a_cure_or_an_edit_that_ends_nothing_looks_at_no_server(before, after):
+def test_a_recovery_or_an_edit_that_ends_nothing_looks_at_no_server(before, after):
     stack = review(hosted(**after), **before)
     assert not stack.observed.servers
     assert not re.search(HAND_WORK, advice(stack))
@@ -311,7 +311,9 @@ def test_only_an_acceptance_takes_the_login_of_hosts_away(clients):
 
 
 def test_a_pause_does_not_excuse_a_ca_that_goes_with_the_hosts():
-    assert not endings.pause_suffices(*review(used(**REMOVED), **SIGNED).clusters, "/pg/main/")
+    assert not invalidations.pause_suffices(
+        *review(used(**REMOVED), **SIGNED).clusters, "/pg/main/"
+    )
 
 
 def test_other_waivers_of_a_pause_stay():
@@ -319,10 +321,10 @@ def test_other_waivers_of_a_pause_stay():
     assert not refusal(review(with_all(hosted(), client_port=2389), paused))
     assert not refusal(review(edited(password_generation=2, delivery=None), paused, clients=(PG,)))
     (plan,) = rotation(SIGNED, REMOVED, others=(COPIED,)).clusters
-    assert endings.pause_suffices(plan, "/pg/other/")
-    assert not endings.pause_suffices(plan, "/pg/main/")
+    assert invalidations.pause_suffices(plan, "/pg/other/")
+    assert not invalidations.pause_suffices(plan, "/pg/main/")
     (plan,) = review(hosted(options={"tls-min-version": "TLS1.3"})).clusters
-    assert endings.pause_suffices(plan, "/pg/main/")
+    assert invalidations.pause_suffices(plan, "/pg/main/")
 
 
 def locked_out(second, before=HOSTED, accepted="main", **edit):
@@ -417,7 +419,7 @@ def test_the_preview_finds_an_overwritten_file_on_a_recorded_server(monkeypatch)
     assert f"to correct /p.yml; Patroni is reloaded on {SECOND}, which also applies" in text
 
 
-def test_the_preview_of_a_cure_looks_at_no_server(monkeypatch):
+def test_the_preview_of_a_recovery_looks_at_no_server(monkeypatch):
     monkeypatch.setattr(client_servers, "visit", lambda *_: [DOWN])
     assert client_servers.PreviewLook(review(hosted())).seen()
     assert not client_servers.PreviewLook(review(hosted(quota_bytes=1 << 36))).seen()

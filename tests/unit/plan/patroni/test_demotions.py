@@ -1,4 +1,4 @@
-"""A pause, an accepted demotion and every cure pass the guard of Patroni's primaries."""
+"""A pause, an accepted demotion and every recovery pass the guard of Patroni's primaries."""
 
 from copy import deepcopy
 from dataclasses import replace
@@ -136,11 +136,11 @@ def test_a_release_that_was_read_is_not_left_to_the_reader():
         (READ_ONLY, used()),
     ],
 )
-def test_a_cure_is_not_refused(before, after):
+def test_a_recovery_is_not_refused(before, after):
     assert verdict(planned(before, after, OLD)) != CERTAIN
 
 
-def test_a_cure_does_not_excuse_another_edit():
+def test_a_recovery_does_not_excuse_another_edit():
     stack = planned(used(), setting(quota_bytes=2**34)(ROTATED))
     assert "Without this edit, the higher quota can go ahead at once" in said(stack)
 

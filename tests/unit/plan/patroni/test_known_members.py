@@ -59,7 +59,7 @@ def test_the_only_known_member_stays_until_another_is_old_enough(change):
     assert not announced(after, reading=ScopesReading())
 
 
-def test_the_words_of_a_wait_and_of_a_cure_without_one():
+def test_the_words_of_a_wait_and_of_a_recovery_without_one():
     reason = (
         "Patroni in scope main may not know etcd-2 and etcd-3 yet. It takes up to 330 s to learn of"
         " a member (10 x ttl, at least 300 s, plus three cycles), and without one it loses its"
@@ -149,7 +149,7 @@ def test_it_does_not_wait_for_a_scope_that_is_given_up_stopped_or_not_expected()
         (WITHOUT_FIRST, ()),
     ],
 )
-def test_a_cure_goes_ahead_with_a_warning(after, serving):
+def test_a_recovery_goes_ahead_with_a_warning(after, serving):
     found = announced(after, second=replace(YOUNG, serving=serving), third=None)
     assert Code("departure-without-wait") in found
     assert waits() not in found
@@ -167,5 +167,5 @@ def test_a_higher_quota_hurries_a_new_address_only_if_the_database_is_full():
     assert waits() not in announced(both, second=replace(YOUNG, is_full=True))
 
 
-def test_a_removal_still_waits_after_a_cure_in_the_same_update():
+def test_a_removal_still_waits_after_a_recovery_in_the_same_update():
     assert waits(subject="the removal of etcd-1") in announced(of_members(2, 3, **MORE_QUOTA))

@@ -136,8 +136,8 @@ OTHER_ROWS = {
     table.RETURNING_LOGIN: "Patroni cannot log in by certificate",
     table.UNKNOWN_CERTIFICATES: "Patroni cannot log in by certificate",
     table.LOST_ACCESS: "only follows other edits",
-    table.RESTORE: "is a cure",
-    table.EXPIRED_CA: "is a cure",
+    table.RESTORE: "is a recovery",
+    table.EXPIRED_CA: "is a recovery",
 }
 CLASSIFIED = {
     "judged": """cluster seq adopt port listen_address version election_timeout options auth roles

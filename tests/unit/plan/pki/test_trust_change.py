@@ -37,7 +37,7 @@ def change(state, settings):
         (EXPIRED, {**OTHER, **NARROW}),
     ],
 )
-def test_an_ordinary_edit_or_a_cure_is_not_watched(before, after):
+def test_an_ordinary_edit_or_a_recovery_is_not_watched(before, after):
     assert change(parse(exported(cluster(3, **before))), after) == ((), ())
 
 

@@ -264,7 +264,7 @@ def test_neither_does_one_that_was_started_with_another_etcd(world):
         {"size": 2},
     ],
 )
-def test_a_cure_waits_for_no_server_and_says_so(world, changes):
+def test_a_recovery_waits_for_no_server_and_says_so(world, changes):
     world.down = {"etcd-3"}
     assert (review(edit(**changes)), world.visits) == (UNCHECKED, [])
 
@@ -279,7 +279,7 @@ def test_neither_does_an_expired_ca(world):
     ("alarms", "reading"),
     [({"NOSPACE"}, {}), (None, {}), ((), {"is_stale": True}), ((), {"error": "timed out"})],
 )
-def test_a_higher_quota_is_a_cure_unless_etcd_is_seen_to_take_writes(world, alarms, reading):
+def test_a_higher_quota_is_a_recovery_unless_etcd_is_seen_to_take_writes(world, alarms, reading):
     world.program = {"is_foreign": True}
     assert review(edit(**QUOTA)) == REFUSED
     world.keys, world.visits = PatroniView(replace(world.read(), **reading), alarms=alarms), []
@@ -292,13 +292,13 @@ def test_a_restart_that_may_bring_back_a_member_is_not_refused(world):
 
 
 @pytest.mark.parametrize(("target", "result"), [("etcd-1-rollout", REFUSED), ("etcd-*", [])])
-def test_a_limited_run_is_a_cure_only_if_it_reaches_that_member(world, target, result):
+def test_a_limited_run_is_a_recovery_only_if_it_reaches_that_member(world, target, result):
     world.down = {"etcd-3"}
     assert review(in_run(edit(**RESTART), is_limited=True, targets=(f"**::{target}",))) == result
 
 
 @pytest.mark.parametrize(("down", "loaded"), [(set(), WRONG), ({"etcd-3"}, RIGHT)])
-def test_a_cure_reloads_the_primary_although_a_replica_fails(world, down, loaded):
+def test_a_recovery_reloads_the_primary_although_a_replica_fails(world, down, loaded):
     world.down, world.machines[REPLICA] = down, replace(world.primary, ignores_reload=True)
     assert (review(edit(**RESTART)), world.primary.loaded) == (LEFT if down else REFUSED, loaded)
 

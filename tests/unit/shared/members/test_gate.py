@@ -248,7 +248,7 @@ def test_member_whose_disk_is_full_is_not_stopped_since_it_would_not_start_again
     ("voters", "away", "goes_on"),
     [(2, 0, True), (3, 1, False), (4, 1, False), (5, 1, True), (5, 2, False), (7, 2, True)],
 )
-def test_a_cure_needs_a_quorum_of_the_others_and_a_restart_all_of_them(
+def test_a_recovery_needs_a_quorum_of_the_others_and_a_restart_all_of_them(
     voters: int, away: int, goes_on: bool
 ) -> None:
     same = with_voters_away(voters, away, quota=8000, desired_quota=8000)
@@ -259,7 +259,7 @@ def test_a_cure_needs_a_quorum_of_the_others_and_a_restart_all_of_them(
     assert isinstance(decide(replace(same, alarms=())), Refuse) is bool(away)
 
 
-def test_a_learner_does_not_count_for_the_quorum_of_a_cure() -> None:
+def test_a_learner_does_not_count_for_the_quorum_of_a_recovery() -> None:
     view = with_voters_away(5, 1, own=member(1, is_learner=True))
     assert isinstance(decide(view, Operation.DEFRAG), Refuse)
 

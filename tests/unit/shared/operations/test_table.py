@@ -78,9 +78,9 @@ def assert_leads_to(asked, situation, seen):
     if (asked, situation) in seen:
         return
     seen.add((asked, situation))
-    ruling = table.decide(situation, asked)
-    assert bool(ruling.ways) == bool(ruling.reason) == ruling.is_refused, (situation, asked)
-    for way in ruling.ways:
+    decision = table.decide(situation, asked)
+    assert bool(decision.ways) == bool(decision.reason) == decision.is_refused, (situation, asked)
+    for way in decision.ways:
         operation = table.asked_by(way)
         assert not (operation and table.decide(situation, operation).is_refused), (situation, way)
         # Nothing is ever added to a situation, so a change is progress.
@@ -130,11 +130,11 @@ def test_a_higher_quota_is_open_in_every_phase(half_done, alarm, healthy):
 @pytest.mark.parametrize("half_done", HALF_DONE)
 def test_a_lost_member_is_removed_in_every_phase(half_done):
     situation = replace(HALF_DONE[half_done], troubles=quorum_troubles(3, 2) | NOSPACE)
-    ruling = table.decide(situation, Operation.REMOVE_LOST)
+    decision = table.decide(situation, Operation.REMOVE_LOST)
     if half_done == "adoption":
-        assert "`etcdctl member remove`" in ruling.remedy
+        assert "`etcdctl member remove`" in decision.remedy
     else:
-        assert not ruling.is_refused
+        assert not decision.is_refused
 
 
 @pytest.mark.parametrize("asked", [Operation.DEFRAG, Operation.RAISE_QUOTA])

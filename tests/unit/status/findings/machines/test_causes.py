@@ -11,7 +11,7 @@ from etcd_component.shared.diagnosis.machine_readings import (
     SIGNALLED,
     Clock,
     DataDisk,
-    EtcdEnding,
+    EtcdExit,
     EtcdProcess,
     Flushes,
 )
@@ -39,9 +39,9 @@ def silent(three, **facts):
     [
         ("disk-hangs", Readings(data_disk=DataDisk(silence=5), flushes=Flushes(blocked=4))),
         ("disk-errors", Readings(data_disk=DataDisk(error="Stale file handle"))),
-        ("disk-errors", Readings(ending=EtcdEnding(last_words="sync: input/output error"))),
+        ("disk-errors", Readings(ending=EtcdExit(last_words="sync: input/output error"))),
         ("disk-read-only", Readings(data_disk=DataDisk(read_only="/data"))),
-        ("disk-quota", Readings(ending=EtcdEnding(last_words="disk quota exceeded"))),
+        ("disk-quota", Readings(ending=EtcdExit(last_words="disk quota exceeded"))),
         ("disk-slow", Readings(flushes=Flushes(2, 1))),
         ("disk-slow", Readings(flushes=Flushes(blocked=1))),
         (
@@ -50,12 +50,12 @@ def silent(three, **facts):
         ),
         ("etcd-suspended", Readings(process=EtcdProcess(is_frozen=True))),
         ("open-files", Readings(process=EtcdProcess(open_files=95, file_limit=245))),
-        ("open-files", Readings(ending=EtcdEnding(last_words="too many open files"))),
+        ("open-files", Readings(ending=EtcdExit(last_words="too many open files"))),
         ("out-of-memory", Readings(process=EtcdProcess(memory=95, memory_limit=100))),
-        ("out-of-memory", Readings(ending=EtcdEnding(OUT_OF_MEMORY))),
-        ("out-of-memory", Readings(ending=EtcdEnding(last_words="fatal error: out of memory"))),
-        ("open-files", Readings(ending=EtcdEnding(last_words="file descriptor limit of etcd"))),
-        ("start-limit", Readings(ending=EtcdEnding(hit_start_limit=True))),
+        ("out-of-memory", Readings(ending=EtcdExit(OUT_OF_MEMORY))),
+        ("out-of-memory", Readings(ending=EtcdExit(last_words="fatal error: out of memory"))),
+        ("open-files", Readings(ending=EtcdExit(last_words="file descriptor limit of etcd"))),
+        ("start-limit", Readings(ending=EtcdExit(hit_start_limit=True))),
     ],
 )
 def test_the_cause_comes_first_and_alone_has_steps(three, key, seen):
@@ -78,8 +78,8 @@ def test_the_cause_comes_first_and_alone_has_steps(three, key, seen):
             ),
             [],
         ),
-        (Readings(ending=EtcdEnding(OUT_OF_MEMORY, age=3599, is_overcome=True)), ["etcd-killed"]),
-        (Readings(ending=EtcdEnding(SIGNALLED, age=3600, is_overcome=True)), []),
+        (Readings(ending=EtcdExit(OUT_OF_MEMORY, age=3599, is_overcome=True)), ["etcd-killed"]),
+        (Readings(ending=EtcdExit(SIGNALLED, age=3600, is_overcome=True)), []),
         (Readings((Unknown("flushes", "late"),)), ["not-probed"]),
     ],
 )
@@ -112,7 +112,7 @@ def test_nothing_is_concluded_from_a_part_that_is_unknown(three, part, default, 
 
 
 def test_a_unit_that_is_down_says_how_it_ended_and_needs_its_journal_for_a_repair(three):
-    seen = Readings((Unknown("journal", "late"),), ending=EtcdEnding(SIGNALLED, "KILL", 4))
+    seen = Readings((Unknown("journal", "late"),), ending=EtcdExit(SIGNALLED, "KILL", 4))
     (down,) = (
         each
         for each in silent(three, unit="failed", readings=seen).findings

@@ -158,7 +158,7 @@ def test_preview_predicts_the_refused_restart(observation, predict):
 
 
 @pytest.mark.parametrize(
-    ("outcomes", "is_cure", "restarts"),
+    ("outcomes", "is_recovery", "restarts"),
     [
         ((links.OPEN, links.DROPPED), False, False),
         ((links.OPEN, links.DROPPED), True, True),
@@ -168,14 +168,14 @@ def test_preview_predicts_the_refused_restart(observation, predict):
         ((links.TLS_FAILED, links.TLS_FAILED), False, True),
     ],
 )
-def test_restart_needs_all_links_and_a_cure_a_quorum(outcomes, is_cure, restarts):
+def test_restart_needs_all_links_and_a_recovery_a_quorum(outcomes, is_recovery, restarts):
     found = [link(seq, outcome=each) for seq, each in enumerate(outcomes, 2)]
-    assert (not reconnect.objection("etcd-1", found, 3, is_cure=is_cure)) is restarts
+    assert (not reconnect.objection("etcd-1", found, 3, is_recovery=is_recovery)) is restarts
 
 
 def test_large_packets_to_a_port_without_a_listener_stop_no_restart():
     found = [link(2), link(3, outcome=links.REFUSED, loses_large_packets=True)]
-    assert not reconnect.objection("etcd-1", found, 3, is_cure=False)
+    assert not reconnect.objection("etcd-1", found, 3, is_recovery=False)
 
 
 @pytest.mark.parametrize(("done", "is_refused"), [((1,), True), ((1, 2), False)])

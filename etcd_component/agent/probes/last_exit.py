@@ -14,7 +14,7 @@ from etcd_component.shared.diagnosis.machine_readings import (
     OUT_OF_MEMORY,
     SIGNALLED,
     STOPPED,
-    EtcdEnding,
+    EtcdExit,
 )
 
 if TYPE_CHECKING:
@@ -30,49 +30,49 @@ _SYSTEMDS_OWN = 200
 """From this exit status on, systemd could not start the program, and the name says why."""
 
 
-def look(target: ProbeTarget) -> EtcdEnding:
-    """The last ending of an etcd that is down, or that systemd has restarted by itself."""
+def look(target: ProbeTarget) -> EtcdExit:
+    """The last exit of an etcd that is down, or that systemd has restarted by itself."""
     name = target.paths.unit
     unit = systemd.known(name) if target.is_member else None
     if unit is None or (unit.is_active and not unit.restarts):
-        return EtcdEnding()
-    ending = read(systemd.events(name), time.monotonic())
-    is_new_process = unit.is_starting and (ending.age >= _SETTLED or not unit.restarts)
+        return EtcdExit()
+    last = read(systemd.events(name), time.monotonic())
+    is_new_process = unit.is_starting and (last.age >= _SETTLED or not unit.restarts)
     if unit.is_active or is_new_process:
-        return replace(ending, is_overcome=True) if unit.restarts else EtcdEnding()
+        return replace(last, is_overcome=True) if unit.restarts else EtcdExit()
     # The errors of an etcd that was stopped since may be cured by now.
     last_words = "" if unit.active == "inactive" else crash.in_journal(name).text
-    hit_start_limit = ending.hit_start_limit and unit.active == "failed"
-    return replace(ending, last_words=last_words, hit_start_limit=hit_start_limit, unit=name)
+    hit_start_limit = last.hit_start_limit and unit.active == "failed"
+    return replace(last, last_words=last_words, hit_start_limit=hit_start_limit, unit=name)
 
 
-def read(events: Iterable[tuple[float, str]], now: float) -> EtcdEnding:
-    """The last ending in systemd's messages about a unit, which come with their times."""
-    ending, is_requested, is_automatic = EtcdEnding(), False, False
+def read(events: Iterable[tuple[float, str]], now: float) -> EtcdExit:
+    """The last exit in systemd's messages about a unit, which come with their times."""
+    last, is_requested, is_automatic = EtcdExit(), False, False
     for when, message in events:
         age = int(now - when)
         if message.startswith("Starting "):
             is_requested = is_automatic = False
-            ending = replace(ending, hit_start_limit=False)
+            last = replace(last, hit_start_limit=False)
         elif "Scheduled restart job" in message:
             is_automatic = True
         elif "Start request repeated too quickly" in message:
-            ending = replace(ending, hit_start_limit=True)
+            last = replace(last, hit_start_limit=True)
         elif is_automatic or is_requested:
             continue  # A restart logs a stop too, and a stop may end with a signal.
         elif message.startswith(("Stopping ", "Stopped ")):
-            ending, is_requested = EtcdEnding(STOPPED, age=age), True
+            last, is_requested = EtcdExit(STOPPED, age=age), True
         elif "result 'oom-kill'" in message:
-            ending = EtcdEnding(OUT_OF_MEMORY, age=age)
+            last = EtcdExit(OUT_OF_MEMORY, age=age)
         elif exited := _EXIT.search(message):
             code, number, name = exited.groups()
             status = f"{number}/{name}" if int(number) >= _SYSTEMDS_OWN else number
-            ending = (
-                EtcdEnding(EXITED, status, age)
+            last = (
+                EtcdExit(EXITED, status, age)
                 if code == "exited"
-                else EtcdEnding(SIGNALLED, name, age)
+                else EtcdExit(SIGNALLED, name, age)
             )
         elif _SUCCESS.search(message):
             # systemd logs nothing else about these, and does not start etcd again.
-            ending = EtcdEnding(EXITED, "0 or on a signal such as TERM", age)
-    return ending
+            last = EtcdExit(EXITED, "0 or on a signal such as TERM", age)
+    return last

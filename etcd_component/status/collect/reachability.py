@@ -23,7 +23,7 @@ def with_silent_machines(facts: Mapping[str, Facts | str]) -> dict[str, Facts | 
     return settled
 
 
-def witnesses(name: str, facts: Mapping[str, Facts | str]) -> tuple[str, ...]:
+def peers_reaching(name: str, facts: Mapping[str, Facts | str]) -> tuple[str, ...]:
     """Return the other instances whose nodes have just connected to a port of this member."""
     return tuple(
         other

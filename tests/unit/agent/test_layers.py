@@ -23,18 +23,18 @@ LAYERS = (
     "restore",
     "lifecycle monitor",
 )
-FLOOR = {room: number for number, layer in enumerate(LAYERS) for room in layer.split()}
+LAYER_OF = {folder: number for number, layer in enumerate(LAYERS) for folder in layer.split()}
 
 
-def test_every_module_is_in_a_room_with_a_layer():
+def test_every_module_is_in_a_folder_with_a_layer():
     names = {file.relative_to(AGENT).parts[0] for file in AGENT.rglob("*.py")}
-    assert names == {*FLOOR, "__init__.py", "__main__.py", "commands.py"}
+    assert names == {*LAYER_OF, "__init__.py", "__main__.py", "commands.py"}
 
 
-@pytest.mark.parametrize("room", FLOOR)
-def test_an_import_points_down(room):
-    allowed = {room, *(other for other in FLOOR if FLOOR[other] < FLOOR[room])}
-    for file in (AGENT / room).rglob("*.py"):
+@pytest.mark.parametrize("folder", LAYER_OF)
+def test_an_import_points_down(folder):
+    allowed = {folder, *(other for other in LAYER_OF if LAYER_OF[other] < LAYER_OF[folder])}
+    for file in (AGENT / folder).rglob("*.py"):
         for name in imports(file):
             if name.startswith(PREFIX):
                 assert name.split(".")[2] in allowed, f"{file} imports {name}"

@@ -15,7 +15,7 @@ from etcd_component.shared.protocol.delivery import FoundSettings
 
 
 @dataclass(frozen=True, slots=True)
-class Ending:
+class Invalidation:
     """One such edit, and what it needs on the servers of clients."""
 
     event: str
@@ -32,14 +32,14 @@ class Ending:
 
 
 def may_wait(plan: ClusterPlan) -> bool:
-    """Tell whether the review has servers to look at, and would delay no cure by that."""
-    is_cure = (
+    """Tell whether the review has servers to look at, and would delay no recovery by that."""
+    is_recovery = (
         plan.restore or plan.abandoned_restore or plan.unfinished_destroy or plan.pki.expired_ca
     )
-    return bool(plan.delivery.clients) and plan.mode is Mode.UPDATE and not is_cure
+    return bool(plan.delivery.clients) and plan.mode is Mode.UPDATE and not is_recovery
 
 
-def planned(plan: ClusterPlan) -> list[Ending]:
+def planned(plan: ClusterPlan) -> list[Invalidation]:
     """Return those of an update. The renewal of a CA is none, because former files still work."""
     # That edit has its own refusal, and no file on a server would lift it.
     if not may_wait(plan) or ca_rotation.skips_steps(plan):
@@ -66,12 +66,12 @@ def _in_use(plan: ClusterPlan) -> tuple[Client, ...]:
     return tuple(c for c in clients if c.kind == PATRONI or c.name in known or rotations.to(c.name))
 
 
-def _of_signer(plan: ClusterPlan) -> Iterator[Ending]:
+def _of_signer(plan: ClusterPlan) -> Iterator[Invalidation]:
     signer = plan.cluster.settings.signer
     ca = certificates.first(plan.pki.trust.pems[signer])
     installed = (trust_change.installed_certificate(plan, each) for each in plan.staying)
     if ca and plan.pki.trust.changes_signer:
-        yield Ending(
+        yield Invalidation(
             f"CA {signer} begins to sign",
             Successor.TRUST,
             lambda seen: any(map(ca.is_same_ca, certificates.parse(seen.ca))),
@@ -80,7 +80,7 @@ def _of_signer(plan: ClusterPlan) -> Iterator[Ending]:
         )
 
 
-def _of_removed_cas(plan: ClusterPlan) -> Iterator[Ending]:
+def _of_removed_cas(plan: ClusterPlan) -> Iterator[Invalidation]:
     previous, trust = plan.previous, plan.pki.trust
     staying = certificates.parse("\n".join(trust.pems.values()))
 
@@ -94,7 +94,7 @@ def _of_removed_cas(plan: ClusterPlan) -> Iterator[Ending]:
 
     if trust.removed:
         bundles = filter(None, (previous.of(each.name).pki.get("ca.crt") for each in plan.staying))
-        yield Ending(
+        yield Invalidation(
             f"CA {join_words(map(str, trust.removed))} is removed",
             Successor.CERTIFICATE,
             spares,
@@ -103,14 +103,14 @@ def _of_removed_cas(plan: ClusterPlan) -> Iterator[Ending]:
         )
 
 
-def _of_revocations(plan: ClusterPlan) -> Iterator[Ending]:
+def _of_revocations(plan: ClusterPlan) -> Iterator[Invalidation]:
     """A certificate that the stack has not issued may be the one that Patroni had before."""
     if not (revoked := coverage.revoked_at_once(plan)):
         return
     holders, numbers = {*revoked.values()}, {int(each, 16) for each in revoked}
     keeping = [name for each, name in coverage.kept_certificates(plan).items() if each in revoked]
     labels = {label for each in plan.staying for label in plan.previous.of(each.name).revoked or ()}
-    yield Ending(
+    yield Invalidation(
         "certificates are revoked",
         Successor.CERTIFICATE,
         lambda seen: seen.serial not in numbers,
