@@ -3,19 +3,23 @@
 A comment before a code block says what the block is:
 
 - `<!-- run -->`: commands, one a line, without a prompt, so that they can be copied
-- `<!-- output -->`: what the commands of the block before print; `...` stands for lines left out
+- `<!-- output -->`: what the commands of the block before print; `...` stands for what is left out
 - `<!-- file PATH -->`: the content of a file
 - `<!-- edit PATH -->`: lines to add to `vars` of a stack file, instead of those with the same name
+
+With `<!-- check NAME -->` above `<!-- run -->`, the commands also run before the block that
+precedes them, and must not print their output there.
 """
 
 from __future__ import annotations
 
+import itertools
 import os
 import re
 import shlex
 import shutil
 import subprocess
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -26,7 +30,9 @@ from dev.lab import Lab
 _SECONDS = 1500
 """The quickstart and the tasks are twenty commands, which take ten minutes on busy cores."""
 _NOT_COPIED = (".git", ".venv", ".pulumi-home", "__pycache__", ".*_cache", "Pulumi.prod.yaml")
-_BLOCK = re.compile(r"<!-- (run|output|file|edit) ?(\S*) -->\n```\w+\n(.*?)```", re.DOTALL)
+_BLOCK = re.compile(
+    r"(?s)(<!-- check \S+ -->\s*)?<!-- (run|output|file|edit) ?(\S*) -->\n```\w+\n(.*?)```"
+)
 _SEPARATOR = "@@@ "
 _VARIES = re.compile(
     r"\d+(\.\d+)?(ms|µs|s)\b|\d+(?= (to )?(create|update|delete)d?$)"
@@ -47,6 +53,8 @@ class Step:
     command: str
     output: tuple[str, ...] = ()
     same_block: bool = False
+    is_check: bool = False
+    must_fail: bool = False
 
 
 def with_blocks_unindented(text: str) -> str:
@@ -60,10 +68,13 @@ def steps(text: str) -> list[Step]:
     """All steps of a reader who follows the text."""
     result: list[Step] = []
     previous = ""
-    for kind, path, content in _BLOCK.findall(with_blocks_unindented(text)):
+    for check, kind, path, content in _BLOCK.findall(with_blocks_unindented(text)):
         if kind == "run":
             commands = [line for line in content.splitlines() if line.strip()]
-            result += [Step(line, same_block=number > 0) for number, line in enumerate(commands)]
+            result += [
+                Step(line, same_block=number > 0, is_check=bool(check))
+                for number, line in enumerate(commands)
+            ]
         elif kind == "output":
             assert previous == "run", "output without the commands that print it"
             lines = tuple(line for line in content.splitlines() if line.strip() not in ("", "..."))
@@ -79,6 +90,20 @@ def steps(text: str) -> list[Step]:
     return result
 
 
+def with_early_checks(todo: list[Step]) -> list[Step]:
+    """Repeat each check before the block that precedes it, where it must fail."""
+    blocks: list[list[Step]] = []
+    for step in todo:
+        if not step.same_block or not blocks:
+            blocks.append([])
+        blocks[-1].append(step)
+    for task, check in itertools.pairwise(blocks):
+        if check[0].is_check:
+            commands = "\n".join(step.command for step in check)
+            task.insert(0, Step(f"(\n{commands}\n) || true", check[-1].output, must_fail=True))
+    return [step for block in blocks for step in block]
+
+
 def script(todo: list[Step]) -> str:
     """One shell that runs all steps and ends at the first failure, with the step's number."""
     lines = [
@@ -90,6 +115,7 @@ def script(todo: list[Step]) -> str:
 
 def follow(todo: list[Step], checkout: Path, environment: Mapping[str, str]) -> None:
     """Take all steps in a checkout; each must succeed and print what its page shows."""
+    todo = with_early_checks(todo)
     result = subprocess.run(
         ["bash", "-c", script(todo)],
         cwd=checkout,
@@ -131,16 +157,23 @@ def clone_with_lab(checkout: Path, name: str, subnet: str) -> Iterator[dict[str,
 def missing_output(todo: list[Step], printed: str) -> list[str]:
     """Lines that a page shows and its commands did not print, each with the last command."""
     missing = []
-    known_lines: set[str] = set()
+    of_block = ""
     for chunk in printed.split(_SEPARATOR)[1:]:
         number, _, text = chunk.partition("\n")
         step = todo[int(number)]
-        lines = {_masked(line) for line in text.splitlines()}
-        known_lines = known_lines | lines if step.same_block else lines
-        missing += [
-            f"{step.command}\n{line}" for line in step.output if _masked(line) not in known_lines
-        ]
+        of_block = f"{of_block}\n{text}" if step.same_block else text
+        lines = missing_lines(step.output, of_block)
+        if step.must_fail:
+            lines = [] if lines else ["(this check passes before its task)"]
+        missing += [f"{step.command}\n{line}" for line in lines]
     return missing
+
+
+def missing_lines(expected: Iterable[str], printed: str) -> list[str]:
+    """Return the lines of a page that were not printed. `...` stands for any part of a line."""
+    text = "\n".join(map(_masked, printed.splitlines()))
+    patterns = {line: ".*".join(map(re.escape, _masked(line).split("..."))) for line in expected}
+    return [line for line, pattern in patterns.items() if not re.search(f"(?m)^{pattern}$", text)]
 
 
 def _masked(line: str) -> str:
