@@ -6,12 +6,12 @@ an edit of a page that would break a slow test fails in `make test`.
 
 import re
 from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import yaml
 
 from dev.driver.stack import COMMITTED_SUBNET
-from etcd_component.manual.pages import Page, anchor_of
+from etcd_component.manual.pages import Page, anchor_of, by_path
 from etcd_component.manual.topics import ManualPlace
 from tests.live.readme import Step, steps, with_blocks_unindented
 
@@ -27,6 +27,23 @@ TASKS: Final = (
     "operations/destroy.md",
 )
 """The pages and sections whose marked blocks run on the quickstart's cluster, in this order."""
+
+
+_CHECK: Final = re.compile(
+    r"<!-- check (\S+) -->\s*(<!-- run -->\s*)?```shell\n((?:(?!```).)*)```"
+    r"\s*(?:<!-- output -->\s*)?```text\n(.*?)```",
+    re.DOTALL,
+)
+
+
+class Check(NamedTuple):
+    """The commands that end a task, and the lines that they print if it has succeeded."""
+
+    page: str
+    commands: str
+    output: str
+    is_followed: bool
+    """Whether it is also marked to run with the other blocks of its page."""
 
 
 def _text(link: str) -> str:
@@ -61,6 +78,15 @@ def _filled(text: str, values: Mapping[str, str]) -> str:
 
 def _steps_in(subnet: str, text: str) -> list[Step]:
     return steps(text.replace(COMMITTED_SUBNET, f"{subnet}."))
+
+
+def checks() -> dict[str, Check]:
+    """The blocks that are marked `<!-- check NAME -->`, by their names."""
+    return {
+        name: Check(page.topic, commands, output, bool(run))
+        for page in by_path().values()
+        for name, run, commands, output in _CHECK.findall(with_blocks_unindented(page.text))
+    }
 
 
 def tour_of_the_lab(subnet: str) -> list[Step]:
@@ -149,12 +175,12 @@ def client_example(language: str) -> str:
 
 def kubernetes_variables() -> Any:
     """The inventory's variables for a cluster under Kubernetes."""
-    return yaml.safe_load(_only(_blocks("clients/certificate-logins.md#kubernetes", "yaml")))
+    return yaml.safe_load(_only(_blocks("reference/certificate-logins.md#kubernetes", "yaml")))
 
 
 def certificate_login_edits() -> list[Any]:
     """The edits that give an existing cluster logins by certificate, one for each update."""
-    blocks = _text("clients/certificate-logins.md#on-an-existing-cluster").split("\n\n")
+    blocks = _text("reference/certificate-logins.md#on-an-existing-cluster").split("\n\n")
     table = _only([block for block in blocks if block.startswith("| step | edit |")])
     return [
         yaml.safe_load("\n".join(re.findall("`(.*?)`", cell)))
@@ -203,4 +229,4 @@ def sudo_exemption() -> str:
 
 def preflight_with_sudo_password(stack: str) -> str:
     """The preflight that asks for the password of sudo."""
-    return _filled(_blocks("plan/openssh.md#sudo-passwords")[0], {"prod": stack})
+    return _filled(_blocks("reference/openssh.md#sudo-passwords")[0], {"prod": stack})

@@ -20,10 +20,8 @@ from dev.reference import (
     page,
     project,
     schemas,
-    signposts,
     table_page,
 )
-from etcd_component.manual import former_pages
 
 ROOT: Final = Path(__file__).parents[2]
 
@@ -54,7 +52,6 @@ def generated() -> dict[Path, str]:
         ROOT / "docs" / "schema" / "stack.json": _json(schemas.stack()),
         ROOT / "docs" / "schema" / "site.json": _json(schemas.site()),
         ROOT / "plugin" / "schema.json": _json(package_schema.schema(package)),
-        **{ROOT / path: signposts.text(path) for path in former_pages.moved()},
         **{ROOT / "docs/pictures" / name: text for name, text in diagrams.files().items()},
     }
 

@@ -4,7 +4,7 @@ import shutil
 
 from sphinx.application import Sphinx
 
-from etcd_component.manual import former_pages, index, pages
+from etcd_component.manual import index, pages
 from etcd_component.manual.pages import Page
 
 
@@ -17,9 +17,7 @@ def _menu(caption: str, listed: list[Page]) -> str:
 def _place_page(_app: Sphinx, name: str, source: list[str]) -> None:
     page = Page(f"{name}.md")
     readme, contents, *others = pages.general()
-    if page.path in former_pages.moved():
-        source[0] = "---\norphan: true\nnosearch: true\n---\n" + source[0]
-    elif not page.is_searched:
+    if not page.is_searched:
         source[0] = "---\nnosearch: true\n---\n" + source[0]
     elif page == readme:
         parts = "".join(_menu(part.title, part.pages) for part in index.parts())

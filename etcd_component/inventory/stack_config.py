@@ -340,14 +340,14 @@ SETTINGS: Final = (
         "sshTrustOnFirstUse",
         types.BOOLEAN,
         "Accept the host key of a machine that is not known yet, and [pin it in the"
-        " state](../programs/clouds.md#host-keys). Like OpenSSH's `accept-new`.",
+        " state](../reference/clouds.md#host-keys). Like OpenSSH's `accept-new`.",
         default=False,
         example=True,
     ),
     Declaration(
         "sshBootTimeout",
         types.duration(0, 3600),
-        "How long an update [waits for new machines](../programs/clouds.md#booting).",
+        "How long an update [waits for new machines](../reference/clouds.md#booting).",
         unset="`0` for an inventory, `5m` for arguments",
         example="5m",
     ),

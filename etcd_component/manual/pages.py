@@ -8,8 +8,6 @@ from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
 from typing import Final
 
-from etcd_component.manual import former_pages
-
 _INSTALLED: Final = Path(__file__).resolve().with_name("files")
 ROOT: Final = _INSTALLED if _INSTALLED.is_dir() else _INSTALLED.parents[2]
 """The folder that contains `docs`: in a wheel the one that pyproject.toml fills, or a checkout."""
@@ -129,9 +127,8 @@ def _paths(*patterns: str) -> list[str]:
 
 @functools.cache
 def by_path() -> dict[str, Page]:
-    """All pages, except those that only say where a page went."""
-    moved = former_pages.moved()
-    return {path: Page(path) for path in _paths(*GENERAL, "docs/**/*.md") if path not in moved}
+    """Return all pages."""
+    return {path: Page(path) for path in _paths(*GENERAL, "docs/**/*.md")}
 
 
 @functools.cache

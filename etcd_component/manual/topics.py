@@ -27,27 +27,36 @@ class ManualPlace:
         """Its Markdown; empty if the page has no such section."""
         return self.page.excerpt(self.anchor) if self.anchor else self.page.text
 
+    @property
+    def link(self) -> str:
+        """Its path in the repository, with its anchor."""
+        return f"{self.page.path}#{self.anchor}" if self.anchor else self.page.path
 
-def _links() -> dict[str, str]:
-    """By the topic of each part and of each present or former page, its link."""
+    def at(self, anchor: str) -> "ManualPlace":
+        """Return this section of the same page, or this place if the anchor is empty."""
+        return ManualPlace(self.page, anchor or self.anchor)
+
+
+def _places() -> dict[str, ManualPlace]:
+    """Return the place of each part and of each page, by its topic."""
+    all_pages = pages.by_path()
     return {
-        **former_pages.TOPICS,
-        **{part.topic: f"{pages.INDEX}#{part.topic}" for part in index.parts()},
-        **{Page(path).topic: path for path in (*former_pages.moved(), *pages.by_path())},
+        **{part.topic: ManualPlace(all_pages[pages.INDEX], part.topic) for part in index.parts()},
+        **{page.topic: ManualPlace(page) for page in all_pages.values()},
     }
 
 
 def names() -> list[str]:
-    """The topics that need no section."""
-    return list(_links())
+    """Return the present and former topics that need no section."""
+    return [*(topic for topic in former_pages.TOPICS if "/" not in topic), *_places()]
 
 
 def by_link() -> defaultdict[str, list[str]]:
     """Return the topics of each present page or section, by its link."""
-    found = defaultdict(list)
-    for topic, link in _links().items():
-        path, _, anchor = link.partition("#")
-        found[former_pages.today(path, anchor)].append(topic)
+    found, places = defaultdict(list), _places()
+    for topic in names():
+        page, _, anchor = former_pages.today(topic, "").partition("/")
+        found[places[page].at(anchor).link].append(topic)
     return found
 
 
@@ -57,25 +66,21 @@ def of_link(link: str) -> str:
     return ManualPlace(Page(path), anchor).topic
 
 
-def _link(name: str) -> str | None:
-    """The link to the part, or the present or former page, with this topic, path or URL."""
+def _page_topic(name: str) -> str:
+    """Return the topic that a name, path or URL stands for; empty for an unknown folder."""
     if (path := re.sub(r".*/(?=docs/)", "", name)) in pages.by_path():
-        return path
+        return Page(path).topic
     *folders, file = path.removeprefix("docs/").split("/")
     if folders and folders[-1] not in {"..", *(page.part for page in pages.by_path().values())}:
-        return None
+        return ""
     topic = pages.anchor_of(file.removesuffix(".md"))
-    if topic == "readme" and folders:
-        topic = folders[-1]
-    return path if path in former_pages.moved() else _links().get(topic)
+    return folders[-1] if topic == "readme" and folders else topic
 
 
 def _place(name: str, anchor: str) -> ManualPlace | None:
-    if not (link := _link(name)):
-        return None
-    path, _, section = link.partition("#")
-    path, _, anchor = former_pages.today(path, pages.anchor_of(anchor) or section).partition("#")
-    return ManualPlace(pages.by_path()[path], anchor)
+    page, _, anchor = former_pages.today(_page_topic(name), pages.anchor_of(anchor)).partition("/")
+    place = _places().get(page)
+    return place.at(anchor) if place else None
 
 
 def _trimmed(typed: str) -> str:

@@ -16,6 +16,7 @@ from etcd_component.inventory.building.monitor import FIELDS
 from etcd_component.inventory.schema.declarations import Level, Parameter
 from etcd_component.inventory.schema.parameters import PARAMETERS, read
 from etcd_component.inventory.stack_config import KEYS
+from etcd_component.manual import topics
 from etcd_component.model import Instance, Monitor, Settings, releases
 from etcd_component.model.errors import InvalidValue
 from tests.docs.pages import PAGES, ROOT, sources
@@ -209,8 +210,6 @@ def test_the_architecture_page_has_every_folder_with_its_layer() -> None:
 
 
 def test_every_page_that_a_message_mentions_exists() -> None:
-    named = set(re.findall(r"docs/([\w/-]+\.md)(?:#([\w-]+))?", sources()))
-    assert {page for page, _ in named} >= {"operations/certificates.md"}
-    for page, anchor in named:
-        assert (ROOT / "docs" / page).exists(), page
-        assert not anchor or anchor in anchors(ROOT / "docs" / page), anchor
+    named = set(re.findall(r"docs/[\w/-]+\.md(?:#[\w-]+)?", sources()))
+    assert "docs/alerts.md" in named
+    assert [link for link in named if not ((place := topics.find(link)) and place.text)] == []

@@ -79,6 +79,11 @@ def test_each_marked_block_is_run_once():
     assert sorted(run, key=repr) == sorted(marked, key=repr), "add its section to TASKS"
 
 
+def test_each_check_has_a_name_of_its_own_and_an_output():
+    text = "".join(page.text for page in pages.by_path().values())
+    assert re.findall(r"(?m)^ *<!-- check (\S+) -->", text) == list(documented.checks())
+
+
 def test_the_tour_of_the_lab():
     todo = documented.tour_of_the_lab(SUBNET)
     assert outline(todo) == "up stack> edit preview>"

@@ -8,10 +8,10 @@ import pytest
 
 from dev.released import COMMITS
 from etcd_component.manual import former_pages, topics
-from etcd_component.manual.pages import ROOT, Page, by_path
+from etcd_component.manual.pages import ROOT, Page, anchor_of, by_path
 
-RELEASES = [*COMMITS.values(), "49c3dde0", "36437f67"]
-"""With the last commit that had the pages in one folder, and one with an index in each folder."""
+RELEASES = [*COMMITS.values(), "49c3dde0", "36437f67", "b0e19841"]
+"""With a commit that had the pages in one folder, one with an index in each, and one of 0.8."""
 WITH_HELP = [commit for commit in RELEASES[4:] if commit != "49c3dde0"]
 SHIPPED = "etcd_component scripts stacks examples plugin Pulumi.yaml __main__.py Makefile"
 
@@ -34,21 +34,19 @@ def shows(topic):
     return (place := topics.find(topic)) and place.text
 
 
-def opens(link):
-    path, _, anchor = link.partition("#")
-    return (ROOT / path).exists() and (not anchor or Page(path).excerpt(anchor))
+def sections(commit):
+    headings = re.findall(r"(docs/\S+\.md):#+ (.*)", git("grep", "^##", commit, "--", "docs"))
+    return {f"{Page(path).topic}/{anchor_of(title)}" for path, title in headings}
 
 
-def test_the_table_has_the_released_links_of_pages_that_have_moved():
-    named = {link for commit in RELEASES for link in links(commit)}
-    released = {link for link in named if link.partition("#")[0] not in by_path()}
-    pages = {link.partition("#")[0] for link in released}
-    assert released | pages <= {f"docs/{link}" for link in former_pages.LINKS}
+def test_the_top_of_docs_has_only_the_index_and_the_alerts():
+    assert {file.name for file in ROOT.glob("docs/*.*")} == {"README.md", "alerts.md"}
 
 
-def test_only_a_released_path_has_a_file_that_points_elsewhere():
+def test_the_site_forwards_the_released_paths_of_pages_that_have_moved():
     named = {link.partition("#")[0] for commit in RELEASES for link in links(commit)}
-    assert set(former_pages.moved()) - named == set(), "a row in TOPICS is enough"
+    assert named - by_path().keys() <= set(former_pages.PATHS)
+    assert [path for path in former_pages.PATHS if path in by_path() or not shows(path)] == []
 
 
 @pytest.mark.parametrize("commit", WITH_HELP)
@@ -56,6 +54,8 @@ def test_help_shows_each_topic_that_a_released_message_names(commit):
     text = re.sub(r'"\s*\n\s*f?"', "", grep(commit, "-A1", "etcd-cluster"))
     named = set(re.findall(r"etcd-cluster\s+help\s+([a-z][\w/-]*)", text))
     assert len(named) > 30
+    # Some messages take their topic from a table or a constant.
+    named |= set(grep(commit, "-oE", "[a-z-]+/[a-z0-9_-]+").split()) & sections(commit)
     assert [topic for topic in named if not shows(topic)] == []
 
 
@@ -68,20 +68,19 @@ def test_help_shows_each_released_page_by_its_path_and_its_topic(commit):
 
 @pytest.mark.parametrize(("topic", "present"), former_pages.TOPICS.items())
 def test_a_former_topic_shows_its_present_place(topic, present):
-    assert opens(present), "correct its row in etcd_component/manual/former_pages.py"
-    assert topics.find(topic).topic == topics.of_link(present)
+    assert shows(topic), "correct its row in etcd_component/manual/former_pages.py"
+    assert topics.find(topic).topic == present
 
 
-@pytest.mark.parametrize(("former", "present"), former_pages.LINKS.items())
-def test_help_shows_the_present_place(former, present):
-    assert opens(present), "correct its row in etcd_component/manual/former_pages.py"
-    assert topics.find(f"docs/{former}").topic == topics.of_link(present)
+def test_no_former_topic_hides_a_present_one():
+    pages = by_path().values()
+    present = {f"{page.topic}/{section.anchor}" for page in pages for section in page.sections}
+    assert former_pages.TOPICS.keys() & (present | {page.topic for page in pages}) == set()
 
 
 @pytest.mark.parametrize("commit", RELEASES)
-def test_a_released_link_opens_in_a_checkout(commit):
-    broken = [link for link in links(commit) if not opens(link)]
-    assert not broken, "run `make docs`; a page that stays must keep the heading"
+def test_help_shows_each_link_that_a_released_message_gives(commit):
+    assert [link for link in links(commit) if not shows(link)] == []
 
 
 @pytest.mark.parametrize("commit", RELEASES)

@@ -57,10 +57,13 @@ See [disks](disks.md#limits), [the schema](../schema/stack.json) and [etcd](http
 3. third
    - inner
 """,
-    "docs/quota.md": "# Quota\n\nThis page has a new place.\n",
     "docs/schema/stack.json": '{"type": "object"}\n',
 }
-FORMER = {"quota.md": "docs/care/space.md", "quota.md#cure": "docs/care/space.md#a-full-database"}
+FORMER = {
+    "quota": "space",
+    "quota/cure": "space/a-full-database",
+    "merged": "space/a-full-database",
+}
 
 
 @pytest.fixture
@@ -71,8 +74,7 @@ def shown(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(pages, "ROOT", tmp_path)
     monkeypatch.setattr(pages, "by_path", pages.by_path.__wrapped__)
     monkeypatch.setattr(pages, "attachments", pages.attachments.__wrapped__)
-    monkeypatch.setattr(former_pages, "LINKS", FORMER)
-    monkeypatch.setattr(former_pages, "TOPICS", {"merged": "docs/care/space.md#a-full-database"})
+    monkeypatch.setattr(former_pages, "TOPICS", FORMER)
     monkeypatch.setenv("COLUMNS", "80")
 
     def run(*words, status=0):
