@@ -48,7 +48,7 @@ def test_a_row_names_the_module_of_its_command_and_fields_of_a_result(
     assert {*quoted(result)} <= {field.name for field in dataclasses.fields(Result)}
 
 
-@pytest.mark.parametrize("layer", ["plan", "resources", "status"])
+@pytest.mark.parametrize("layer", ["plan", "resources", "status", "status/findings"])
 def test_every_folder_of_a_layer_has_a_row(layer):
     folders = {file.parent.name for file in ROOT.glob(f"etcd_component/{layer}/*/__init__.py")}
     assert {*re.findall(rf"^\| `{layer}/(\w+)` \|", PAGE, re.MULTILINE)} == folders
@@ -78,7 +78,7 @@ def test_each_function_on_its_way_is_in_the_named_file():
             assert node, f"{path} has no {name}"
 
 
-@pytest.mark.parametrize("package", ["agent/restore", "plan/adoption", "plan/pki"])
+@pytest.mark.parametrize("package", ["agent/backup", "agent/restore", "plan/adoption", "plan/pki"])
 def test_the_steps_of_an_operation_name_modules_that_exist(package):
     assert f"{package}/__init__.py" in quoted(TOUR.rpartition("```")[2])
     names = re.findall(r"`([\w/]+\.py)`", (PACKAGE / package / "__init__.py").read_text())
