@@ -148,13 +148,20 @@ def reboot() -> list[str]:
 
 
 def restore_of_an_older_backup() -> list[str]:
-    """The blocks that list backups, convert a time, edit the inventory and apply the edit."""
-    return _blocks("emergencies/restore.md#restore-yesterdays-backup", "shell|yaml")
+    """The blocks that list backups, edit the inventory, pause Patroni, restore and resume."""
+    *todo, _ = _blocks("emergencies/restore.md#restore-yesterdays-backup", "shell|yaml")
+    return [*todo, _blocks("emergencies/restore.md#after-any-restore")[0]]
+
+
+def health_from_a_database_server(member: str) -> str:
+    """The commands that try the member with this address, with the files of the client pg-main."""
+    block = _only(_blocks("emergencies/troubleshooting.md#patroni-cannot-reach-etcd"))
+    return _filled(block, {"10.10.10.10": member})
 
 
 def full_disk() -> list[str]:
-    """A block for the project, those for the node, and another for the project."""
-    return _blocks("emergencies/full-disk.md", "shell|yaml")
+    """The blocks that find and delete files on the node."""
+    return _blocks("emergencies/full-disk.md")[:-1]
 
 
 def old_patroni_config() -> tuple[str, str]:

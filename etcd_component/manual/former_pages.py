@@ -37,6 +37,8 @@ TOPICS: Final = {
     "automation-api": "own-program/run-clusters-with-the-automation-api",
     "check-health": "change-a-setting/health-check-and-drift",
     "dashboards": "set-up-monitoring/dashboards",
+    "dead-machine/a-member-cannot-run-with-its-data":
+        "dead-machine/rejoin-a-member-that-has-lost-its-data",
     "dependent-units": "nodes/units-that-depend-on-etcds",
     "disks": "nodes/missing-disks",
     "empty-project": "new-project/an-empty-project",
@@ -60,6 +62,7 @@ TOPICS: Final = {
     "restore/a-drill-practise-the-loss-of-all-machines": "drill",
     "restore/delete-the-former-data": "restore/undo-a-restore",
     "restore/forget-a-machine-that-is-wiped": "missed-restore/forget-a-machine-that-is-wiped",
+    "restore/sources": "restore/restore-from-a-snapshot-file",
     "restore/take-a-machine-back": "missed-restore/take-a-machine-back",
     "restore/the-survivors-keys-are-outdated": "restore/the-quorum-is-lost-for-good",
     "restore/what-you-must-do": "restore/fencing-after-a-restore",

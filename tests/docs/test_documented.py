@@ -111,10 +111,7 @@ def test_the_drill():
 
 def test_the_commands_on_a_node():
     todo = documented.on_a_node()
-    assert (
-        outline(todo)
-        == "file stored export endpoint revision compact defrag alarm endpoint snapshot"
-    )
+    assert outline(todo) == "file stored export endpoint revision compact defrag alarm snapshot"
     assert todo[-1].command.endswith(" /root/etcd.db")
 
 
@@ -161,21 +158,22 @@ def test_the_reboot():
 
 
 def test_the_restore_of_an_older_backup():
-    show, date, edit, apply = documented.restore_of_an_older_backup()
-    assert show == "etcd-cluster backups prod\n"
-    assert "yesterday 18:00" in date
+    show, edit, pause, apply, resume = documented.restore_of_an_older_backup()
+    assert show.endswith("etcd-cluster backups\n")
     assert yaml.safe_load(NAME.sub("it", edit)) == {"etcd_restore": {"from": "it", "number": 1}}
-    assert apply.startswith("etcd-cluster up prod\n")
+    assert pause.endswith("patronictl pause --wait\n")
+    assert (apply, resume) == ("etcd-cluster up\n", "patronictl resume --wait\n")
+
+
+def test_the_health_from_a_database_server():
+    assert "https://10.0.0.1:2379/health" in documented.health_from_a_database_server("10.0.0.1")
 
 
 def test_the_full_disk():
-    status, *on_node, afterwards = documented.full_disk()
-    assert status == "etcd-cluster status prod\n"
-    assert afterwards.endswith(status)
-    programs = " ".join(block.split()[0] for block in on_node)
-    assert programs == "df journalctl rm rm etcd-node rm du rm du"
-    assert NAME.search(on_node[5])
-    assert "member.before-restore-" in on_node[7]
+    blocks = documented.full_disk()
+    assert " ".join(block.split()[0] for block in blocks) == "df journalctl rm rm rm rm"
+    assert NAME.search(blocks[4])
+    assert "member.before-restore-" in blocks[5]
 
 
 def test_the_old_config_of_patroni():

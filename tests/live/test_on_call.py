@@ -4,6 +4,7 @@ import pytest
 
 from dev.nodes.inspection import FIRST, shell
 from tests import documented
+from tests.live import checks
 from tests.live.conftest import inventory
 from tests.live.hosts import NODES
 from tests.live.readme import script
@@ -22,7 +23,16 @@ def test_plain_etcdctl_cures_nospace_and_saves_a_snapshot(nodes, project, connec
     client("put", "/kept", "yes")
     fill(client)
 
-    shell(nodes, FIRST, script(documented.on_a_node()))
+    todo = documented.on_a_node()
+
+    def logged_in(commands):
+        return shell(nodes, FIRST, script(todo[:3]) + commands, check=False)
+
+    with (
+        checks.proves("write-after-nospace", logged_in),
+        checks.proves("saved-snapshot", logged_in),
+    ):
+        shell(nodes, FIRST, script(todo))
 
     client("put", "/again", "yes")
     assert client("get", "/kept", "--print-value-only").strip() == "yes"

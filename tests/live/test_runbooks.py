@@ -10,6 +10,7 @@ from dev.lab import node
 from dev.nodes.inspection import FIRST, processes, shell
 from etcd_component.shared.backups.backup_names import NAME
 from tests import documented
+from tests.live import checks
 from tests.live.space import FILL, SMALL_DISK
 from tests.node.members import eventually
 
@@ -57,28 +58,27 @@ def reboot(nodes, stack):
 
 
 def restore_an_older_backup(stack, etcdctl):
-    show, date, edit, apply = documented.restore_of_an_older_backup()
+    show, edit, _, apply, _ = documented.restore_of_an_older_backup()
     stack.action("backup")
     wanted = max(match[0] for match in NAME.finditer(in_project(stack, show)))
     etcdctl("put", "/key", "a mistake")
     stack.action("backup")
-    assert "T160000Z" in in_project(stack, f"export TZ=EET-2; {date}")
     stack.edit(**yaml.safe_load(NAME.sub(wanted, edit)))
     assert wanted in in_project(stack, apply)
 
 
 def free_a_full_disk(nodes, stack):
-    status, *on_node, afterwards = documented.full_disk()
     shell(nodes, FIRST, SMALL_DISK.replace("800M", "1500M"))
     for file in LEFTOVERS:
         shell(nodes, FIRST, f"mkdir -p $(dirname {file}); touch {file}")
     fill = FILL.replace("/small/full", LEFTOVERS[2])
     shell(nodes, FIRST, f"systemctl stop etcd\n{fill}\nsystemctl start --no-block etcd")
-    assert "free at least" in in_project(stack, status, 1).lower()
+    assert "free at least" in stack.status().text.lower()
+    assert not checks.passes("freed-disk", checks.in_project(stack))
 
     oldest = NAME.search(shell(nodes, FIRST, "ls /var/backups/etcd"))[0]
     copy = shell(nodes, FIRST, "cd /data/etcd; ls -d member.before-restore-1-*")
-    for block in on_node:
+    for block in documented.full_disk():
         named = re.sub(r"member\.before-restore-\S+", copy, NAME.sub(oldest, block))
         print(named, shell(nodes, FIRST, f"set -e\n{named}"))
     deleted = f"{' '.join(LEFTOVERS)} /data/etcd/{copy} /var/backups/etcd/{oldest}*"
@@ -87,7 +87,7 @@ def free_a_full_disk(nodes, stack):
     state = "systemctl is-active etcd"
     eventually("etcd starts", lambda: shell(nodes, FIRST, state, check=False) == "active")
     shell(nodes, FIRST, "systemctl start etcd_backup.timer")  # SMALL_DISK has stopped it.
-    assert "etcd: healthy" in in_project(stack, afterwards)
+    assert checks.passes("freed-disk", checks.in_project(stack))
 
 
 def test_a_key_outlasts_a_reboot_a_mistake_and_a_full_disk(nodes, backed_up, connect):

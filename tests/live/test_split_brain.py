@@ -3,6 +3,7 @@
 import pytest
 
 from dev.nodes.inspection import FIRST, shell
+from tests.live import checks
 from tests.live.conftest import inventory
 from tests.live.hosts import names
 from tests.live.status import read_status, type_in
@@ -92,6 +93,7 @@ def test_a_member_that_was_restored_by_hand_is_kept(nodes, project, connect, etc
     print(text := stack.status().text)
     assert "To keep etcd-3:" in text
     assert [*sides(stack, "--no-ssh")] == ["etcd-1 etcd-2", "etcd-3"]
+    assert not checks.passes("one-leader", checks.in_project(stack, etcdctl))
 
     prepare(nodes, stack, sides(stack)["etcd-3"], etcdctl)
 
@@ -99,6 +101,7 @@ def test_a_member_that_was_restored_by_hand_is_kept(nodes, project, connect, etc
     assert "gives up the side of etcd-1 and etcd-2" in preview
     assert "would refuse" not in preview
     stack.up()
+    assert checks.passes("one-leader", checks.in_project(stack, etcdctl))
     assert_one_cluster(stack, client, "etcd-3")
 
 
