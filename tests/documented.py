@@ -18,7 +18,7 @@ from tests.live.readme import Step, steps, with_blocks_unindented
 TASKS: Final = (
     "operations/change-a-setting.md#top",
     "operations/change-a-setting.md#health-check-and-drift",
-    "clients/connect-clients.md",
+    "reference/copy-files.md",
     "operations/defrag.md",
     "operations/backup.md",
     "emergencies/restore.md#restore-the-newest-backup",
@@ -175,9 +175,13 @@ def failsafe_command() -> str:
     return _inline("clients/patroni.md", "patronictl [^`]*failsafe_mode")
 
 
-def client_example(language: str) -> str:
-    """The declaration of the client `tool` in `yaml`, or its program in `sh` or `python`."""
-    return _only(_blocks("clients/connect-clients.md", language))
+def variables(topic: str, subnet: str) -> Any:
+    """The first lines for `vars` on a page, with the lab's database servers as a client's hosts."""
+    path = _only([page.path for page in by_path().values() if page.topic == topic])
+    block = _blocks(path.removeprefix("docs/"), "yaml")[0]
+    return yaml.safe_load(
+        block.replace("10.10.20.1", f"{subnet}.2").replace("10.10.30.10", f"{subnet}.21")
+    )
 
 
 def kubernetes_variables() -> Any:

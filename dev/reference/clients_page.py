@@ -4,12 +4,14 @@ import re
 from collections.abc import Iterable
 
 from dev.reference.markdown import table
-from etcd_component.advice.clients import TABLE, ClientStep, Need
+from etcd_component.advice.clients import ALL, GENERIC, KUBERNETES, PATRONI, TABLE, ClientStep, Need
+
+_NAMES = {PATRONI: "Patroni", KUBERNETES: "Kubernetes", GENERIC: "other programs"}
 
 
 def tables() -> dict[str, str]:
     """Return the tables by the names of their markers."""
-    head = ("when", "steps before", "steps afterwards")
+    head = ("when", "who acts before", "who acts afterwards")
     return {
         "interrupting edits": table(head, (_row(need) for need in TABLE if need.interrupts)),
         "other edits": table(head, (_row(need) for need in TABLE if not need.interrupts)),
@@ -22,4 +24,7 @@ def _row(need: Need) -> tuple[str, str, str]:
 
 
 def _kinds(steps: Iterable[ClientStep]) -> str:
-    return ", ".join(sorted({f"`{step.who}`" for step in steps}))
+    kinds = {step.who for step in steps}
+    if ALL in kinds:
+        return "each affected client"
+    return ", ".join(sorted(_NAMES.get(kind, kind) for kind in kinds))

@@ -29,7 +29,7 @@ EXAMPLES: Final = {
     "etcdctl": Example('eval "$(etcd-cluster etcdctl prod)"', "connect-clients/etcdctl"),
     "client": Example(
         "etcd-cluster client prod pg-main ./pg-main --at /etc/patroni/etcd",
-        "connect-clients/declare-the-client-and-write-its-files"),
+        "copy-files/declare-the-client-and-write-its-files"),
     "client-replaced": Example(
         "etcd-cluster client-replaced prod pg-main", "status/files-that-you-copy"),
     "monitoring": Example(

@@ -36,6 +36,8 @@ PATHS: Final = (
 TOPICS: Final = {
     "automation-api": "own-program/run-clusters-with-the-automation-api",
     "check-health": "change-a-setting/health-check-and-drift",
+    "connect-clients/declare-the-client-and-write-its-files":
+        "copy-files/declare-the-client-and-write-its-files",
     "dashboards": "set-up-monitoring/dashboards",
     "dead-machine/a-member-cannot-run-with-its-data":
         "dead-machine/rejoin-a-member-that-has-lost-its-data",
@@ -53,9 +55,9 @@ TOPICS: Final = {
     "new-addresses": "members/new-addresses",
     "notifications": "set-up-monitoring/alerts-by-mail-and-chat",
     "other-languages": "own-program/use-the-component-from-other-languages",
-    "patroni/2-write-its-files": "connect-clients/declare-the-client-and-write-its-files",
+    "patroni/2-write-its-files": "copy-files/declare-the-client-and-write-its-files",
     "patroni/3-copy-them-to-each-database-server":
-        "connect-clients/patroni-and-vip-manager-by-hand",
+        "copy-files/patroni-and-vip-manager-by-hand",
     "patroni/4-start-patroni": "patroni/3-start-patroni",
     "patroni/5-turn-the-failsafe-mode-on": "patroni/4-turn-the-failsafe-mode-on",
     "restart": "reboot",

@@ -117,7 +117,7 @@ def test_the_commands_on_a_node():
 
 def test_the_adoption_from_pigsty():
     todo = documented.adoption_from_pigsty(SUBNET, "/srv/pigsty", "c0ffee")
-    assert outline(todo) == "inspect edit stack config config config preview up> status>"
+    assert outline(todo) == "inspect edit stack config config config up> status>"
     assert addresses(todo) == {"10", "11", "12"}
     assert re.search("c0ffee.* /srv/pigsty/pigsty.yml$", todo[1].command)
 
@@ -128,9 +128,9 @@ def test_the_migration_of_patroni():
         ("Create the new cluster", "inspect> test stack up client"),
         ("Pause Patroni", "ssh"),
         ("Copy the keys of other programs", "ssh scp edit up"),
-        ("Switch Patroni", "file sh sh"),
-        ("Check, and resume", "arrived>"),
-        ("Disable the old etcd", "file sh status"),
+        ("Switch Patroni", "help sh sh"),
+        ("Check, and resume", "arrived> status>"),
+        ("Disable the old etcd", "help sh status"),
         ("Take the usual ports back", "edit ssh up client sh sh sleep ssh ssh"),
     ]
     todo = [step for _, each in stages for step in each]
@@ -187,11 +187,14 @@ def test_the_failsafe_mode():
     assert documented.failsafe_command() == "patronictl edit-config -s failsafe_mode=true"
 
 
-def test_the_examples_of_clients():
-    declared = yaml.safe_load(documented.client_example("yaml"))
-    assert declared["etcd_clients"]["tool"] == {"kind": "generic", "prefix": "/tool/"}
-    for language in ("sh", "python"):
-        assert re.search("(?s)/tool/greeting.*hello", documented.client_example(language))
+def test_the_declarations_of_clients_and_users():
+    def client(topic, name):
+        return documented.variables(topic, SUBNET)["etcd_clients"][name]
+
+    assert client("copy-files", "tool") == {"kind": "generic", "prefix": "/tool/"}
+    assert client("connect-clients", "tool")["hosts"] == [f"{SUBNET}.21"]
+    assert client("patroni", "pg-main")["hosts"] == [f"{SUBNET}.20", f"{SUBNET}.21"]
+    assert documented.variables("access", SUBNET)["etcd_users"] == {"app": {"roles": ["app"]}}
 
 
 def test_the_variables_for_kubernetes():

@@ -1,8 +1,7 @@
 """The page on Patroni agrees with the previews, and with the commands that run on nodes."""
 
-import re
-
 from etcd_component.advice.clients import FIXED_PATRONI
+from tests import documented
 from tests.docs.pages import ROOT
 
 PAGE = (ROOT / "docs/clients/patroni.md").read_text()
@@ -12,8 +11,9 @@ def test_it_names_the_versions_that_a_preview_asks_for():
     assert FIXED_PATRONI in PAGE
 
 
-def test_its_clients_are_declared_as_on_the_page_that_is_run():
-    tested = (ROOT / "docs/clients/connect-clients.md").read_text().splitlines()
-    lines = re.findall(r"(?m)^.*\{ kind: .*", re.sub(r", hosts: \[.*?\]", "", PAGE))
-    assert lines
-    assert set(lines) <= set(tested)
+def test_its_client_is_declared_as_on_the_page_for_copied_files():
+    delivered, copied = (
+        documented.variables(topic, "10.10.10")["etcd_clients"]["pg-main"]
+        for topic in ("patroni", "copy-files")
+    )
+    assert copied.items() < delivered.items()

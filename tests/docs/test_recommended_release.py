@@ -10,6 +10,8 @@ from etcd_component.model import releases
 
 ROOT = Path(__file__).parents[2]
 PAGES = ("README.md", "plugin/README.md", "docs/programs/own-program.md")
+PROGRAMS = sorted({each.name for each in ROOT.glob("examples/*/")} - {"clients", "migration"})
+"""The examples that declare a cluster."""
 
 
 def test_the_recommended_release_keeps_users_to_their_keys():
@@ -17,9 +19,7 @@ def test_the_recommended_release_keeps_users_to_their_keys():
     assert releases.advice(releases.recommended()) is None
 
 
-@pytest.mark.parametrize(
-    "pattern", [*PAGES, *sorted(f"examples/{each.name}/*" for each in ROOT.glob("examples/*/"))]
-)
+@pytest.mark.parametrize("pattern", [*PAGES, *(f"examples/{name}/*" for name in PROGRAMS)])
 def test_an_example_names_it(pattern):
     text = "".join(file.read_text() for file in ROOT.glob(pattern) if file.is_file())
     assert {*re.findall(r'version(?:: |=)"?(3\.\d\.\d+)', text)} == {releases.recommended()}

@@ -15,6 +15,7 @@ from tests.unit.helpers.plan.demotions import PG, SECOND, planned, said, used
 
 EDITS = {
     "login": (used(clients=(PG, SECOND)), used(clients=(replace(PG, password="new"), SECOND))),
+    "removal": (used(clients=(PG, SECOND)), used(clients=(SECOND,))),
     "signer": (used(ca_trusted=(1, 2), ca_signing=1), used(ca_trusted=(1, 2), ca_signing=2)),
     "issuer": (used(ca_trusted=(1, 2), ca_signing=2), used(ca_trusted=(2,), ca_signing=2)),
     "serial": (used(), used(revoked=("1f",))),
@@ -123,13 +124,11 @@ def test_the_last_file_counts_in_any_style_of_yaml(text, is_readable, values, tm
 def test_the_manuals_link_wins_in_a_directory(values, tmp_path):
     advice, (right, wrong) = said(planned(*EDITS["login"])), values
     directory = install(tmp_path, "directory", wrong, right)
-    link = re.search("`(ln -sf [^`]+)`", (ROOT / "docs/clients/connect-clients.md").read_text())[1]
+    link = re.search("`(ln -sf [^`]+)`", (ROOT / "docs/reference/copy-files.md").read_text())[1]
     subprocess.run(link.replace("/etc/patroni", str(directory)).split(), check=True)
     assert passes(advice, directory)
 
 
 def test_the_manual_checks_a_login_as_the_messages_do():
-    lines = (ROOT / "docs/clients/access.md").read_text().replace("|\n  ", "| ").splitlines()
-    assert database_servers.FIND_CONFIGURATION in lines
-    assert database_servers.show("username") in lines
-    assert f"{database_servers.TRY_LOGIN} && systemctl reload patroni" in lines
+    page = (ROOT / "docs/reference/copy-files.md").read_text()
+    assert f" {database_servers.TRY_LOGIN} && systemctl reload patroni\n" in page

@@ -10,6 +10,7 @@ from dev.clients.writer import LIGHT, Writer
 from dev.nodes import foreign
 from dev.nodes.inspection import processes
 from etcd_component.etcd_api.errors import ApiError
+from tests.live import checks
 from tests.live.adoptions import described
 from tests.live.conftest import inventory
 from tests.live.hosts import names
@@ -75,7 +76,7 @@ def secure(stack, former):
     stack.up()
 
 
-def test_cluster_is_adopted_while_it_serves_and_then_secured(former, project, connect):
+def test_cluster_is_adopted_while_it_serves_and_then_secured(former, project, connect, etcdctl):
     ids = former.member_ids()
     certificate, own_programs = served_certificate(former.address(1)), programs(former)
     lease = former.call("lease/grant", {"TTL": 3600})["ID"]
@@ -83,12 +84,18 @@ def test_cluster_is_adopted_while_it_serves_and_then_secured(former, project, co
 
     stack = project.stack(inventory(former.lab, 3, etcd_data=former.data_dir))
     refusals_and_preview_change_nothing(stack, former)
+    in_project, own_id = checks.in_project(stack, etcdctl), {"cdf818194e3a8c32": former.cluster_id}
+
+    def run(commands):
+        # Until the stack has outputs, etcdctl would try this machine.
+        return in_project(f"export ETCDCTL_ENDPOINTS=https://{former.address(1)}:2379\n{commands}")
 
     with Writer(former.client(), LIGHT) as writer:
         # A destroy gives an unfinished adoption up.
         stack.kill_up_when("etcd-1-member created")
         assert programs(former)[0] != own_programs[0]
         assert "ADOPTION UNFINISHED" in stack.status().text
+        assert not checks.passes("adopted", run, own_id)
         assert "handed back" in stack.action("destroy", "--yes", "--skip-preview")
         former.await_health()
         assert programs(former) == own_programs
@@ -102,6 +109,7 @@ def test_cluster_is_adopted_while_it_serves_and_then_secured(former, project, co
     assert "Cluster etcd is adopted" in done
     assert writer.lost() == []
     former.await_health()
+    assert checks.passes("adopted", run, own_id)
     assert former.member_ids() == ids
     assert former.call("lease/timetolive", {"ID": lease, "keys": True})["keys"] == [
         encoded("/leader")
@@ -115,7 +123,8 @@ def test_cluster_is_adopted_while_it_serves_and_then_secured(former, project, co
     assert "drifted" not in preview.text, preview.text
     assert AUTH_IS_OFF in preview.text
 
-    secure(stack, former)
+    with checks.proves("authentication", run):
+        secure(stack, former)
     assert f"{connect(stack).assert_one_healthy_cluster(*names(1, 2, 3, 4)):x}" == former.cluster_id
     assert served_certificate(former.address(1)).issuer != certificate.issuer
     status = stack.status()

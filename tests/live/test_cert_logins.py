@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.live import checks
 from tests.live.cert_logins import (
     CLIENTS,
     TOOL,
@@ -18,10 +19,12 @@ pytestmark = pytest.mark.feature("cert-logins")
 
 
 @pytest.mark.core
-def test_only_declared_certificates_log_in(nodes, project, connect, client_of, tmp_path):
+def test_only_declared_certificates_log_in(nodes, project, connect, client_of, etcdctl, tmp_path):
     stack = project.stack(mixed_cluster(nodes))
     stack.save_plan()
-    stack.up()
+    names = {"stolon/cluster/": "/tool/", "client stolon": "client tool", "stolon": f"{tmp_path}/a"}
+    with checks.proves("certificate-login", checks.in_project(stack, etcdctl), names):
+        stack.up()
     first = assert_only_the_tool_logs_in(nodes, stack, connect(stack), client_of, tmp_path)
     assert "No changes" in stack.preview().text
 

@@ -8,10 +8,9 @@ import sys
 from pathlib import Path
 
 import pytest
-import yaml
 
 from dev.clients.etcdctl import EtcdctlClient
-from dev.driver.stack import Project
+from dev.driver.stack import CHECKOUT, Project
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, process
 from tests import documented
@@ -20,11 +19,10 @@ from tests.live.conftest import inventory
 pytestmark = pytest.mark.feature("clients")
 
 
-def run_example(client: EtcdctlClient, *program: str, language: str) -> str:
-    """The output of the page's example in this language, run with the client's variables."""
+def run_example(client: EtcdctlClient, *program: str, file: str) -> str:
+    """The output of a file of examples/clients, run with the client's variables."""
     result = subprocess.run(
-        program,
-        input=documented.client_example(language),
+        [*program, CHECKOUT / "examples/clients" / file],
         env={"PATH": os.environ["PATH"], **client.environment},
         capture_output=True,
         text=True,
@@ -39,7 +37,7 @@ def run_example(client: EtcdctlClient, *program: str, language: str) -> str:
 def test_documented_client_examples_work(
     nodes: Lab, project: Project, etcdctl: Path, tmp_path: Path
 ) -> None:
-    tool = yaml.safe_load(documented.client_example("yaml"))["etcd_clients"]["tool"]
+    tool = documented.variables("copy-files", nodes.naming.subnet)["etcd_clients"]["tool"]
     stack = project.stack(inventory(nodes, 1, etcd_clients={"tool": tool}))
     stack.up()
     stack.client("tool", tmp_path / "tool")
@@ -47,9 +45,9 @@ def test_documented_client_examples_work(
     assert client.environment["ETCDCTL_USER"] == "tool"
 
     def assert_all_examples_work() -> None:
-        assert run_example(client, sys.executable, "-", language="python") == "[b'hello']\n"
+        assert run_example(client, sys.executable, file="client.py") == "[b'hello']\n"
         client("put", "/tool/greeting", "by Go")
-        assert '"kvs":[{' in run_example(client, "sh", "-eu", language="sh")
+        assert '"kvs":[{' in run_example(client, "sh", "-eu", file="curl.sh")
         assert client("get", "--print-value-only", "/tool/greeting") == "hello"
 
     assert_all_examples_work()

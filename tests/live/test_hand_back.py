@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import pytest
 
 from dev.driver.stack import Project
 from dev.lab import Lab
 from dev.nodes import foreign
+from tests.live import checks
 from tests.live.conftest import inventory
 
 pytestmark = [pytest.mark.feature("hand-back"), pytest.mark.slow]
@@ -36,7 +39,8 @@ def test_pigsty_gets_back_a_cluster_that_it_can_use(nodes: Lab, project: Project
     assert {"etcd-backup", "etcd-defrag"} < {*former.call("auth/user/list")["users"]}
 
     for seq in former.seqs:
-        former.shell(seq, f"etcd-node hand-back --cluster etcd --name etcd-{seq} --yes")
+        with checks.proves("handed-back", partial(former.shell, seq)):
+            former.shell(seq, f"etcd-node hand-back --cluster etcd --name etcd-{seq} --yes")
         status = " ".join(stack.status().text.split())
         assert "the hand-back has not finished" in status
         assert "etcd_repair" not in status, status
