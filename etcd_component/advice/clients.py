@@ -42,6 +42,11 @@ OPEN_WATCHES = Text(
     restart=RESTART_MEMBERS,
 )
 """etcd checks a certificate only when it connects, and a watch only when it is created."""
+AFTER_LEAK = (
+    "if an old password has leaked, also end the watches that are open; see"
+    " `etcd-cluster help access/end-open-connections-and-watches`"
+)
+"""A new password is routine, so it gets this in the place of `OPEN_WATCHES`."""
 
 
 def unmanaged_advice(*, serves_pigsty: bool) -> Remedy:

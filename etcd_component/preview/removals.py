@@ -119,17 +119,13 @@ def _data(instances: Sequence[InstanceRecord]) -> str:
 
 
 def safeguards(previous: StackRecord, clusters: Sequence[Cluster]) -> Iterator[str]:
-    """A sentence for each cluster that `etcd_safeguard` protects."""
+    """A sentence for each cluster that `etcd_safeguard` begins to protect."""
     for cluster in clusters:
-        if cluster.settings.safeguard:
-            when = "" if previous.cluster(cluster.name).protected else " after this update"
-            yield (
-                Text(
-                    "cluster {name}: {etcd_safeguard} is on; neither a live member nor the cluster"
-                    " can be removed{when}",
-                    name=cluster.name,
-                    when=when,
-                )
+        if cluster.settings.safeguard and not previous.cluster(cluster.name).protected:
+            yield Text(
+                "cluster {name}: {etcd_safeguard} is on; neither a live member nor the cluster"
+                " can be removed after this update",
+                name=cluster.name,
             )
 
 

@@ -101,7 +101,7 @@ class Story(Operator):
         # The first step restarts the members, and so must mend the logins first.
         self.load_outdated_password(*self._servers)
         self.update(reloads=True, etcd_ca_trusted=[1, 2], etcd_ca_signing=1)
-        assert "first delivered the recorded files" in self.output
+        assert "first delivered the files of the last update" in self.output
         assert self.read(show_trusted()).count("Subject:") == 2
         former = with_copied_files(self._connect(self.stack), self._directory / "first-ca")
         self.update(etcd_ca_signing=2)

@@ -99,7 +99,7 @@ def test_setting_change_restarts_members_one_by_one_and_loses_no_write(
         leader = handed_over[0]
     assert leader in handed_over, rollout.text
     (summary,) = set(re.findall("Done in cluster.*", rollout.text))
-    assert f"{leader} restarted after etcd-" in summary
+    assert "etcd-1, etcd-2 and etcd-3 restarted" in summary
     assert {*re.findall(r"etcd-\d", summary)} == {*NAMES}
     assert client.assert_one_healthy_cluster(*NAMES) == cluster_id
     for number in range(FIRST, FIRST + 3):

@@ -65,7 +65,7 @@ def test_renumbering_and_renaming_are_rejected_and_removals_are_announced(  # no
     stack.edit(etcd_safeguard=True)
     assert "etcd_safeguard is on" in stack.preview().text
     stack.up()
-    assert "etcd_safeguard is on; neither a live member" in stack.preview().text
+    assert "etcd_safeguard is on" not in stack.preview().text
     stack.write(inventory(nodes, 2))
     protected = "etcd-3 is missing from the inventory, but protected by etcd_safeguard"
     assert_rejected(stack, protected)

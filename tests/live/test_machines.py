@@ -47,7 +47,7 @@ def test_a_cluster_follows_the_machines_of_its_program(example, nodes, etcdctl):
     example.configure(servers)
     text = example.refused("up", "--yes", "--continue-on-error")
     assert "Pulumi replaces the machine of etcd-2" in text
-    assert f"has changed from {fingerprint}" in text
+    assert re.search(r"has changed to (SHA256:[\w+/]+)", text)[1] != fingerprint
     servers["b"]["rejoin"] = int(re.search(r"reinstalled, set `rejoin=(\d+)", text)[1])
     example.configure(servers)
     assert f"first use of {nodes.address(1)}" in example.up().text

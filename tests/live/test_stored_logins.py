@@ -13,7 +13,7 @@ __all__ = ["pair"]
 
 pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
 
-REFUSED = "this update ends the tokens of Patroni in main"
+REFUSED = "this update makes Patroni in main log in again"
 OTHER_ETCD = (
     """mkdir /run/other && echo '{"etcdserver": "3.5.0"}' >/run/other/version"""
     " && systemd-run -q python3 -m http.server -b 127.0.0.1 -d /run/other 2379"
@@ -43,7 +43,7 @@ def test_an_outdated_password_is_mended_or_the_restart_is_refused(story):
         assert_refused(said(up(stack, "--target", "**etcd-1-**")), "without --target")
         assert "Before any member changes" in words(said(stack.save_plan()))
         assert processes(pair.lab, 3) == before
-        assert "first delivered the recorded files" in words(said(stack.up()))
+        assert "first delivered the files of the last update" in words(said(stack.up()))
         assert story.login == login
         assert not any(each in before for each in processes(pair.lab, 3))
 
@@ -76,10 +76,10 @@ def test_a_revoked_certificate_and_an_unreadable_key_are_mended(story):
         story.up(**story.changed(cert_generation=2, revoked=[1]))
         pair.run_on(primary, f"cat /root/old.crt >{certificate}; cat /root/old.key >{key}")
         story.up(etcd_snapshot_count=20000, **story.changed(password_generation=2))
-        assert "first delivered the recorded files" in story.output
+        assert "first delivered the files of the last update" in story.output
 
         pair.run_on(primary, f"chown root {key}")
         config = stack.config
         del config["inventory"]["etcd"]["hosts"][pair.lab.address(2)]
         stack.write(config)
-        assert "first delivered the recorded files" in words(said(stack.up()))
+        assert "first delivered the files of the last update" in words(said(stack.up()))

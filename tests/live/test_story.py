@@ -45,7 +45,9 @@ def test_cluster_is_created_used_changed_grown_restored_and_destroyed(
     variables["etcd_clients"] = CLIENTS | {"pg": {"kind": "patroni", "prefix": "/pg/"}}
     stack.write(inventory(nodes, 3, **variables))
     stack.save_plan()
-    assert re.search("Done in cluster etcd: .* restarted after .* took over", stack.up().text)
+    assert re.match(
+        "(?s)(?=.*took over as leader).*Done in cluster etcd: .* restarted", stack.up().text
+    )
     assert [status["dbSizeQuota"] for status in connect(stack).statuses()] == [QUOTA] * 3
     assert "pg" in connect(stack)("user", "list").split()
 

@@ -113,7 +113,7 @@ def test_a_server_that_is_down_keeps_its_login_and_certificate(story):
         story.pair.wait_until(lambda: story.pair.is_replicating, "the return of the replica")
         stack.save_plan()
         output = story.up()
-        assert output.rindex("retired the old password and") < output.rindex(UNTOUCHED)
+        assert output.rindex("; the old password and") < output.rindex(UNTOUCHED)
         story.assert_replaced(former)
         assert_settled(story)
     assert {*rows.values()} == {leader}

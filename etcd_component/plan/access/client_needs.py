@@ -25,8 +25,7 @@ def planned(plan: ClusterPlan) -> Iterator[ClientNeed]:
     has_others = bool(settings.users or settings.pigsty_paths or plan.adoption)
     unknown = _KINDS | {table.VIP_MANAGER} if may_have_vip_manager(plan) else _KINDS
     found = [*_needs(plan), *_of_cert_logins(plan)]
-    takes_access = any(need in table.TAKE_ACCESS_AWAY for need, _ in found)
-    if takes_access or plan.access.restricts_roles or plan.pki.revocations.added:
+    if _takes_access(plan, {need for need, _ in found}):
         found.append((table.LOST_ACCESS, ()))
     for need, logins in found:
         if not (need.interrupts or need in _EVEN_WITHOUT_CLIENTS or declared or has_others):
@@ -42,6 +41,18 @@ def planned(plan: ClusterPlan) -> Iterator[ClientNeed]:
         delivered = tuple(dict.fromkeys(client for each in served.values() for client in each))
         kinds = by_hand | {each.kind for each in delivered}
         yield ClientNeed(need, users, clients, kinds, delivered, by_hand)
+
+
+def ends_only_passwords(plan: ClusterPlan) -> bool:
+    """Tell whether the update takes no other access away than that by old passwords."""
+    needs = {each.need for each in plan.client_needs}
+    return not _takes_access(plan, needs - {table.PASSWORD, table.ROOT_PASSWORD})
+
+
+def _takes_access(plan: ClusterPlan, needs: set[table.Need]) -> bool:
+    return bool(
+        needs & table.TAKE_ACCESS_AWAY or plan.access.restricts_roles or plan.pki.revocations.added
+    )
 
 
 def may_have_vip_manager(plan: ClusterPlan) -> bool:

@@ -83,8 +83,8 @@ def refusals(stack: StackPlan) -> Iterator[Problem]:
             scopes = sorted({each.scope.name for each in held})
             text = Coded(
                 "stored-login-unsafe",
-                "this update ends the tokens of Patroni in {scopes}, which demotes its primary if"
-                " it cannot log in again",
+                "this update makes Patroni in {scopes} log in again, and it demotes its primary if"
+                " that fails",
                 scopes=join_words(scopes),
             )
             accept = accepting(scopes, plan.cluster.settings.accept_demotion)
@@ -195,4 +195,6 @@ def _untried(plan: ClusterPlan, seen: LoginsView) -> Iterator[str]:
             yield f"no server has reported on {join_words(missing)}"
             for address, report in seen.reports.get(client.name, {}).items():
                 unread = (each.problem for each in report.programs if not each.name)
-                yield from (f"{address}: " + each for each in (report.error, *unread) if each)
+                # The warning about the server has the cause and the fix.
+                error = report.error if report.has_answered else "it could not be inspected"
+                yield from (f"{address}: " + each for each in (error, *unread) if each)

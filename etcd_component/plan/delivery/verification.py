@@ -18,7 +18,8 @@ from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol import delivery
 from etcd_component.shared.protocol.delivery import ClientProgram, DeliveryReport, FoundSettings
-from etcd_component.ssh.failures import Kind, kind_of
+from etcd_component.ssh.equal_failures import MachineFailure, merged
+from etcd_component.ssh.failures import Failure, Kind
 
 Reports = Mapping[str, DeliveryReport]
 """What one client has on its servers, by their addresses."""
@@ -178,6 +179,20 @@ def own_programs(reports: Iterable[DeliveryReport]) -> list[ClientProgram]:
     return [each for report in reports for each in report.programs if not each.is_foreign]
 
 
+def of_failed_visit(address: str, error: str) -> ServerObstacle:
+    """Call a server silent only if no other cause is known, such as its host key or sudo."""
+    if isinstance(error, Failure) and error.kind is not Kind.UNCLEAR:
+        return _obstacle(address, Reason.NO_ANSWER, f"{address}: " + error.problem, error.remedy)
+    fix = "bring it back, or delete it from `hosts` if it is gone"
+    return _obstacle(address, Reason.NO_ANSWER, f"{address} does not answer ({error})", fix)
+
+
+def merged_lines(lines: Iterable[tuple[str, str]]) -> list[str]:
+    """Return the lines about servers, which come with their addresses, and equal ones once."""
+    shared = merged(MachineFailure(address, address, line) for address, line in lines)
+    return [each.words + each.likewise for each in shared]
+
+
 def member_title(member: Server) -> str:
     """Return the name of a member of Patroni, with its addresses."""
     return f"{member.name} ({join_words(member.hosts)})" if member.hosts else member.name
@@ -211,12 +226,8 @@ def _obstacle(
 def _of_server(
     client: Client, address: str, report: DeliveryReport, successor: Successor
 ) -> Iterator[ServerObstacle]:
-    if kind_of(report.error) is Kind.SUDO:  # The server runs, and the error has its own fix.
-        yield _obstacle(address, Reason.NO_ANSWER, f"{address}: {report.error}")
-    elif not report.has_answered:
-        fix = f"bring it back, or delete it from the `hosts` of {client.name} if it is gone"
-        text = f"{address} does not answer ({report.error})"
-        yield _obstacle(address, Reason.NO_ANSWER, text, fix)
+    if not report.has_answered:
+        yield of_failed_visit(address, report.error)
     elif programs := own_programs([report]):
         for program in programs:
             if found := _of_program(client, address, program, report.error, successor):

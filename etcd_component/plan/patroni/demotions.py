@@ -219,7 +219,7 @@ def _refusal(
 def _too_early(plan: ClusterPlan, risk: Possible, scopes: Sequence[Scope]) -> Problem:
     way = "Take back this edit, run `pulumi up` until it names no server, and repeat the edit"
     lines = [
-        "these are not verified to use another login:\n  " + join(_NEXT_LINE, risk.unverified),
+        "these may still use that login:\n  " + join(_NEXT_LINE, risk.unverified),
         way,
     ]
     text = Coded(

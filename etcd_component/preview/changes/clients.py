@@ -8,10 +8,13 @@ from etcd_component.advice.database_servers import AFTER_LEADER, PREPARE
 from etcd_component.advice.text import Text, join
 from etcd_component.model.words import join_words
 from etcd_component.plan.access.client_commands import ClientCommands, clients_of_kind
+from etcd_component.plan.access.client_needs import ends_only_passwords
 from etcd_component.plan.access.types import ClientNeed
+from etcd_component.plan.delivery.verification import scopes_of
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.pki.trust_change import depends_only_on_files
 from etcd_component.plan.types import ClusterPlan
+from etcd_component.shared.patroni.compatibility import survives_a_stalled_leader
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,42 +37,75 @@ def notices(
 ) -> Iterator[Notice]:
     """Word each need of the plan. With `is_judged`, the checks have spoken for Patroni instead.
 
-    An update omits the steps to take before it, unless a primary may depend on them.
+    An update omits the steps to take before it, unless a primary may depend on them. A later step
+    that several needs share is named once, and in a warning if one of them is a warning.
     """
-    for each in plan.client_needs:
+    found: dict[int, Notice] = {}
+    said: set[object] = set()
+    for place, each in sorted(enumerate(plan.client_needs), key=lambda e: not e[1].need.interrupts):
         need = each.need
         if is_preview and plan.restore and need is table.SOME_ENDPOINTS:
             continue  # That can wait until the outage is over, and the update says it.
+        if need is table.LOST_ACCESS and ends_only_passwords(plan):
+            found[place] = Notice(need, f"Cluster {plan.cluster.name}: {table.AFTER_LEAK}.", "")
+            continue
         may_demote = need in table.MAY_DEMOTE and table.PATRONI in each.kinds
-        kinds = each.kinds - {table.PATRONI} if is_judged and may_demote else each.kinds
+        is_settled = (is_judged and may_demote) or _runs_fixed_patroni(plan, each, seen)
+        kinds = each.kinds - {table.PATRONI} if is_settled else each.kinds
         before = need.before if is_preview or (may_demote and not is_judged) else ()
         if need is table.RESTORE and plan.restore and plan.restore.wanted.survivor:
             before = ()  # Such a cluster has no quorum, so it cannot store a pause.
         before = tuple(_feasible(_own(before, each, kinds), plan, seen))
-        after = _own(need.afterwards, each, kinds)
-        earlier = [*_lines("Before the update", before)]
-        later = [*_lines("After the update", [*after, *_restarts(plan, each)])]
-        if not (earlier or later):
-            continue
-        hints: list[str] = []
-        delivered = [client.name for client in each.delivered]
-        if delivered and any(step.is_by_hand for step in (*before, *after)):
-            hints.append(f"  The update itself delivers the files of {join_words(delivered)}.")
-        if need.changes_files and (copied := {*each.clients} - {*delivered}):
-            hints += _file_commands(plan, copied, commands or ClientCommands())
-        if need in table.USE_PATRONICTL and any(s.who == table.PATRONI for s in (*before, *after)):
-            hints.append(f"  {PREPARE}.")
-        if need in {table.LOST_ACCESS, table.RETURNING_LOGIN}:
-            count = plan.cluster.settings.snapshot_count + 1
-            hints.append(Text("  That edit is {etcd_snapshot_count:{count}}.", count=count))
-        head = Text(
-            "Clients of cluster {name}: {edit}{users}.",
-            name=plan.cluster.name,
-            edit=need.edit,
-            users=f" ({join_words(each.users)})" if each.users else "",
-        )
-        afterwards = join("\n", [head, *later, *hints]) if later else ""
-        yield Notice(need, join("\n", [head, *earlier, *later, *hints]), afterwards)
+        # A step of the table names no client, so it is the same step only for the same clients.
+        steps = [(step, each.clients) for step in _own(need.afterwards, each, kinds)]
+        steps += ((step, ()) for step in _restarts(plan, each))
+        after = [step for step, clients in steps if (step, clients) not in said]
+        said.update(steps)
+        if before or after:
+            found[place] = _notice(plan, each, before, after, commands or ClientCommands())
+    return (found[place] for place in sorted(found))
+
+
+def _notice(
+    plan: ClusterPlan,
+    asked: ClientNeed,
+    before: Sequence[table.ClientStep],
+    after: Sequence[table.ClientStep],
+    commands: ClientCommands,
+) -> Notice:
+    need, later = asked.need, [*_lines("After the update", after)]
+    delivered = [client.name for client in asked.delivered]
+    if delivered and any(step.is_by_hand for step in (*before, *after)):
+        later.append(f"  The update itself delivers the files of {join_words(delivered)}.")
+    if need.changes_files and (copied := {*asked.clients} - {*delivered}):
+        later += _file_commands(plan, copied, commands)
+    if need in table.USE_PATRONICTL and any(s.who == table.PATRONI for s in (*before, *after)):
+        later.append(f"  {PREPARE}.")
+    if need in {table.LOST_ACCESS, table.RETURNING_LOGIN}:
+        count = plan.cluster.settings.snapshot_count + 1
+        later.append(Text("  That edit is {etcd_snapshot_count:{count}}.", count=count))
+    head = Text(
+        "Clients of cluster {name}: {edit}{users}.",
+        name=plan.cluster.name,
+        edit=need.edit,
+        users=f" ({join_words(asked.users)})" if asked.users else "",
+    )
+    text = join("\n", [head, *_lines("Before the update", before), *later])
+    return Notice(need, text, join("\n", [head, *later]) if after else "")
+
+
+def _runs_fixed_patroni(plan: ClusterPlan, need: ClientNeed, seen: PatroniView | None) -> bool:
+    """Tell whether the need asks only for a release that all its Patronis were seen to have."""
+    if need.need is not table.NEW_CLIENT or not seen or seen.reading.doubt:
+        return False
+    for client in plan.cluster.settings.clients:
+        if client.kind == table.PATRONI and client.name in need.clients:
+            scopes = scopes_of(client.kind, client.permission.key, seen.reading)
+            fixed = [survives_a_stalled_leader(each.version) for s in scopes for each in s.servers]
+            expected = len(client.delivery.servers) if client.delivery else 0
+            if not (fixed and all(fixed)) or len(fixed) < expected:
+                return False
+    return True
 
 
 def connection_resets(
@@ -83,7 +119,7 @@ def connection_resets(
         return ""
     spared = ""
     if proven or (plan.delivery.clients and not seen and depends_only_on_files(plan)):
-        spared = " It spares each scope whose `hosts` all have the right files."
+        spared = " It skips each scope whose `hosts` all have the right files."
     return (
         f"Cluster {plan.cluster.name}: to test whether Patroni accepts this change of TLS, the"
         " update resets the TCP connections from its database servers to etcd, also those of other"
@@ -132,7 +168,8 @@ def _restarts(plan: ClusterPlan, need: ClientNeed) -> Iterator[table.ClientStep]
     for client in need.delivered if need.need.changes_files else ():
         if client.kind in rereading or (client.delivery and client.delivery.restart):
             continue
-        words = f"restart it on one server of {client.name} after another, for its new files"
+        program = "the program" if client.kind == table.GENERIC else "it"
+        words = f"restart {program} on one server of {client.name} after another, for its new files"
         is_watched = client.delivery and client.delivery.unit
         if client.kind == table.VIP_MANAGER:
             words += f", but {AFTER_LEADER}"

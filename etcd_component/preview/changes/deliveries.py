@@ -1,40 +1,51 @@
 """The sentences on the servers that get files, a reload or a restart."""
 
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from etcd_component.advice import clients as table
+from etcd_component.advice.text import join
 from etcd_component.model import Client, Delivery
 from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.delivery import coverage, stored_logins
-from etcd_component.plan.delivery.verification import Reports, own_programs
+from etcd_component.plan.delivery.verification import (
+    Reports,
+    merged_lines,
+    of_failed_visit,
+    own_programs,
+)
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview.changes.phrases import sentence
 from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.protocol.delivery import PASSWORD, USER, ClientProgram, DeliveryReport
-from etcd_component.ssh.failures import Kind, kind_of
 
 _PENDING = "which also applies any pending settings of PostgreSQL"
 
 
-def changes(plan: ClusterPlan) -> Iterator[str]:
-    """Say what follows from the edit, without a look at the servers."""
+def changes(plan: ClusterPlan, *, names_cluster: bool = False) -> Iterator[str]:
+    """Say in a line for each client what follows from the edit, without a look at the servers."""
+    clauses: dict[str, list[str]] = defaultdict(list)
     for client in plan.delivery.clients:
         if servers := _receiving(plan, client):
-            yield sentence(servers, f"get<s|> the files of {client.name}")
-            yield from _activation(plan, client, servers)
+            clauses[client.name].append(sentence(servers, "get<s|> its files"))
+            clauses[client.name] += _activation(plan, client, servers)
         if plan.delivery.rotations.to(client.name):
-            yield f"their former credentials {_lifetime(plan, client)}"
+            clauses[client.name].append(f"the former credentials {_lifetime(plan, client)}")
     for each in plan.delivery.rotations.unfinished:
         if not each.successors:
             when = " once its scopes are stopped or their demotion is accepted"
             when *= each.kind == table.PATRONI
-            yield f"the former credentials of {each.client} stop working{when}, without a delivery"
+            clauses[each.client].append(
+                f"its former credentials stop working{when}, and no server gets new ones"
+            )
     for name, former in plan.previous.deliveries.items():
         if left := _left(plan, name, former):
-            yield sentence(left, f"keep<s|> the files of {name}, but get<s|> no new ones")
+            clauses[name].append(sentence(left, "keep<s|> its files, but get<s|> no new ones"))
             if name in plan.pki.revocations.ending and not plan.delivery.rotations.of(name):
-                yield "a program that still uses them there is locked out"
+                clauses[name].append("a program that still uses them there is locked out")
+    of_cluster = f" of cluster {plan.cluster.name}" if names_cluster else ""
+    return (f"Client {name}{of_cluster}: {'; '.join(each)}." for name, each in clauses.items())
 
 
 def mending(stack: StackPlan) -> Iterator[str]:
@@ -43,7 +54,7 @@ def mending(stack: StackPlan) -> Iterator[str]:
         if faults := [each.fault for each in stored_logins.to_mend(stack, plan)]:
             yield (
                 f"Cluster {plan.cluster.name}: {'; '.join(faults)}. Before any member changes,"
-                f" Patroni gets the recorded files there and is reloaded, {_PENDING}."
+                f" Patroni gets the files of the last update there and is reloaded, {_PENDING}."
             )
 
 
@@ -57,18 +68,33 @@ def catching_up(plan: ClusterPlan, seen: Mapping[str, Reports]) -> str:
     return f"Cluster {plan.cluster.name}: {'; '.join(dict.fromkeys(clauses))}." if clauses else ""
 
 
+def unreached(plan: ClusterPlan, seen: Mapping[str, Reports]) -> Iterator[str]:
+    """Warn of the servers that could not be inspected, with the lines that the update has too."""
+    causes = {
+        server.address: str(of_failed_visit(server.address, report.error))
+        for client in plan.delivery.clients
+        for server in (client.delivery.servers if client.delivery else ())
+        if (report := seen.get(client.name, {}).get(server.address)) and not report.has_answered
+        # The inventory warns of such a login, and the update itself pins a key on first use.
+        if not server.login.obstacle
+    }
+    if causes:
+        head = f"{plan.place}: " + sentence([*causes], "get<s|> no new files for now")
+        yield join(".\n  ", [head, *merged_lines(causes.items())]) + "."
+
+
 def _lifetime(plan: ClusterPlan, client: Client) -> str:
     """Say how long a credential rotation waits for the servers of a client."""
     accepted = plan.cluster.settings.accept_demotion
     if client.kind not in {table.PATRONI, table.VIP_MANAGER}:
         verb = "use" if client.delivery and client.delivery.unit else "have"
-        return f"stay valid until all of them {verb} the new ones"
+        return f"stay valid until all servers {verb} the new ones"
     if is_accepted(client.permission.key.removesuffix("leader"), accepted):
         return "end even if a server still needs them, because a demotion is accepted"
     # The prefix may be that of a namespace, or of several Citus groups.
     if accepted and client.kind == table.PATRONI:
-        return f"end once all of them outside scope {join_words(accepted)} use the new ones"
-    return "stay valid until all of them use the new ones"
+        return f"end once all servers outside scope {join_words(accepted)} use the new ones"
+    return "stay valid until all servers use the new ones"
 
 
 def _addresses(delivery: Delivery | None) -> list[str]:
@@ -137,9 +163,7 @@ def _restart(client: Client, where: str) -> Iterator[str]:
 def _behind(plan: ClusterPlan, client: Client, reports: Reports) -> Iterator[str]:
     planned = _receiving(plan, client)
     for address, report in reports.items():
-        if not report.has_answered and kind_of(report.error) is not Kind.SUDO:
-            yield f"{address} does not answer, and gets any new files later ({report.error})"
-        elif report.error:
+        if report.error and report.has_answered:
             yield f"{address} may not get the files of {client.name} ({report.error})"
         elif report.outdated and address not in planned:
             paths = some_of(report.outdated)

@@ -1,4 +1,4 @@
-"""The summary of a preview words the plan in one paragraph.
+"""The summary of a preview words the plan in a paragraph, with a line below for each client.
 
 Of secrets, only the passwords of users are compared.
 """
@@ -51,8 +51,9 @@ def planned(
     sentences: list[str] = [
         Text("Cluster {name}: {parts}.", name=each.cluster.name, parts=parts)
         for each in plan.clusters
-        if (parts := _paragraph(each, [*_of_cluster(each, up_to_date), *deliveries.changes(each)]))
+        if (parts := _paragraph(each, [*_of_cluster(each, up_to_date)]))
     ]
+    sentences += [("Then " if sentences else "") + text + "." for text in leaving]
     if {cluster.name for cluster in clusters} & {*from_0_1.pending(previous)}:
         sentences.append("The files of release 0.1 on the nodes are converted; all data stays.")
     elif updated := instances.outdated_agents(plan):
@@ -61,14 +62,20 @@ def planned(
         sentences.append(f"The agent on {nodes} is updated; no member restarts.")
     if monitor_plan:
         sentences += monitor.changes(monitor_plan)
-    sentences += [("Finally, " if sentences else "") + text + "." for text in leaving]
-    has_changes = bool(sentences)
+    is_ambiguous = bool(clusters[1:]) or not plan.run.whole_stack
+    of_clients = [
+        line
+        for each in plan.clusters
+        for line in deliveries.changes(each, names_cluster=is_ambiguous)
+    ]
+    has_changes = bool(sentences or of_clients)
     if not has_changes:
         sentences.append(f"{NO_CHANGES}.")
         if any(each.access.has_uncompared_passwords for each in plan.clusters):
             sentences.append("Configured passwords are not compared.")
     separator = "\n" if any("\n" in each for each in sentences) else " "
-    return Summary(join(separator, sentences), has_changes)
+    lines = filter(None, (join(separator, sentences), *of_clients))
+    return Summary(join("\n", lines), has_changes)
 
 
 def _paragraph(plan: ClusterPlan, clauses: Sequence[str]) -> str:

@@ -36,7 +36,7 @@ def mend(
     deployer = Deployer(visit.visit, lambda: seen.reading, accepted, payloads)
     display.progress(f"Mending the login of Patroni on {_addresses(places)}")
     deployer.deliver(_only_to(places, each) for each in payloads)
-    done = {"delivered the recorded files to": deployer.written}
+    done = {"delivered the files of the last update to": deployer.written}
     done["reloaded Patroni on"] = deployer.reloaded
     if parts := [f"{action} {_addresses(at)}" for action, at in done.items() if at]:
         display.summary(f"Cluster {plan.cluster.name}: first {' and '.join(parts)}.")

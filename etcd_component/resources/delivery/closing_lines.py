@@ -1,22 +1,27 @@
 """What an update says of its delivery: what it has done, and which servers are behind."""
 
 import re
+from collections import defaultdict
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 
 from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.remedy import UP, Remedy
-from etcd_component.advice.text import Text, join
+from etcd_component.advice.text import join
 from etcd_component.model import Client
 from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.delivery import verification
 from etcd_component.plan.delivery.types import CredentialRotation
+from etcd_component.plan.patroni.instructions import accepting
+from etcd_component.preview.changes.phrases import agreeing, sentence
 from etcd_component.resources.delivery.deployer import ClientOnServer
 from etcd_component.resources.delivery.procedure import Procedure
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import DeliveryReport
 
 _AGAIN = Remedy("Then run {up} again", up=UP)
+_OLD_PASSWORD, _TEMPORARY = "the old password", "the temporary user for the change of password"
+_ENDED, _VALID, _UNKNOWN = "no longer work<s|>", "stay<s|> valid for now", "may still work"
 
 
 def achievements(done: Procedure) -> Iterator[str]:
@@ -30,32 +35,29 @@ def achievements(done: Procedure) -> Iterator[str]:
             where = "there" if reloaded == written else f"on {some_of(reloaded)}"
             parts.append(f"{action} {where}")
         ended = (each for each in done.finished if client.name in each.successors)
-        parts += (f"retired {what}" for each in ended if (what := _retired(done, each)))
+        parts += filter(None, (_ended(done, each) for each in ended))
         if parts:
             yield f"Client {client.name}: {'; '.join(parts)}."
 
 
 def warnings(done: Procedure) -> Iterator[str]:
-    """Yield a paragraph for each open rotation, and for each client with a server behind."""
-    said: list[str] = []
-    for rotation in done.left.unfinished:
-        causes = [str(each) for each in done.obstacles.get(rotation.client, ())]
-        said += causes
-        yield _open_rotation(done, rotation, causes)
+    """Yield what is left open: first the consequences, then each cause once, then what to do."""
     reading = done.site.read_scopes() if done.deployer.written or done.finished else ScopesReading()
-    for client in done.goal.plan.clients:
-        lines: list[str] = []
-        for line, gist in _faults(done, client, reading):
-            if not any(re.search(gist, each) for each in (*said, *lines)):
-                lines.append(line)
-        if lines:
-            yield _paragraph(_behind(done, client), [*lines, _AGAIN])
+    rotations = done.left.unfinished
+    if stuck := [each for each in rotations if not done.obstacles.get(each.client)]:
+        errors = f" ({'; '.join(dict.fromkeys(done.errors))})" if done.errors else ""
+        yield _paragraph(
+            *(_open_rotation(done, each) for each in stuck),
+            f"The change is not finished on all members{errors}",
+            Remedy("Run {up} again when all members answer", up=UP),
+        )
+    yield from _of_servers(done, [each for each in rotations if each not in stuck], reading)
     for rotation in done.finished:
-        if not rotation.successors and (what := _retired(done, rotation)):
+        if not rotation.successors and (what := _ended(done, rotation)):
             yield (
-                f"client {rotation.client}: retired {what}, and delivered nothing, because no"
-                " client with `hosts` succeeds it. A program that has used it needs new files"
-                " and a reload now, and a paused Patroni before its resume."
+                f"client {rotation.client}: {what}. No server got new files, because no client with"
+                " `hosts` takes its place. A program that has used it needs new files and a reload"
+                " now, and a paused Patroni before its resume."
             )
 
 
@@ -70,43 +72,105 @@ def _addresses(client: Client, places: Collection[ClientOnServer]) -> list[str]:
     return [each.address for each in servers if ClientOnServer(client.name, each.address) in places]
 
 
-def _retired(done: Procedure, rotation: CredentialRotation) -> str:
-    """Name what the end of a rotation takes away; empty after a reverted revocation."""
+def _former(done: Procedure, rotation: CredentialRotation) -> tuple[list[str], list[str]]:
+    """Name the users and the certificates that the end of a rotation takes away."""
     declared = {each.user for each in done.goal.bundles.values()} | done.goal.passwords.keys()
-    parts = [f"user {user}" for user in rotation.hold.users if user not in declared]
+    count = len(done.goal.plan.revoked.intersection(rotation.hold.serials))
+    return (
+        [f"user {user}" for user in rotation.hold.users if user not in declared],
+        [f"{'each' if count > 1 else 'the'} old certificate"] if count else [],
+    )
+
+
+def _replaces_password(done: Procedure, rotation: CredentialRotation) -> bool:
+    """False if an earlier update has set the password, or if the edit was taken back."""
+    declared = done.goal.passwords.get(rotation.client)
+    planned = done.goal.plan.rotations.of(rotation.client) or rotation
+    return declared not in planned.passwords[:1]
+
+
+def _retired(done: Procedure, rotation: CredentialRotation) -> list[str]:
+    """Name what a finished rotation has taken away; nothing after a reverted revocation."""
+    users, certificates = _former(done, rotation)
     if rotation.client in done.goal.passwords:
-        is_replaced = {*rotation.passwords[:1]} != {done.goal.passwords[rotation.client]}
-        has_old = is_replaced if rotation in done.finished else done.lacks_password(rotation.client)
-        parts.append("the old password" if has_old else "any interim user")
-    if count := len(done.goal.plan.revoked.intersection(rotation.hold.serials)):
-        parts.append("the old certificate" + "s" * (count > 1))
-    return join_words(parts)
+        users.append(_OLD_PASSWORD if _replaces_password(done, rotation) else _TEMPORARY)
+    return [*users, *certificates]
 
 
-def _open_rotation(done: Procedure, rotation: CredentialRotation, causes: list[str]) -> str:
-    name = join_words(rotation.successors or [rotation.client])
-    what = _retired(done, rotation) or "what it holds"
-    if not causes:
-        head = f"client {name}: the members have not all retired {what}"
-        fix = Remedy("Run {up} again when all members answer", up=UP)
-        return _paragraph(head, [*dict.fromkeys(done.errors), fix])
-    fix = _AGAIN
-    if rotation.kind == PATRONI:
-        fix += Text(". To lock those servers out instead, list the scope in {etcd_accept_demotion}")
-    verb = "stay" if " and " in what or what.endswith("certificates") else "stays"
-    return _paragraph(f"client {name}: {what} {verb} valid for now", [*causes, fix])
+def _ended(done: Procedure, rotation: CredentialRotation) -> str:
+    retired = _retired(done, rotation)
+    return sentence(retired, _ENDED) if retired else ""
 
 
-def _behind(done: Procedure, client: Client) -> str:
-    head = f"client {client.name}: not every server is up to date"
-    ended = (_retired(done, each) for each in done.finished if client.name in each.successors)
-    if what := join_words(filter(None, ended)):
-        return f"{head}, and one that still has {what} is locked out"
+def _open_rotation(done: Procedure, rotation: CredentialRotation) -> str:
+    """Say which of the former credentials still work. A failed request leaves that unknown."""
+    name, (users, certificates) = rotation.client, _former(done, rotation)
+    held = _VALID if done.obstacles.get(name) else _UNKNOWN
+    has_released = {*rotation.hold.users} <= {*done.released_users}
+    states: dict[str, list[str]] = defaultdict(list)
+    if name in done.goal.passwords:
+        if done.lacks_password(name):
+            states[_VALID if done.knows_password(name) else _UNKNOWN].append(_OLD_PASSWORD)
+        else:
+            if _replaces_password(done, rotation):
+                states["works"].append("the new password")
+                states[_ENDED].append(_OLD_PASSWORD)
+            else:
+                states["works"].append("only its current password")
+            states[_UNKNOWN] += [] if has_released else [_TEMPORARY]
+    states[_ENDED if has_released else held] += users
+    states[held] += certificates
+    facts = ", and ".join(sentence(what, state) for state, what in states.items() if what)
+    names = join_words(rotation.successors or [name])
+    return f"client {names}: {facts or 'no login or certificate ends'}"
+
+
+def _of_servers(
+    done: Procedure, waiting: list[CredentialRotation], reading: ScopesReading
+) -> Iterator[str]:
+    """Yield one paragraph for all clients, because a server may have several of them."""
+    heads = [_open_rotation(done, each) for each in waiting]
+    obstacles = [each for rotation in waiting for each in done.obstacles[rotation.client]]
+    causes = [(each.server, str(each)) for each in obstacles]
+    named = {name for each in waiting for name in each.successors}
+    behind: dict[str, list[str]] = defaultdict(list)
+    for client in done.goal.plan.clients:
+        faults = [*_faults(done, client, reading)]
+        for address, line, gist in faults:
+            if not any(re.search(gist, said) for _, said in causes):
+                causes.append((address, line))
+        ended = (each for each in done.finished if client.name in each.successors)
+        lost = " or ".join(what for each in ended for what in _retired(done, each))
+        if faults and (lost or client.name not in named):
+            behind[lost].append(client.name)
+    heads += (_behind(names, lost) for lost, names in behind.items())
+    if heads:
+        lines = verification.merged_lines(causes)
+        yield _paragraph(*heads, *lines, _AGAIN + _to_lock_out(done, waiting, reading))
+
+
+def _to_lock_out(done: Procedure, waiting: list[CredentialRotation], reading: ScopesReading) -> str:
+    obstacles = (o for each in waiting if each.kind == PATRONI for o in done.obstacles[each.client])
+    names = {each.prefix: each.name for each in reading.scopes}
+    if scopes := sorted({names.get(p, p) for each in obstacles for p in each.prefixes}):
+        accept = accepting(scopes, done.goal.accept_demotion)
+        return ". To lock those servers out instead, accept a demotion with " + accept
+    return ""
+
+
+def _behind(clients: list[str], lost: str) -> str:
+    head = (
+        f"{agreeing('client<|s>', clients)} {join_words(clients)}: not every server is up to date"
+    )
+    if lost:
+        return f"{head}, and one that still has {lost} is locked out"
     return f"{head}; each keeps the files that it has"
 
 
-def _faults(done: Procedure, client: Client, reading: ScopesReading) -> Iterator[tuple[str, str]]:
-    """Yield a line for each fault, with the pattern of another line that has said the same."""
+def _faults(
+    done: Procedure, client: Client, reading: ScopesReading
+) -> Iterator[tuple[str, str, str]]:
+    """Yield the server and the line of each fault, and the pattern of a line that says the same."""
     reports = done.deployer.reports_of(client.name)
     if not reports and done.lacks_password(client.name):
         return  # No server was asked, because etcd has not said which password it has.
@@ -115,13 +179,14 @@ def _faults(done: Procedure, client: Client, reading: ScopesReading) -> Iterator
     for each in verification.unverified(
         client, lenient, reading, ~verification.Successor(0), others=others
     ):
-        yield str(each), re.escape(each.text)
+        yield each.server, str(each), re.escape(each.text)
     for address, report in reports.items():
         for fault in filter(None, (report.error, *(each.problem for each in report.programs))):
-            yield f"{address}: " + fault, rf"\b{re.escape(address)}[:), ].*{re.escape(fault)}"
+            gist = rf"\b{re.escape(address)}[:), ].*{re.escape(fault)}"
+            yield address, f"{address}: " + fault, gist
     for address in _addresses(client, done.deployer.spared):
         line = f"the primary on {address} was not reloaded, because that failed on a replica"
-        yield line, re.escape(line)
+        yield address, line, re.escape(line)
 
 
 def _without_proofs(report: DeliveryReport) -> DeliveryReport:
@@ -137,5 +202,5 @@ def _without_proofs(report: DeliveryReport) -> DeliveryReport:
     return replace(report, programs=tuple(programs))
 
 
-def _paragraph(head: str, lines: list[str]) -> str:
-    return join(".\n  ", [head, *lines]) + "."
+def _paragraph(*lines: str) -> str:
+    return join(".\n  ", lines) + "."

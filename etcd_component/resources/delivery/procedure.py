@@ -15,6 +15,7 @@ from etcd_component.plan.delivery.types import CredentialRotation, CredentialRot
 from etcd_component.plan.delivery.verification import Reason, ServerObstacle, Successor
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.resources.delivery.deployer import Deployer, Payload, Visit
+from etcd_component.resources.steps.held_access import PartlyReleasedError
 from etcd_component.shared.access.hold import Hold, interim_users
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.ssh.errors import InspectionError
@@ -72,6 +73,8 @@ class Procedure:
         """Why a rotation stays open, by its client."""
         self.errors: list[str] = []
         """What the members have failed to do."""
+        self.released_users: tuple[str, ...] = ()
+        """The held users whose former logins have ended, although their rotation stays open."""
         self._clients = {each.name: each for each in goal.plan.clients}
         self._in_etcd: dict[str, str] = {}
         """The password that each held user is known to have; empty if it is none of ours."""
@@ -126,6 +129,10 @@ class Procedure:
     def lacks_password(self, user: str) -> bool:
         """Tell whether etcd is not known to have the declared password of a held user."""
         return self._in_etcd.get(user) != self.goal.passwords.get(user)
+
+    def knows_password(self, user: str) -> bool:
+        """Tell whether etcd has accepted one of the passwords of a held user."""
+        return bool(self._in_etcd.get(user))
 
     def _is_changing(self, client: Client) -> bool:
         return client.name in self._in_etcd and self.lacks_password(client.name)
@@ -192,6 +199,8 @@ class Procedure:
         try:
             self.site.access.release(hold, passwords)
         except InspectionError as error:
+            if isinstance(error, PartlyReleasedError):
+                self.released_users = hold.users
             self._recover(error, [*filter(self.lacks_password, passwords)])
         else:
             self.finished += ending

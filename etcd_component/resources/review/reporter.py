@@ -23,7 +23,7 @@ from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview import already_done, dependent_units, drift_warnings, removals, zones
 from etcd_component.preview.changes.adoption import changed_settings, former_stack
 from etcd_component.preview.changes.clients import connection_resets, notices
-from etcd_component.preview.changes.deliveries import catching_up, mending
+from etcd_component.preview.changes.deliveries import catching_up, mending, unreached
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.restore import fence_warnings
 from etcd_component.preview.changes.summary import planned
@@ -160,8 +160,10 @@ class Reporter:
         """Show in a preview which servers of clients are behind."""
         seen = {**stack.observed.servers, **further}
         for plan in stack.clusters:
-            if text := catching_up(plan, seen.get(plan.cluster.name, {})):
+            reports = seen.get(plan.cluster.name, {})
+            if text := catching_up(plan, reports):
                 display.summary(self.words(text))
+            self.warn(*unreached(plan, reports))
 
     def drift(self, stack: StackPlan, reports: Iterable[Report], failure: str = "") -> None:
         """Show what the status finds. `failure` says why it could not observe a cluster."""

@@ -22,6 +22,10 @@ _SECONDS = 150
 """A timeout that exceeds the time limit of the agent's commands."""
 
 
+class PartlyReleasedError(InspectionError):
+    """The former logins have ended, but a member may still accept the former certificates."""
+
+
 class HeldAccess:
     """The held logins and certificates of a cluster. All passwords are the new ones, by user."""
 
@@ -70,7 +74,7 @@ class HeldAccess:
             return ""
 
         if ended and (faults := [*filter(None, for_each(fault, cluster.present))]):
-            raise InspectionError("; ".join(faults))
+            raise PartlyReleasedError("; ".join(faults))
 
     def _on_a_voter(
         self, command: str, passwords: Mapping[str, str], flags: Sequence[str] = ()

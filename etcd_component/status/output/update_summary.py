@@ -99,10 +99,7 @@ def _joined(plan: ClusterPlan, members: _Results, rollouts: _Results) -> Iterato
 
 
 def _restarted(cluster: Cluster, rollouts: _Results) -> Iterator[str]:
-    if plain := [name for name, each in rollouts.items() if each.restarted and not each.new_leader]:
-        yield f"{join_words(plain)} restarted"
-    for name, result in rollouts.items():
-        if result.new_leader:
-            yield f"{name} restarted after {result.new_leader} took over as leader"
+    if names := [name for name, each in rollouts.items() if each.restarted or each.new_leader]:
+        yield f"{join_words(names)} restarted"
     if any(result.all_run_version for result in rollouts.values()):
         yield f"all members run etcd {cluster.settings.version}"

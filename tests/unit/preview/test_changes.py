@@ -99,13 +99,13 @@ def test_the_promotion_of_a_learner_is_reported() -> None:
     assert summary(before, cluster(2)) == "Cluster etcd: etcd-2 is promoted from learner to voter."
 
 
-def test_removals_are_reported_last() -> None:
+def test_a_removal_is_reported_after_the_join() -> None:
     leaving = ("etcd-3 (10.10.10.12) leaves cluster etcd; its data in /data/etcd is deleted",)
     four = dataclasses.replace(
         cluster(2), instances=(*cluster(2).instances, Instance("etcd", 4, node("10.10.10.13")))
     )
     assert planned(stack_plan_of(after(3), four, now=NOW.timestamp()), leaving).text == (
-        "Cluster etcd: etcd-4 (10.10.10.13) joins. Finally, etcd-3 (10.10.10.12) leaves cluster"
+        "Cluster etcd: etcd-4 (10.10.10.13) joins. Then etcd-3 (10.10.10.12) leaves cluster"
         " etcd; its data in /data/etcd is deleted."
     )
     assert (

@@ -203,6 +203,22 @@ def test_the_edit_that_ends_open_watches_is_named_in_both_vocabularies(is_previe
     assert "etcd_snapshot_count" not in in_argument_terms(text)
 
 
+@pytest.mark.parametrize(
+    "edit",
+    [
+        {"clients": (replace(PG, password_generation=2), VIP)},
+        {"root_password": None, "root_password_generation": 2},
+        {"users": (User("app", (), "new"),)},
+    ],
+)
+def test_a_new_password_alone_gets_one_sentence_on_a_leak(edit):
+    before = {"users": (User("app", (), "old"),)}
+    notice = found(used(**before), used(**before | edit))[-1]
+    assert (notice.text, notice.afterwards) == (f"Cluster etcd: {table.AFTER_LEAK}.", "")
+    revoking = found(used(**before), used(**before | edit, revoked=("1f",)))[-1]
+    assert "until the members restart" in revoking.afterwards
+
+
 def test_a_restore_leaves_new_endpoints_to_its_update():
     edit = used(), used(5, restore=Restore(1, file="a"))
     assert [each.need for each in found(*edit)] == [table.RESTORE]

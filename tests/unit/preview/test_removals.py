@@ -292,14 +292,14 @@ def test_two_clusters_may_share_machines() -> None:
 # --- the safeguard
 
 
-def test_the_safeguard_is_reported() -> None:
+def test_the_safeguard_is_reported_when_it_is_turned_on() -> None:
     guarded = etcd(THREE, safeguard=True)
-    (sentence,) = removals(after_update_to(guarded), [guarded]).safeguards
+    (sentence,) = removals(LastUpdate(), [guarded]).safeguards
     assert sentence == (
         "cluster etcd: etcd_safeguard is on; neither a live member nor the cluster can be removed"
+        " after this update"
     )
-    (new,) = removals(LastUpdate(), [guarded]).safeguards
-    assert new == sentence + " after this update"
+    assert removals(after_update_to(guarded), [guarded]).safeguards == ()
     assert removals(after_update_to(guarded), [etcd(THREE)]).safeguards == ()
 
 

@@ -23,8 +23,8 @@ def rotation_findings(view: ClientsView) -> Iterator[Finding]:
     for rotation in cluster.rotations.unfinished:
         held = {"login": rotation.hold.users, "certificate": rotation.hold.serials}
         what = join_words(word for word, values in held.items() if values) or "role"
-        problem = f"etcd may still accept its former {what}, because no update has seen all its"
-        problem += " servers use the successor"
+        problem = f"etcd may still accept its former {what}, because no update has finished"
+        problem += " the change on all servers and members"
         successors = [e.client for e in cluster.hosted if e.client.name in rotation.successors]
         first = join("; ", map(str, without_successor(rotation, successors, view.reading, ())))
         if successors and not first:

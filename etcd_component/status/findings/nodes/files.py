@@ -121,9 +121,7 @@ def file_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
             state = "differs from the stack" if actual else "is missing"
             yield row.repairable(type_, f"{name} {state}")
     if left := facts.hold - files.hold:
-        message = (
-            f"it still keeps {left} valid, for a credential rotation that the stack does not have"
-        )
+        message = f"it still keeps {left} valid, although the stack waits for no server any more"
         yield row.repairable(HOLD, message)
     if missed := ", ".join(files.missed_revocations):
         message = f"it has missed an update, and may still accept revoked certificates ({missed})"

@@ -12,15 +12,17 @@ import pytest
 from dev.authority import Authority
 from etcd_component.advice.clients import TABLE
 from etcd_component.advice.database_servers import AFTER_LEADER
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.model import Permission, Restore, User
 from etcd_component.observe.clients import client_servers
 from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.plan.delivery import early_edits, invalidations, lockouts
 from etcd_component.plan.patroni import known_members
-from etcd_component.preview.changes import deliveries
+from etcd_component.preview.changes import deliveries, summary
 from etcd_component.preview.changes.clients import connection_resets, notices
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import CERTIFICATE, LOOK, PASSWORD, TRUST, USER
+from etcd_component.ssh.failures import Kind, failure
 from etcd_component.state.last_update import parse
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.model.models import with_all
@@ -397,10 +399,12 @@ def test_the_preview_names_files_and_reloads():
     def sentences(after):
         return "; ".join(deliveries.changes(*review(after).clusters))
 
-    files = f"{FIRST} and {SECOND} get the files of pg"
+    files = f"{FIRST} and {SECOND} get its files"
     assert not sentences(hosted())
-    assert sentences(edited(cert_generation=2)) == sentences(hosted(**BOTH)) == files
-    assert re.match(f"{files}.*reloaded.*pending settings", sentences(edited(name="pg2")))
+    assert (
+        sentences(edited(cert_generation=2)) == sentences(hosted(**BOTH)) == f"Client pg: {files}."
+    )
+    assert re.search(f"{files}.*reloaded.*pending settings", sentences(edited(name="pg2")))
     assert "no new ones" in sentences(edited(delivery=None))
     assert "locked out" not in sentences(edited(delivery=None))
     assert "locked out" in sentences(used(clients=()))
@@ -440,10 +444,57 @@ assert asked.wait(60)
     subprocess.run([sys.executable, "-c", program], cwd=PACKAGE.parent, check=True, timeout=120)
 
 
+def of_servers(report, client=HOSTED):
+    (plan,) = review(used(clients=(client, replace(client, name="twin")))).clusters
+    seen = {name: {SECOND: report} for name in ("pg", "twin")}
+    return "\n".join([deliveries.catching_up(plan, seen), *deliveries.unreached(plan, seen)])
+
+
 @pytest.mark.parametrize("report", [DOWN, replace(DOWN, has_answered=True)])
 def test_the_preview_names_a_server_that_cannot_be_served(report):
-    text = deliveries.catching_up(*review(hosted()).clusters, {"pg": {SECOND: report}})
-    assert re.search(f"{SECOND}.*{report.error}", text)
+    assert re.search(f"{SECOND}.*{report.error}", of_servers(report))
+
+
+@pytest.mark.parametrize("kind", Kind)
+def test_a_failed_login_is_named_once_and_with_its_own_cause(kind):
+    text = of_servers(replace(DOWN, error=failure("a cause", by_hand(Action.OTHER, "a fix"), kind)))
+    assert [text.count(each) for each in ("a cause", "a fix")] == [1, 1]
+    assert ("does not answer" in text) == (kind is Kind.UNCLEAR)
+
+
+def test_the_preview_does_not_repeat_the_warning_of_the_inventory():
+    servers = SERVERS.with_each_server(lambda each: each.with_obstacle("no host key", "add it"))
+    assert not of_servers(DOWN, replace(HOSTED, delivery=servers))
+
+
+def test_a_removal_comes_before_the_files_of_clients():
+    text = summary.planned(review(used(2, clients=(HOSTED,))), ["etcd-3 leaves"]).text
+    assert text == f"etcd-3 leaves.\nClient pg: {FIRST} and {SECOND} get its files."
+
+
+@pytest.mark.parametrize(
+    ("versions", "is_advised"),
+    [
+        (("4.1.5", "4.0.9"), False),
+        (("4.1.5", "4.1.2"), True),
+        (("4.1.5", ""), True),
+        (("4.1.5",), True),
+        ((), True),
+    ],
+)
+def test_a_release_of_patroni_is_advised_unless_all_were_seen_to_have_it(versions, is_advised):
+    servers = tuple(replace(served().servers[0], version=each) for each in versions)
+    stack = review(edited(name="pg2"), replace(served(), servers=servers))
+    found = notices(*stack.clusters, is_preview=True, seen=stack.observed.patroni["etcd"])
+    assert any("4.1.3" in each.text for each in found) == is_advised
+
+
+def test_a_restart_that_two_edits_need_is_asked_for_once():
+    app = replace(HOSTED, kind="generic", delivery=replace(SERVERS, restart=False))
+    after = used(clients=(replace(app, cert_generation=2, password_generation=2),))
+    found = notices(*review(after, clients=(app,)).clusters, is_preview=True)
+    (notice,) = (each for each in found if "restart the program" in each.afterwards)
+    assert notice.need.interrupts
 
 
 def test_recorded_servers_stand_for_outputs():

@@ -186,7 +186,7 @@ def test_a_release_that_knows_no_rotation_refuses_a_state_with_one(monkeypatch):
 def test_the_preview_announces_the_end_of_a_rotation_that_has_lost_its_hosts(kind, end):
     state = up(model(kind=kind, password=NEW), first(kind=kind))
     plan = plan_of(parse(state), model(kind=kind, password=NEW, delivery=None))
-    (sentence,) = (each for each in deliveries.changes(plan) if "credentials of tool" in each)
+    (sentence,) = (each for each in deliveries.changes(plan) if "Client tool: its former" in each)
     assert end in sentence
 
 

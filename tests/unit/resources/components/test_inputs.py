@@ -94,7 +94,6 @@ def test_protected_cluster_that_the_program_no_longer_has_is_not_reported_as_des
     before = state_after(record(lambda: two(safeguard=True)))
     record(lambda: EtcdCluster("one", nodes(ADDRESS, safeguard=True)), before, preview=True)
     assert sum("but protected by `safeguard`" in text for text in said) == 1
-    assert sum("cluster one: `safeguard` is on" in text for text in said) == 1
     assert not [text for text in said if "destroyed" in text]
 
 

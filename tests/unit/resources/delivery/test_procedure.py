@@ -1,5 +1,6 @@
 """No step of a delivery leaves a Patroni without a login, neither in memory nor in its files."""
 
+import re
 from dataclasses import replace
 
 import pytest
@@ -7,7 +8,9 @@ import pytest
 from etcd_component.model import Delivery
 from etcd_component.resources.delivery import closing_lines
 from etcd_component.resources.delivery.procedure import Procedure
+from etcd_component.resources.steps.held_access import PartlyReleasedError
 from etcd_component.shared.protocol.delivery import DeliveryReport
+from etcd_component.ssh.failures import Kind, failure
 from tests.unit.helpers.clients.simulated_servers import (
     HOSTS,
     MAIN,
@@ -62,7 +65,7 @@ def test_each_server_with_the_same_problem_is_named():
     for place, report in done.deployer.reports.items():
         programs = tuple(replace(each, problem="it has a sample") for each in report.programs)
         done.deployer.reports[place] = replace(report, programs=programs)
-    assert all(f"{each}: it has a sample" in warned(done) for each in (PRIMARY, REPLICA))
+    assert f"{PRIMARY}: it has a sample (likewise on {REPLICA})" in warned(done)
 
 
 def test_a_password_changes_by_way_of_an_interim_user():
@@ -71,7 +74,7 @@ def test_a_password_changes_by_way_of_an_interim_user():
     assert world.changes == STEPS
     assert_finished(world, done, "main", "new")
     (line,) = closing_lines.achievements(done)
-    assert line.endswith(f"and {REPLICA}; reloaded Patroni there; retired the old password.")
+    assert line.endswith(f"{REPLICA}; reloaded Patroni there; the old password no longer works.")
 
 
 def test_a_revocation_follows_the_files_without_a_reload():
@@ -138,6 +141,7 @@ def test_a_server_that_is_behind_keeps_what_it_has(rotation, edit, fault, is_pau
     assert "valid for now" in warning
     assert REPLICA in warning
     assert "pause" not in warning
+    assert re.search(r'etcd_accept_demotion: \["(main|/pg/main/)"\]', warning)
 
 
 @each_edit
@@ -223,3 +227,55 @@ def test_each_visit_names_all_clients_of_the_server(user, failing):
     goal = replace(goal, plan=replace(goal.plan, clients=clients), bundles=bundles)
     Procedure(goal, world.site).run()
     assert {*map(tuple, asked)} == {("main", "other")}
+
+
+@pytest.mark.parametrize(
+    ("failing", "words"),
+    [
+        ("outdated", "the old password may still work."),
+        ("interim", "the old password stays valid for now."),
+        ("release", "the old password no longer works, and the temporary user for the change of"),
+    ],
+)
+def test_a_failed_request_says_whether_the_old_password_works(failing, words):
+    world = World()
+    world.failing = {failing}
+    assert words in warned(world.update(PASSWORD, password="new"))
+
+
+@pytest.mark.parametrize(
+    ("name", "words"),
+    [
+        ("password", "client main: the new password works, and the old password no longer works."),
+        (
+            "rename",
+            "client next: user main no longer works, and the old certificate may still work.",
+        ),
+    ],
+)
+def test_a_member_that_is_down_keeps_no_old_login(name, words):
+    def release(*_):
+        raise PartlyReleasedError("etcd-3: no answer")
+
+    world, (rotation, edit) = World(), EDITS[name]
+    world.release = release
+    assert warned(world.update(rotation, **edit)).split("\n  ") == [
+        words,
+        "The change is not finished on all members (etcd-3: no answer).",
+        "Run `pulumi up` again when all members answer.",
+    ]
+
+
+def test_a_failure_of_two_servers_with_two_clients_is_said_once():
+    world, goal = World(), World().update().goal
+    plan = replace(goal.plan, clients=(MAIN, replace(MAIN, name="other")))
+    bundles = dict.fromkeys(("main", "other"), goal.bundles["main"])
+    denied = failure("Permission denied", kind=Kind.DENIED)
+    world.visit = lambda _, asked: [DeliveryReport("", denied, has_answered=False) for _ in asked]
+    done = Procedure(replace(goal, plan=plan, bundles=bundles), world.site)
+    done.run()
+    assert warned(done).split("\n  ") == [
+        "clients main and other: not every server is up to date; each keeps the files that it has.",
+        f"{PRIMARY}: Permission denied (likewise on {REPLICA}).",
+        "Then run `pulumi up` again.",
+    ]

@@ -239,7 +239,7 @@ def test_a_timeout_and_a_silent_server_only_warn(world):
     world.machines[REPLICA].is_down = True
     assert (found := review(edit(**RESTART))) == UNCHECKED
     assert f"{PRIMARY} has no result (no answer in time)" in str(*found)
-    assert f"{REPLICA}: timed out" in str(*found)
+    assert f"{REPLICA}: it could not be inspected" in str(*found)
 
 
 def test_a_patroni_that_no_longer_renews_its_key_holds_nothing_up(world):

@@ -36,10 +36,10 @@ def restore(number):
     )
 
 
-def test_restarts_are_reported_with_the_new_leader():
+def test_restarts_are_reported_in_their_order():
     leader = ran("rollout", 2, restarted=True, new_leader="etcd-1")
     assert summary(ran("rollout", 1, 3, restarted=True) | leader) == (
-        "etcd-1 and etcd-3 restarted; etcd-2 restarted after etcd-1 took over as leader."
+        "etcd-1, etcd-2 and etcd-3 restarted."
     )
 
 
