@@ -22,6 +22,7 @@ from dev.reference import (
     schemas,
     table_page,
 )
+from etcd_component.cli.commands.init.files import PROGRAM
 
 ROOT: Final = Path(__file__).parents[2]
 
@@ -46,6 +47,7 @@ def generated() -> dict[Path, str]:
             file: markdown.with_tables(file.read_text(encoding="utf-8"), by_marker)
             for file, by_marker in tables.items()
         },
+        PROGRAM: (ROOT / "__main__.py").read_text(encoding="utf-8"),
         pulumi: project.with_settings(pulumi.read_text(encoding="utf-8")),
         ROOT / "stacks" / "Pulumi.example.yaml.txt": example_stack.text(),
         ROOT / "docs" / "schema" / "inventory.json": _json(schemas.inventory()),

@@ -37,18 +37,8 @@ runtime:
 stackConfigDir: stacks
 requiredPulumiVersion: ">={engine}"
 """
-_FROM_INVENTORY = '''\
-"""The etcd clusters of the stack's inventory."""
-
-import pulumi
-from etcd_component import run_stack
-
-try:
-    run_stack()
-except pulumi.RunError as refusal:
-    pulumi.error(str(refusal))
-    raise SystemExit(32) from None  # With this code, Pulumi adds no error of its own.
-'''
+PROGRAM = Path(__file__).with_name("program.py.txt")
+"""The repository's `__main__.py`, which `make docs` copies into the package."""
 _TYPED = '''\
 """An etcd cluster. Addresses and keys may be outputs of other resources."""
 
@@ -144,11 +134,12 @@ class Blueprint:
         }
         config = {setting: value for setting, value in config.items() if value and not self.typed}
         settings = yaml.safe_dump({"config": config}, sort_keys=False, allow_unicode=True)
+        program = _typed(nodes, ssh, parameters) if self.typed else PROGRAM.read_text("utf-8")
         files = {
             "Pulumi.yaml": _PROJECT.format(
                 name=json.dumps(name), engine=tested_versions.OLDEST_ENGINE
             ),
-            "__main__.py": _typed(nodes, ssh, parameters) if self.typed else _FROM_INVENTORY,
+            "__main__.py": program,
             "requirements.txt": _requirements(self.source or installation.source()),
             self.stack_file: re.sub(r":\n +(\w+_seq: \d+)", r": { \1 }", settings),
         }
@@ -170,13 +161,15 @@ class Blueprint:
         if self.ssh_key:
             forms = self.ssh_key, os.path.relpath(self.ssh_key, self.folder.resolve())
             key = next((each for each in forms if self._has(self.file_of_nodes, each)), key)
+        # A program that reads an inventory has `EtcdCluster` too.
+        typed_name = "EtcdCluster" if self.is_typed else "EtcdClusterArgs"
         expected = [
             *(("--node", self.file_of_nodes, node) for node in self.nodes or ()),
             ("the project in --stack", "Pulumi.yaml", StackName.parse(self.stack).project),
             ("--ssh-user", self.file_of_nodes, self.ssh_user),
             ("--ssh-key", self.file_of_nodes, key),
             ("--mirror", self.file_of_nodes, self.mirror),
-            ("--typed", "__main__.py", "EtcdCluster" if self.typed else None),
+            ("--typed", "__main__.py", typed_name if self.typed else None),
             ("--source", "requirements.txt", self.source and _url(self.source)),
         ]
         for flag, file, value in expected:
