@@ -20,7 +20,10 @@ def _overview() -> str:
     return picture(
         "Who talks to whom",
         470,
-        box((15, 15, 235, 60), GREEN, "*Clients\nPatroni, vip-manager, others"),
+        box((15, 15, 200, 60), GREEN, "*Database servers\nPatroni, vip-manager"),
+        arrow("M315 45 H217", dashed=True),
+        words(267, 31, "22, SSH:"),
+        words(267, 61, "their files"),
         arrow("M50 75 V145"),
         words(60, 110, "*2379, TLS\nall reads and writes", "start"),
         box(
@@ -46,7 +49,7 @@ def _overview() -> str:
         words(
             300,
             435,
-            "*Pulumi is not in the data path.\nThe dashed connection exists only during a command.",
+            "*Pulumi is not in the data path.\nThe dashed connections exist only during a command.",
         ),
     )
 
