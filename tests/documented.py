@@ -210,6 +210,28 @@ def s3_policy(bucket: str) -> str:
     return _filled(policy, {":::backups": f":::{bucket}"})
 
 
+def unit_test_of_a_project(subnet: str) -> list[Step]:
+    """The steps that test a project from `init` with mocks."""
+    return _steps_in(subnet, _text("programs/own-program.md#unit-tests-with-mocks"))
+
+
+def own_program(subnet: str) -> str:
+    """The program that declares a cluster in Python."""
+    program = _only(_blocks("programs/own-program.md#declare-a-cluster-in-python", "python"))
+    return _filled(program, {COMMITTED_SUBNET: f"{subnet}."})
+
+
+def hosts_with_zones(subnet: str) -> Any:
+    """The part of an inventory that puts three nodes into three zones."""
+    block = _only(_blocks("plan/sizing.md#zones", "yaml"))
+    return yaml.safe_load(_filled(block, {COMMITTED_SUBNET: f"{subnet}."}))
+
+
+def change_of_the_backend() -> list[Step]:
+    """The steps that move the state to another directory."""
+    return steps(_text("plan/state.md#change-the-backend"))
+
+
 def firewall_commands(program: str, peer: str) -> str:
     """The block with this program, which opens the ports to the address of a peer."""
     block = _only([each for each in _blocks("plan/nodes.md#firewalls") if program in each])
@@ -218,7 +240,7 @@ def firewall_commands(program: str, peer: str) -> str:
 
 def fapolicyd() -> tuple[list[str], str, str]:
     """The rules, their file, and the command that loads them."""
-    link = "plan/nodes.md#distributions-and-cloud-images"
+    link = "plan/nodes.md#selinux-and-fapolicyd"
     rules = re.findall(r"(?m)^allow perm=.*", _text(link))
     return (
         rules,
@@ -240,4 +262,4 @@ def sudo_exemption() -> str:
 
 def preflight_with_sudo_password(stack: str) -> str:
     """The preflight that asks for the password of sudo."""
-    return _filled(_blocks("reference/openssh.md#sudo-passwords")[0], {"prod": stack})
+    return _filled(_blocks("plan/nodes.md#sudo-passwords")[0], {"-K": f"{stack} -K"})

@@ -41,8 +41,9 @@ EXAMPLES: Final = {
     "backup-key": Example("etcd-cluster backup-key prod", "backup/encryption"),
     "defrag": Example("etcd-cluster defrag prod", "defrag"),
     "relogin": Example(
-        "etcd-cluster relogin prod --ssh-user ops --ssh-key ~/.ssh/ops", "state/ssh-logins"),
-    "switch-transport": Example("etcd-cluster switch-transport prod", "state/ssh-logins"),
+        "etcd-cluster relogin prod --ssh-user ops --ssh-key ~/.ssh/ops", "openssh/ssh-logins"),
+    "switch-transport": Example(
+        "etcd-cluster switch-transport prod", "openssh/switch-the-transport"),
     "migrate": Example("etcd-cluster migrate prod", "upgrading"),
     "recover": Example("etcd-cluster recover prod", "state/locks"),
     "removal": Example("etcd-cluster removal prod", "destroy"),

@@ -270,7 +270,7 @@ SETTINGS: Final = (
         "sshUser",
         types.USER_NAME,
         "Login name on the nodes. `ansible_user` overrides it. Without it, each person may have"
-        " [their own](../plan/state.md#ssh-logins).",
+        " [their own](openssh.md#ssh-logins).",
         unset="`User` of `~/.ssh/config`, else `root`",
         example="admin",
     ),

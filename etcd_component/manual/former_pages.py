@@ -34,7 +34,7 @@ PATHS: Final = (
 
 # fmt: off
 TOPICS: Final = {
-    "automation-api": "own-program/run-clusters-with-the-automation-api",
+    "automation-api": "component/run-clusters-with-the-automation-api",
     "check-health": "change-a-setting/health-check-and-drift",
     "connect-clients/declare-the-client-and-write-its-files":
         "copy-files/declare-the-client-and-write-its-files",
@@ -48,13 +48,14 @@ TOPICS: Final = {
     "glossary": "limits/glossary",
     "how-it-works": "certificates/rotate-the-ca",
     "kubernetes": "certificate-logins/kubernetes",
-    "lab": "new-project/the-lab",
     "logs": "set-up-monitoring/logs",
     "machines": "clouds/machines-from-the-same-program",
     "network": "troubleshooting/the-network-between-nodes",
     "new-addresses": "members/new-addresses",
+    "new-project/the-lab": "lab",
     "notifications": "set-up-monitoring/alerts-by-mail-and-chat",
-    "other-languages": "own-program/use-the-component-from-other-languages",
+    "openssh/sudo-passwords": "nodes/sudo-passwords",
+    "own-program/use-the-component-from-other-languages": "other-languages",
     "patroni/2-write-its-files": "copy-files/declare-the-client-and-write-its-files",
     "patroni/3-copy-them-to-each-database-server":
         "copy-files/patroni-and-vip-manager-by-hand",
@@ -70,6 +71,9 @@ TOPICS: Final = {
     "restore/what-you-must-do": "restore/fencing-after-a-restore",
     "restore/when-the-fence-fails": "missed-restore/when-the-fence-fails",
     "revoke-access": "access/revoke-a-clients-access",
+    "state/pinned-host-keys": "openssh/pinned-host-keys",
+    "state/ssh-logins": "openssh/ssh-logins",
+    "state/switch-the-transport": "openssh/switch-the-transport",
     "teams": "state/teams-and-pipelines",
     "turns": "half-done/one-member-at-a-time",
     "users-and-roles": "access/users-roles-and-passwords",

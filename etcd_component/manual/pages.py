@@ -27,7 +27,7 @@ _NOT_SEARCHED: Final = (INDEX, "CHANGELOG.md", "CONTRIBUTING.md")
 _OUTSIDE_ITS_FOLDER: Final = {"docs/alerts.md": "monitoring"}
 """The alert rules of users link to this path."""
 
-_ATTACHMENTS: Final = ("docs/schema/*.json", "examples/*/*.*", "stacks/*.txt")
+_ATTACHMENTS: Final = ("docs/schema/*.json", "examples/*/*.*", "examples/*.yml", "stacks/*.txt")
 # A block of code is matched too, so that its comments are not taken for headings.
 _HEADING: Final = re.compile(r"^ *```(?s:.*?)^ *```$|^(#+) (.*)$", re.MULTILINE)
 

@@ -375,7 +375,7 @@ def _changed_host_key(hop: Login, port: int, log: str, *, at_bastion: bool) -> F
         words = (
             "check this machine's clock, and that the right machine has that address; then sign"
             f" its host key with that CA for the name {hop.principal or hop.host}, and reload its"
-            " sshd. If the CA was replaced, see `etcd-cluster help state/ssh-logins`"
+            " sshd. If the CA was replaced, see `etcd-cluster help openssh/pinned-host-keys`"
         )
         problem += f" ({invalid[0]})" if invalid else ""
         return failure(problem, by_hand(Action.LOOK, words), Kind.HOST_KEY, at_bastion=at_bastion)

@@ -14,7 +14,7 @@ GIVE_PASSWORD = (
     f"give the password with -K after the command of `etcd-cluster`, or set {sudo_password.ASKPASS}"
     " to a program that prints it"
 )
-PASSWORD_HELP = "see `etcd-cluster help openssh/sudo-passwords`"  # noqa: S105 - a topic
+PASSWORD_HELP = "see `etcd-cluster help nodes/sudo-passwords`"  # noqa: S105 - a topic
 ASKS = re.compile(r"sudo(-rs)?: (a password|interactive authentication) is required")
 """The error of `sudo -n` in English."""
 _NO_SUDO = re.compile(

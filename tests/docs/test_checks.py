@@ -26,7 +26,7 @@ TASKS = [
     if page.topic not in {"alerts", "troubleshooting"}
 ]
 CHECKS = documented.checks()
-HEALTH_IS_THE_TASK = {"freed-disk", "rejoined-member"}
+HEALTH_IS_THE_TASK = {"create-cluster", "freed-disk", "rejoined-member"}
 PAGE = """\
 <!-- run -->
 ```shell

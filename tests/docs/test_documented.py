@@ -260,3 +260,13 @@ def test_the_exemption_from_the_log_of_sudo():
 
 def test_the_preflight_with_a_password_for_sudo():
     assert documented.preflight_with_sudo_password("live") == "etcd-cluster preflight live -K\n"
+
+
+def test_the_first_steps():
+    save, install, test = documented.unit_test_of_a_project(SUBNET)
+    assert f"{SUBNET}.10:2379" in save.command
+    assert "pip install" in install.command
+    assert test.output
+    assert 'user="admin", transport="openssh"' in documented.own_program(SUBNET)
+    assert len(documented.hosts_with_zones(SUBNET)["hosts"]) == 3
+    assert any("stack migrate" in step.command for step in documented.change_of_the_backend())

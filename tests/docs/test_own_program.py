@@ -2,29 +2,56 @@
 
 import re
 import runpy
+import sys
 from pathlib import Path
 
 import pulumi
+import pytest
 import yaml
 
 from etcd_component import EtcdCluster
 from etcd_component.inventory.arguments.table import CLUSTER
 from etcd_component.resources.components.provider_names import python_arguments
 from etcd_component.testing import EtcdMocks
+from tests import documented
+from tests.docs.pages import ROOT
+from tests.live.readme import follow
+from tests.unit.cli.stacks import run
 
 PAGE = (Path(__file__).parents[2] / "docs/programs/own-program.md").read_text()
 
 
+def follow_the_unit_test(project):
+    """Use the Python of this run, which has the package and pytest, as that of the project."""
+    (project / "venv").symlink_to(sys.prefix)
+    save, _install, test = documented.unit_test_of_a_project("10.10.10")
+    follow([save, test], project, {"PYTHONPATH": str(ROOT), "HOME": str(project)})
+
+
+def test_a_project_from_init_passes_its_test(tmp_path):
+    assert run("init", tmp_path, "--files-only", "--node", "10.10.10.10")[0] == 0
+    follow_the_unit_test(tmp_path)
+
+
+def test_the_test_of_a_project_names_a_mistake_in_its_inventory(tmp_path):
+    assert run("init", tmp_path, "--files-only", "--node", "10.10.10.10")[0] == 0
+    file = tmp_path / "stacks/Pulumi.prod.yaml"
+    file.write_text(file.read_text().replace("etcd_defrag: true", "etcd_port: many"))
+    with pytest.raises(AssertionError, match=r"(?s)etcd_port.*1 failed"):
+        follow_the_unit_test(tmp_path)
+
+
 def test_the_program_with_its_monitor_passes_its_test(tmp_path, monkeypatch):
-    program, monitor, test = re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL)
+    test, program, monitor = re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL)
     (tmp_path / "__main__.py").write_text(program + monitor)
-    (tmp_path / "test.py").write_text(test)
+    (tmp_path / "test.py").write_text(re.sub(r'(?m)^.*config.*|\["etcd"\]', "", test))
     monkeypatch.chdir(tmp_path)
-    runpy.run_path("test.py")["test_cluster"]()
+    runpy.run_path("test.py")["test_project"]()
 
 
 def test_the_documented_outputs_exist():
-    table = PAGE.partition("## Outputs")[2].partition("##")[0]
+    page = (ROOT / "docs/reference/component.md").read_text()
+    table = page.partition("## Outputs")[2].partition("##")[0]
     cells = re.findall(r"^\| (`[^|]*)", table, re.MULTILINE)
     names = set(re.findall(r"\w+", "".join(cells)))
     assert {"endpoints"} < names <= {*dir(EtcdCluster), *EtcdCluster.__annotations__}
@@ -32,7 +59,7 @@ def test_the_documented_outputs_exist():
 
 def test_the_page_on_other_languages_shows_the_typescript_program_that_is_compiled():
     root = Path(__file__).parents[2]
-    page = (root / "docs/programs/own-program.md").read_text()
+    page = (root / "docs/reference/other-languages.md").read_text()
     shown = re.findall(r"```typescript\n(.*?)```", page, re.DOTALL)
     assert shown == [(root / "examples/typescript/index.ts").read_text()]
 

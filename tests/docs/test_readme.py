@@ -1,6 +1,8 @@
 """The README, and the functions that read its commands and their outputs."""
 
+import os
 import re
+import sys
 import textwrap
 from pathlib import Path
 
@@ -9,8 +11,9 @@ import yaml
 
 from dev.driver.stack import lab_stack_text
 from etcd_component.inventory.stack_config import BuildContext
+from etcd_component.manual import topics
 from tests import documented
-from tests.live.readme import Step, missing_output, script, steps
+from tests.live.readme import Step, follow, missing_output, script, steps
 from tests.unit.helpers.model.loading import load_clusters
 
 ROOT = Path(__file__).parents[2]
@@ -161,11 +164,11 @@ def test_the_minutes_of_the_two_commands_are_those_of_the_benchmarks():
     assert re.search(rf"{up} minutes.* `make test` takes {test}\.", README)
 
 
-def test_the_unit_test_in_the_readme_passes() -> None:
-    (source,) = re.findall(r"```python\n(.*?)```", README, re.DOTALL)
-    names = {}
-    exec(source, names)
-    names["test_endpoints"]()
+def test_the_unit_test_in_the_readme_passes_with_its_command(tmp_path):
+    for name in "etcd_component", "pyproject.toml", "__main__.py":
+        (tmp_path / name).symlink_to(ROOT / name)
+    save, test = steps(topics.find("readme/test-your-program-with-mocks").text)
+    follow([save, test], tmp_path, {"PATH": f"{sys.prefix}/bin:{os.defpath}"})
 
 
 def test_the_inventory_of_the_reference_has_no_warning(context: BuildContext) -> None:

@@ -17,7 +17,7 @@ from tests.scripts.conftest import ROOT, put_program
 
 PAGE = "".join((ROOT / f"docs/plan/{name}.md").read_text() for name in ("sizing", "state"))
 PAGE = PAGE.replace("/my-etcd/", "/etcd/")
-WORKFLOW = ".github/workflows/etcd.yml"
+WORKFLOW = ROOT / "examples/etcd-workflow.yml"
 PROGRAM = """\
 import pulumi
 config = pulumi.Config()
@@ -109,10 +109,7 @@ def person(first: Person, tmp_path: Path) -> Person:
 
 
 def test_every_command_of_the_page_works(person: Person) -> None:
-    before, after = (
-        [step for step in steps(part) if WORKFLOW not in step.command]
-        for part in PAGE.split("## Locks")
-    )
+    before, after = map(steps, PAGE.split("## Locks"))
     assert len(before + after) > 14, "the page has too few marked blocks"
     output = person.shell(script(before))
     assert missing_output(before, output) == []
@@ -145,10 +142,7 @@ def test_an_earlier_state_can_be_restored(person: Person) -> None:
 
 
 def test_the_pipeline_previews_and_updates(person: Person) -> None:
-    (workflow,) = (step for step in steps(PAGE) if WORKFLOW in step.command)
-    (person.checkout / WORKFLOW).parent.mkdir(parents=True)
-    person.shell(workflow.command)
-    content = yaml.safe_load((person.checkout / WORKFLOW).read_text())
+    content = yaml.safe_load(WORKFLOW.read_text())
     jobs = content["jobs"]
     file = person.home / "etcd.passphrase"
     file.write_text(person.environment.pop("PULUMI_CONFIG_PASSPHRASE"))

@@ -102,7 +102,7 @@ def test_the_lab_has_the_modules_of_its_tested_release(minor):
 def test_the_manual_has_its_releases(minor):
     floor = minor.upgrade_floor and f"older than {minor.upgrade_floor}"
     named = [
-        ("docs/start/new-project.md", minor.tested_release, "to the lab's releases"),
+        ("docs/contributing/lab.md", minor.tested_release, "to the lab's releases"),
         ("docs/contributing/tested.md", minor.tested_release, "once its tests have passed"),
         ("docs/operations/versions.md", releases.newest(minor.name), "to the table of checksums"),
         ("docs/operations/versions.md", floor, "to what an upgrade refuses"),

@@ -97,7 +97,7 @@ def _mend_login(row: Row, ssh_error: str) -> Remedy:
         words = f"check the SSH login to {row.name}: {ssh_error}"
     else:
         words = (
-            f"check the SSH login to {row.name} (see `etcd-cluster help state/ssh-logins`). Its"
+            f"check the SSH login to {row.name} (see `etcd-cluster help openssh/ssh-logins`). Its"
             f" machine runs, so {open_port(row.ssh_port)}"
         )
     return Remedy("", look=by_hand(Action.LOOK, words.removesuffix("."), row.name))
