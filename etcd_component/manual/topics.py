@@ -56,7 +56,8 @@ def by_link() -> defaultdict[str, list[str]]:
     found, places = defaultdict(list), _places()
     for topic in names():
         page, _, anchor = former_pages.today(topic, "").partition("/")
-        found[places[page].at(anchor).link].append(topic)
+        if page in places:
+            found[places[page].at(anchor).link].append(topic)
     return found
 
 
