@@ -139,12 +139,18 @@ def after_a_refused_replacement() -> list[str]:
 
 def edit_before_a_reboot() -> str:
     """The line for `vars` that turns off the timer of defragmentations."""
-    return _inline("operations/reboot.md#before-you-start", "etcd_defrag: [a-z]+")
+    return _inline("operations/reboot.md#before-a-reboot", "etcd_defrag: [a-z]+")
 
 
 def reboot() -> list[str]:
     """The blocks that check, reboot and wait."""
-    return _blocks("operations/reboot.md#for-each-node")
+    check, restart, _, wait = _blocks("operations/reboot.md#reboot-one-node-at-a-time")
+    return [check, restart, wait]
+
+
+def journal_limits() -> str:
+    """The block that limits the journal of a node."""
+    return _blocks("monitoring/set-up-monitoring.md#limit-the-size-and-rate-of-logs")[0]
 
 
 def restore_of_an_older_backup() -> list[str]:
@@ -201,7 +207,7 @@ def certificate_login_edits() -> list[Any]:
 
 def company_ca(heading: str) -> str:
     """The only block under a heading of the recipe for a company's CA."""
-    return _only(_blocks(f"operations/certificates.md#{anchor_of(heading)}", r"\w+"))
+    return _only(_blocks(f"reference/company-ca.md#{anchor_of(heading)}", r"\w+"))
 
 
 def s3_policy(bucket: str) -> str:

@@ -11,7 +11,7 @@ TASKS: Final = {
     "versions": ("change etcd's version", "upgrade downgrade"),
     "members": ("add or remove a member", "add remove rm scale join leave member promote learner"),
     "dead-machine": ("replace a machine", "replace rejoin"),
-    "members/new-addresses": ("change an address", "move address"),
+    "members/change-a-members-ip-address": ("change an address", "move address"),
     "certificates": ("renew certificates or rotate the CA", "renew rotate cert certificate ca"),
     "access/revoke-a-clients-access": ("revoke a client's access", "revoke"),
     "access": ("manage users, roles or passwords", "user role grant auth password passwd"),

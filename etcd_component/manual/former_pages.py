@@ -35,6 +35,8 @@ PATHS: Final = (
 # fmt: off
 TOPICS: Final = {
     "automation-api": "component/run-clusters-with-the-automation-api",
+    "backup/keep-them-off-the-nodes": "backup/keep-backups-off-the-nodes",
+    "certificates/a-ca-without-its-key": "company-ca/a-ca-without-its-key",
     "check-health": "change-a-setting/health-check-and-drift",
     "connect-clients/declare-the-client-and-write-its-files":
         "copy-files/declare-the-client-and-write-its-files",
@@ -50,8 +52,9 @@ TOPICS: Final = {
     "kubernetes": "certificate-logins/kubernetes",
     "logs": "set-up-monitoring/logs",
     "machines": "clouds/machines-from-the-same-program",
+    "members/new-addresses": "members/change-a-members-ip-address",
     "network": "troubleshooting/the-network-between-nodes",
-    "new-addresses": "members/new-addresses",
+    "new-addresses": "members/change-a-members-ip-address",
     "new-project/the-lab": "lab",
     "notifications": "set-up-monitoring/alerts-by-mail-and-chat",
     "openssh/sudo-passwords": "nodes/sudo-passwords",

@@ -93,9 +93,9 @@ def test_the_tour_of_the_lab():
 def test_the_quickstart_and_the_tasks():
     todo = documented.quickstart_and_tasks(SUBNET)
     assert outline(todo) == (
-        "uv init cd up export status> edit preview> up> status> edit "
-        "up client client client> tool tool> defrag> edit up backup backups edit up edit up "
-        "monitoring edit up destroy> stack"
+        "uv init cd up export status> edit preview> up status> edit "
+        "up client client client> tool tool> defrag backup edit up edit up "
+        "monitoring edit up destroy stack"
     )
     assert addresses(todo) == {"10", "11", "12"}
     install, init, enter, up = (step.command for step in todo[:4])
@@ -105,7 +105,7 @@ def test_the_quickstart_and_the_tasks():
 
 def test_the_drill():
     todo = documented.drill(SUBNET)
-    assert outline(todo) == "up eval eval put ETCDCTL_ENDPOINTS lab-down edit up eval get>"
+    assert outline(todo) == "up eval eval put ETCDCTL_ENDPOINTS lab-down lab-up edit up eval get>"
     assert addresses(todo) == {"10"}
 
 
@@ -150,10 +150,14 @@ def test_the_command_after_a_refused_replacement():
     assert documented.after_a_refused_replacement() == ["pulumi", "refresh", "--yes"]
 
 
+def test_the_limits_of_the_journal():
+    assert re.search("(?s)SystemMaxUse=1G.*restart systemd-journald", documented.journal_limits())
+
+
 def test_the_reboot():
     check, restart, wait = documented.reboot()
-    assert (check, restart) == ("etcd-cluster status prod\n", "systemctl reboot\n")
-    assert wait.startswith("until etcd-cluster status prod")
+    assert (check, restart) == ("etcd-cluster status\n", "systemctl reboot\n")
+    assert wait.startswith("until etcd-cluster status")
     assert documented.edit_before_a_reboot() == "etcd_defrag: false"
 
 

@@ -82,7 +82,6 @@ def test_every_symptom_on_the_troubleshooting_page_exists_even_if_it_looks_like_
     ("page", "line"),
     [
         ("operations/backup", "… was restored: revision …, … keys"),
-        ("operations/backup-targets", "… was restored: revision …, … keys"),
         ("plan/nodes", "…preflight passed (…)"),
     ],
 )

@@ -16,6 +16,7 @@ from dev.driver.stack import CHECKOUT, Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, shell
 from tests.backup.s3_server import S3Server
+from tests.live import checks
 from tests.live.conftest import Connect, inventory
 from tests.live.data import keys
 from tests.live.hosts import names, write_hosts
@@ -63,7 +64,10 @@ def test_offsite_backups_are_encrypted_verified_and_restorable(
     stack.up()
     connect(stack)("put", "/before", "1")
 
-    assert "is stored in offsite" in stack.action("backup")
+    run = checks.in_project(stack)
+    s3.kill()
+    with checks.proves("offsite-restore", run), checks.proves("backup-target", run):
+        s3.start()
     stored = [file for file in (s3.folder / "objects").rglob("*.db.age") if file.is_file()]
     assert stored
     assert all(file.read_bytes().startswith(b"age-encryption.org/v1") for file in stored)

@@ -8,6 +8,7 @@ from dev.clients.etcdctl import served_certificate
 from dev.driver.run import Run
 from tests import documented
 from tests.company_ca import Company
+from tests.live import checks
 from tests.live.conftest import inventory
 from tests.live.patroni_pair import CLIENTS, install_client_files, pair, same_primary
 
@@ -36,7 +37,8 @@ def test_patroni_runs_under_an_intermediate_ca_and_outlasts_its_renewal(
     company.sign(days=20, subnet=nodes.naming.subnet)
     project.secrets.add(company.settings()["etcd_ca_key"])
     stack = project.stack(inventory(nodes, 3, etcd_clients=CLIENTS))
-    assert "formed a new cluster" in follow(stack, company, "4. Create the cluster")
+    with checks.proves("company-issuer", checks.in_project(stack)):
+        assert "formed a new cluster" in follow(stack, company, "4. Create the cluster")
     assert served_certificate(nodes.address(0)).issuer.rfc4514_string() == "CN=etcd CA,O=Example"
     assert "chain expires on" in stack.status().text
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import urllib.error
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +16,7 @@ from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.lab.monitor import NUMBER
 from dev.nodes.inspection import process, processes, shell
+from tests.live import checks
 from tests.live.alerts import FIRING, MEMBER_DOWN, NO_DELAYS, firing
 from tests.live.conftest import inventory
 
@@ -35,10 +37,12 @@ def test_series_have_the_labels_of_the_model_and_a_dead_member_raises_its_alert(
 ):
     lab = nodes_with_monitor
     stack = project.stack(inventory(lab, 3))
-    stack.up()
-    monitor = MonitorClient.of(stack)
-    shorten_intervals(lab, NO_DELAYS)
-    monitor.until("etcd_up", lambda series: series == expected_up(lab, *THREE))
+    on_monitor = partial(shell, lab, NUMBER, check=False)
+    with checks.proves("monitor-targets", on_monitor, {"10.10.10.10": lab.address(0)}):
+        stack.up()
+        monitor = MonitorClient.of(stack)
+        shorten_intervals(lab, NO_DELAYS)
+        monitor.until("etcd_up", lambda series: series == expected_up(lab, *THREE))
     assert_series_have_all_labels(monitor, 3)
     assert_all_panels_show_data(monitor, "etcd", *THREE)
     monitor.until(FIRING, lambda series: not firing(series) & MEMBER_DOWN)
