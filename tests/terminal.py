@@ -15,7 +15,7 @@ _REPORTS = {b"\x1b[6n": b"\x1b[1;1R", b"\x1b[c": b"\x1b[?6c"}
 """What a terminal replies when a program asks for the cursor's position, or for its type."""
 
 
-def converse(line, answers, directory, environment, status=0):
+def converse(line, answers, directory, environment, status=0, *, must_ask=True):
     """Run a shell line, and type each answer once its prompt has appeared; return the screen."""
     ours, theirs = os.openpty()
     termios.tcsetwinsize(theirs, (50, 80))
@@ -37,7 +37,7 @@ def converse(line, answers, directory, environment, status=0):
             if left and left[0][0] in _text(printed[seen:]):
                 answer, seen = left.pop(0)[1], len(printed)
                 os.write(ours, (answer if answer == CTRL_C else f"{answer}\r").encode())
-        assert (process.wait(), left) == (status, [])
+        assert (process.wait(), left if must_ask else []) == (status, [])
     finally:
         print(f"$ {line}\n{_text(printed)[-6000:]}")
         if process.poll() is None:

@@ -186,7 +186,7 @@ _STATUSES: Final = {
     "backups": ("all targets were read", "one was not"),
 }
 """The meanings of the exit statuses, from 0 on."""
-_PASS_ON: Final = ("preview", "up")
+PASS_ON: Final = ("preview", "up")
 
 _NARROWEST, _WIDEST = 40, 100
 _INTRODUCTION: Final = (
@@ -267,7 +267,7 @@ def _details(name: str) -> str:
     if statuses := exit_statuses(name):
         lines = (_filled(meaning, f"  {status}  ") for status, meaning in statuses.items())
         return "\n".join(["exit status:", *lines])
-    return _filled(_PASSED_ON if name in _PASS_ON else _LOADING if name == "completion" else "")
+    return _filled(_PASSED_ON if name in PASS_ON else _LOADING if name == "completion" else "")
 
 
 def _epilog(name: str) -> str:
@@ -310,7 +310,7 @@ def parse(words: list[str]) -> dict[str, Any]:
         parser.parse_known_args([name])
         parser.refuse(*suggestions.of_command(words, COMMANDS))
     passed_on = {}
-    if "--" in rest and name in _PASS_ON:
+    if "--" in rest and name in PASS_ON:
         end = rest.index("--")
         rest, passed_on = rest[:end], {"options": rest[end + 1 :]}
     parser = parser_of(name)
@@ -320,7 +320,7 @@ def parse(words: list[str]) -> dict[str, Any]:
         found, extra = parser.parse_known_intermixed_args(rest)
     if extra:
         problem = suggestions.of_arguments(extra, COMMANDS[name][1].split())
-        parser.error(f"{problem} {_PASSED_ON}" if name in _PASS_ON else problem)
+        parser.error(f"{problem} {_PASSED_ON}" if name in PASS_ON else problem)
     if name == "init" and found.asks_sudo and found.files_only:
         parser.error("--files-only asks nothing, so it takes no -K")
     if "directory" in found and found.stack is None and str(found.directory) in rest:

@@ -4,9 +4,11 @@ import importlib
 import os
 import signal
 import sys
+from typing import Any
 
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
+from etcd_component.cli import advised_commands
 from etcd_component.cli.arguments import UNREADABLE, parse
 from etcd_component.cli.project import selected_namesake, selected_stack
 from etcd_component.cli.terminal import say
@@ -23,6 +25,13 @@ def main() -> int:
         arguments = parse(sys.argv[1:])
     except SystemExit as end:
         return UNREADABLE if end.code else 0
+    # `init` selects its stack, so the commands after it need no name.
+    stack = "" if arguments["command"] == "init" else arguments.get("stack") or ""
+    with advised_commands.like(stack, asks_sudo=arguments.get("asks_sudo", False)):
+        return _run(arguments)
+
+
+def _run(arguments: dict[str, Any]) -> int:
     name, function, failure = (arguments.pop(key) for key in ("command", "function", "failure"))
     module, _, function = function.partition(".")
     # An exception instead of an immediate end, so that files with private keys are removed.

@@ -7,6 +7,7 @@ import textwrap
 import threading
 from typing import Final, TextIO
 
+from etcd_component.cli import advised_commands
 from etcd_component.shared.io.printable import printable, printable_message
 
 _CODE: Final = re.compile(r"`[^`]*`")
@@ -21,12 +22,17 @@ class _Screen:
 
 def show(*messages: str) -> None:
     """Print messages on standard output."""
-    _write("\n".join(map(printable_message, messages)) + "\n", sys.stdout)
+    _write("\n".join(map(_for_a_person, messages)) + "\n", sys.stdout)
 
 
 def say(*messages: str, end: str = "\n") -> None:
     """Print messages on standard error, because standard output may be evaluated."""
-    _write("\n".join(map(printable_message, messages)) + end, sys.stderr)
+    _write("\n".join(map(_for_a_person, messages)) + end, sys.stderr)
+
+
+def quote(text: str) -> None:
+    """Print lines of a file on standard output. A command in them is no advice, so it stays."""
+    _write(printable_message(text) + "\n", sys.stdout)
 
 
 def verbatim(document: str, *, end: str = "\n") -> None:
@@ -37,7 +43,7 @@ def verbatim(document: str, *, end: str = "\n") -> None:
 def paragraphs(*messages: str, stream: TextIO | None = None) -> None:
     """Like `show`, but a terminal gets long lines broken between words."""
     stream = stream or sys.stdout
-    lines = printable_message("\n".join(messages)).split("\n")
+    lines = _for_a_person("\n".join(messages)).split("\n")
     if stream.isatty():
         lines = [wrapped(line, _width(stream)) for line in lines]
     _write("\n".join(lines) + "\n", stream)
@@ -69,6 +75,10 @@ def transient(line: str) -> None:
         if line != _Screen.transient:
             print(f"\r{line:{len(_Screen.transient)}}", end="\r", file=sys.stderr, flush=True)
             _Screen.transient = line
+
+
+def _for_a_person(message: str) -> str:
+    return printable_message(advised_commands.reworded(message))
 
 
 def _write(text: str, stream: TextIO) -> None:

@@ -36,7 +36,7 @@ def test_a_full_cluster_is_cured_by_the_command_and_then_by_the_timer(
     stack.up()
     client = connect(stack)
     fill(client)
-    assert "run `etcd-cluster defrag`" in " ".join(stack.status().text.split())
+    assert f"run `etcd-cluster defrag {stack.name}`" in " ".join(stack.status().text.split())
 
     leader = client.leader()
     printed = stack.action("defrag", "--compact")

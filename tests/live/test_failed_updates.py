@@ -78,7 +78,7 @@ def test_the_status_advises_the_correction_of_a_refused_edit(nodes, project, con
         inventory(nodes, 1, etcd_archive_url="http://127.0.0.1:1/{version}/{arch}")
     )
     assert "preflight failed" in stack.up(check=False).text
-    assert "`etcd-cluster preflight`" in closing_fix(stack)
+    assert f"`etcd-cluster preflight {stack.name}`" in closing_fix(stack)
     assert "/data/etcd" in stack.preflight().text
     shell(nodes, FIRST, "rm /data/etcd/foreign")
 

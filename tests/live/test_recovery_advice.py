@@ -21,7 +21,7 @@ from tests.live.space import fill
 
 pytestmark = pytest.mark.slow
 
-RESTORE = "set etcd_restore: { from: ./final.db, number: 1 } and run `pulumi up`"
+RESTORE = "set etcd_restore: { from: ./final.db, number: 1 } and run `"
 
 
 def messages_after_half_a_destroy(stack):

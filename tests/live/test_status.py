@@ -60,7 +60,7 @@ def test_status_reports_drift_and_etcd_repair_reverts_it(
     stack = project.stack({"sshUser": "admin"} | inventory(nodes, 3))
     new = stack.status()
     assert new.status == 3
-    assert "has no cluster yet; run `pulumi up`" in new.text
+    assert "has no cluster yet; run `etcd-cluster up " in new.text
     create_with_parallel_1(nodes, stack, connect)
 
     report = calm_status(stack)

@@ -11,11 +11,10 @@ from functools import partial
 from typing import Any
 
 from etcd_component.advice.text import Text, either, render
-from etcd_component.cli import terminal
+from etcd_component.cli import advised_commands, terminal
 from etcd_component.cli.commands import relogin
 from etcd_component.cli.commands.recover import recover
 from etcd_component.cli.engine.run import pulumi
-from etcd_component.cli.prompts import askpass
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.observe.clients import scopes
@@ -73,10 +72,10 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         raise ReportedError(
             Text(
                 "the cluster {name} is protected, no changes were made. Set {etcd_safeguard}"
-                " {also} to false, then: etcd-cluster up {stack} && etcd-cluster destroy {stack}",
+                " {also} to false, then: {commands}",
                 name=min(protected),
                 also=either("(in a program: safeguard, and protect)", "and `protect`"),
-                stack=_with_flags(stack),
+                commands=_up_and_destroy(stack),
             )
         )
     if from_0_1.pending(previous):
@@ -119,8 +118,8 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     return status
 
 
-def _with_flags(stack: str) -> str:
-    return " ".join([stack, *askpass.flags()])
+def _up_and_destroy(stack: str) -> str:
+    return " && ".join(advised_commands.line(name, stack) for name in ("up", "destroy"))
 
 
 def _say_how_to_log_in(stack: str, failed: Sequence[Login]) -> None:
@@ -216,7 +215,7 @@ def _say_what_went_away(
         if not is_gone:
             continue
         port = route.effective(login).port
-        again = f"etcd-cluster destroy {_with_flags(stack)}"
+        again = advised_commands.line("destroy", stack)
         mend = f"{failures.open_port(port)}. Then run `{again}` again"
         if sign := signs_of_life.of_machine(previous, login.host):
             terminal.say(
@@ -314,6 +313,4 @@ def _refuse_during_migration(stack: str) -> None:
     if decision.is_refused:
         # The name comes before the commands, which are there to be copied.
         problem = decision.named(f"{decision.reason}, no changes were made")
-        raise ReportedError(
-            problem + f". Run: etcd-cluster up {stack} && etcd-cluster destroy {stack}"
-        )
+        raise ReportedError(problem + f". Run: {_up_and_destroy(stack)}")

@@ -28,7 +28,7 @@ def run(stack: str, *, new_outputs: bool) -> None:
         terminal.show(f"saved the former state, with its secrets encrypted, in {file}")
         backend.import_state(stack, state)
         terminal.show(
-            "converted the state; no node was contacted. Next, without an edit: pulumi up"
+            "converted the state; no node was contacted. Next, run `pulumi up` without an edit"
         )
     else:
         formats.require_known(encrypted["deployment"])

@@ -6,7 +6,7 @@ import shutil
 import sys
 from dataclasses import replace
 
-from etcd_component.cli import progress, terminal
+from etcd_component.cli import advised_commands, progress, terminal
 from etcd_component.cli.project import selected_stack
 from etcd_component.model.errors import ReportedError
 from etcd_component.status.output.formats import as_json, as_text
@@ -39,7 +39,12 @@ def run(
         colour = is_terminal and not os.environ.get("NO_COLOR")
         width = min(shutil.get_terminal_size((_MAX_WIDTH, 0)).columns, _MAX_WIDTH)
         text = as_text(
-            reports, width=width, colour=colour, is_terminal=is_terminal, all_scopes=all_scopes
+            reports,
+            width=width,
+            colour=colour,
+            is_terminal=is_terminal,
+            all_scopes=all_scopes,
+            reworded=advised_commands.reworded,
         )
         terminal.verbatim(text, end="")
     return max(report.exit_status(**counted) for report in reports)

@@ -6,7 +6,7 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from etcd_component.cli import virtualenv
+from etcd_component.cli import advised_commands, virtualenv
 from etcd_component.cli.commands.recover import recover
 from etcd_component.cli.engine.run import pulumi
 from etcd_component.cli.terminal import say
@@ -83,4 +83,4 @@ def _say_how_to_connect(stack: str, before: StackRecord | None, after: StackReco
         say(f'  eval "$(etcd-cluster etcdctl {stack}{which})"', "  etcdctl member list -w table")
     if (url := after.monitor.url) and not (before and before.monitor.url):
         say("", f"The monitor answers at {url}. Its dashboards in a browser:")
-        say("", f"  etcd-cluster dashboards {stack}")
+        say("", f"  {advised_commands.line('dashboards', stack)}")

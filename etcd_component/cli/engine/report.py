@@ -216,7 +216,7 @@ class ProgressReport:
         listed = changes.without_repeats(self._changes)
         if with_diff:
             for diff in changes.diffs(listed):
-                terminal.show(diff, "")
+                terminal.quote(diff + "\n")
             for line in changes.own_resources(listed, is_preview=self._is_preview):
                 terminal.paragraphs(line)
         if self._is_preview:

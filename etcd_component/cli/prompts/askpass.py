@@ -35,11 +35,6 @@ def provided(*, ask: bool) -> Iterator[None]:
         yield
 
 
-def flags() -> list[str]:
-    """Return what a further command needs to have a password, as this one does."""
-    return ["-K"] if os.environ.get(ASKPASS) == _PROGRAM else []
-
-
 def _asked() -> bytes:
     with warnings.catch_warnings(action="ignore", category=getpass.GetPassWarning):
         try:

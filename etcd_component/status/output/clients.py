@@ -4,11 +4,10 @@ from collections.abc import Iterator
 from datetime import UTC, datetime
 from typing import Any
 
-from etcd_component.advice.terms import Terms
 from etcd_component.model.words import join_words
 from etcd_component.status.findings.clients.copies import OUTDATED
 from etcd_component.status.output import table
-from etcd_component.status.output.fix_text import wrapped
+from etcd_component.status.output.layout import TextLayout
 from etcd_component.status.results import ClientsReport, Finding, ServerRow
 
 _COLUMNS = ("client", "server", "program", "files", "cert expires")
@@ -23,7 +22,7 @@ def verdict(report: ClientsReport) -> str:
     return "healthy" if report.rows else "no server was inspected"
 
 
-def lines(report: ClientsReport, terms: Terms, width: int) -> Iterator[str]:
+def lines(report: ClientsReport, layout: TextLayout) -> Iterator[str]:
     """Return verdict, table and findings. Clients with the same problem share its words."""
     yield f"Clients: {verdict(report)}"
     if report.rows:
@@ -34,10 +33,10 @@ def lines(report: ClientsReport, terms: Terms, width: int) -> Iterator[str]:
         alike.setdefault(finding.problem, []).append(finding)
     yield from [""] * bool(alike)
     for first, *others in alike.values():
-        yield from wrapped("- " if first.note else "! ", first.line, terms, width)
+        yield from layout.wrapped("- " if first.note else "! ", first.line)
         if others:
             names = join_words(each.member for each in others)
-            yield from wrapped("  ", f"Likewise: {names}.", terms, width)
+            yield from layout.wrapped("  ", f"Likewise: {names}.")
 
 
 def _cells(row: ServerRow) -> tuple[str, ...]:

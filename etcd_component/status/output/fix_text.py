@@ -1,7 +1,5 @@
 """The closing "Fix:" of a report, rendered from its steps. Pure."""
 
-import re
-import textwrap
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import groupby
@@ -12,6 +10,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, capitalised, either, render
 from etcd_component.model.words import join_words
 from etcd_component.status.collect.desired import DesiredCluster
+from etcd_component.status.output.layout import TextLayout
 
 _Instruction = tuple[str, list[str]]
 """A sentence without its last sign, and the lines to copy, which are never wrapped."""
@@ -23,14 +22,15 @@ _VERBS = {
 }
 _MAX_INLINE = 40
 """A longer command gets its own line."""
-_NO_BREAK = "\N{NO-BREAK SPACE}"
 
 
 def lines(
-    steps: Sequence[Step], cluster: DesiredCluster, width: int, title: str = "Fix"
+    steps: Sequence[Step], cluster: DesiredCluster, layout: TextLayout, title: str = "Fix"
 ) -> Iterator[str]:
     """One sentence, or a numbered list; nothing without steps."""
-    instructions = [_instruction(list(group), cluster) for _, group in groupby(steps, _group)]
+    instructions = [
+        _instruction(list(group), cluster, layout) for _, group in groupby(steps, _group)
+    ]
     match instructions:
         case []:
             return
@@ -39,13 +39,13 @@ def lines(
     yield ""
     if len(instructions) == 1:
         ((words, block),) = instructions
-        yield from wrapped(f"{title}: ", words + (":" if block else "."), cluster.terms, width)
+        yield from layout.wrapped(f"{title}: ", words + (":" if block else "."))
         yield from ["", *(f"    {render(line, cluster.terms)}" for line in block)] if block else ()
         return
     yield f"{title}:"
     for number, (words, block) in enumerate(instructions, 1):
         sentence = capitalised(words) + (":" if block else ".")
-        yield from wrapped(f"  {number}. ", sentence, cluster.terms, width)
+        yield from layout.wrapped(f"  {number}. ", sentence)
         yield from (f"       {render(line, cluster.terms)}" for line in block)
 
 
@@ -72,7 +72,9 @@ def _group(step: Step) -> object:
     return replace(step, instance=""), bool(step.instance)
 
 
-def _instruction(steps: Sequence[Step], cluster: DesiredCluster) -> _Instruction:
+def _instruction(
+    steps: Sequence[Step], cluster: DesiredCluster, layout: TextLayout
+) -> _Instruction:
     step = steps[0]
     nodes = join_words([_node(each.instance, cluster) for each in steps if each.instance])
     if isinstance(step, Manual):
@@ -81,8 +83,8 @@ def _instruction(steps: Sequence[Step], cluster: DesiredCluster) -> _Instruction
     if isinstance(step, Command):
         if nodes:
             return f"run this as root on {nodes}", [step.line]
-        is_long = len(step.line) > _MAX_INLINE
-        return ("run this", [step.line]) if is_long else (f"run `{step.line}`", [])
+        line = layout.reworded(f"`{step.line}`")[1:-1]
+        return ("run this", [line]) if len(line) > _MAX_INLINE else (f"run `{line}`", [])
     if isinstance(step.value, EditKind):
         verb, where = _VERBS[step.value], nodes and f" for {nodes}"
         return Text(
@@ -104,17 +106,3 @@ def _node(name: str, cluster: DesiredCluster) -> str:
 def _address(name: str, cluster: DesiredCluster) -> str:
     url = next((each.client_url for each in cluster.members if each.name == name), "")
     return urlsplit(url).hostname or ""
-
-
-def wrapped(label: str, sentence: str, terms: Terms, width: int) -> Iterator[str]:
-    """A command in backticks stays on one line, so that it can be copied."""
-    text = re.sub("`[^`]*`", lambda code: code[0].replace(" ", _NO_BREAK), render(sentence, terms))
-    parts = textwrap.wrap(
-        text,
-        width,
-        initial_indent=label,
-        subsequent_indent=" " * len(label),
-        break_long_words=False,
-        break_on_hyphens=False,
-    )
-    return (line.replace(_NO_BREAK, " ") for line in parts)

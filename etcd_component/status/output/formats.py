@@ -1,7 +1,7 @@
 """Reports as text and as JSON. Pure; neither holds a secret."""
 
 import textwrap
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import asdict
 from datetime import UTC, datetime
 from itertools import compress
@@ -21,6 +21,7 @@ from etcd_component.status.findings.cluster import defrag, split_brain
 from etcd_component.status.findings.operations.restores import TWO_CLUSTERS
 from etcd_component.status.findings.operations.unfinished import UNFINISHED
 from etcd_component.status.output import clients, fix_text, postgres, table, zones
+from etcd_component.status.output.layout import TextLayout
 from etcd_component.status.output.repeats import without_repeats
 from etcd_component.status.results import ExitStatus, Finding, PostgresReport, Report, Row
 from etcd_component.status.triage import fix
@@ -53,6 +54,7 @@ def as_text(
     colour: bool,
     is_terminal: bool = False,
     all_scopes: bool = False,
+    reworded: Callable[[str], str] = str,
 ) -> str:
     """One paragraph, table and list of findings for each cluster.
 
@@ -60,16 +62,17 @@ def as_text(
     """
     paragraphs = []
     for report in reports:
-        etcd = _cluster_lines(report, width, width if is_terminal else _WIDE)
+        layout = TextLayout(report.cluster.terms, width, reworded)
+        etcd = _cluster_lines(report, layout, width if is_terminal else _WIDE)
         lines = _section(etcd, report.exit, colour=colour)
         if found := report.postgres:
-            details = postgres.lines(found, report.cluster.terms, width, all_scopes=all_scopes)
+            details = postgres.lines(found, layout, all_scopes=all_scopes)
             lines += ["", *_section(details, _severity(found), colour=colour)]
         if files := report.clients:
-            details = clients.lines(files, report.cluster.terms, width)
+            details = clients.lines(files, layout)
             severity = ExitStatus.FINDINGS if files.needs_attention else ExitStatus.HEALTHY
             lines += ["", *_section(details, severity, colour=colour)]
-        lines += map(printable, _fix_lines(report, width))
+        lines += map(printable, _fix_lines(report, layout))
         paragraphs.append("".join(f"{line}\n" for line in lines))
     return "\n".join(paragraphs)
 
@@ -97,11 +100,11 @@ def _backup_lines(report: Report, width: int) -> Iterator[str]:
         yield from textwrap.wrap(f"backups of {', '.join(unseen)}: unknown", width)
 
 
-def _cluster_lines(report: Report, width: int, table_width: int) -> Iterator[str]:
-    yield f"{report.cluster.name}: {verdict(report)}"
-    yield from textwrap.wrap(_summary(report), width, subsequent_indent="  ")
+def _cluster_lines(report: Report, layout: TextLayout, table_width: int) -> Iterator[str]:
+    yield f"{report.cluster.name}: {layout.reworded(verdict(report))}"
+    yield from textwrap.wrap(_summary(report), layout.width, subsequent_indent="  ")
     yield from zones.lines(report)
-    yield from _backup_lines(report, width)
+    yield from _backup_lines(report, layout.width)
     if newest := defrag.newest(report.rows):
         name, timer = newest
         last = f"{name}, {utc(timer.finished)}, {size(timer.reclaimed)} reclaimed"
@@ -112,21 +115,22 @@ def _cluster_lines(report: Report, width: int, table_width: int) -> Iterator[str
     if not report.findings:
         yield "No drift."
     for finding in without_repeats(report.findings):
-        yield from _finding_lines(finding, report.cluster.terms, width)
+        yield from layout.wrapped("- " if finding.note else "! ", finding.line)
+        yield from (f"      {line}" for line in finding.diff)
 
 
-def _fix_lines(report: Report, width: int) -> Iterator[str]:
+def _fix_lines(report: Report, layout: TextLayout) -> Iterator[str]:
     steps = fix.steps_of(report)
-    yield from fix_text.lines(steps, report.cluster, width)
+    yield from fix_text.lines(steps, report.cluster, layout)
     actions = {each.action for each in steps if isinstance(each, Manual)}
     if Action.START_MACHINE in actions and not report.has_quorum:
         last_resort = "Only if too few machines can come back, see `etcd-cluster help restore`."
-        yield from fix_text.wrapped("", last_resort, report.cluster.terms, width)
+        yield from layout.wrapped("", last_resort)
     for side in report.sides:
         title = f"To keep {join_words(side.names)}"
-        yield from fix_text.lines(fix.steps_for(side, report), report.cluster, width, title)
+        yield from fix_text.lines(fix.steps_for(side, report), report.cluster, layout, title)
     if report.postgres:
-        yield from fix_text.lines(report.postgres.fix, report.cluster, width, "Fix for PostgreSQL")
+        yield from fix_text.lines(report.postgres.fix, report.cluster, layout, "Fix for PostgreSQL")
 
 
 def verdict(report: Report) -> str:
@@ -202,18 +206,6 @@ def _fitting_table(rows: Sequence[Sequence[str]], width: int) -> list[str]:
         if width >= _WIDE or max(map(len, lines)) <= width:
             break
     return lines
-
-
-def _finding_lines(finding: Finding, terms: Terms, width: int) -> Iterator[str]:
-    sign = "-" if finding.note else "!"
-    yield from textwrap.wrap(
-        f"{sign} {render(finding.line, terms)}",
-        width,
-        subsequent_indent="  ",
-        break_long_words=False,
-        break_on_hyphens=False,
-    )
-    yield from (f"      {line}" for line in finding.diff)
 
 
 def edits(report: Report) -> Iterator[str]:

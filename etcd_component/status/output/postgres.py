@@ -5,11 +5,10 @@ from dataclasses import replace
 from typing import Any
 
 from etcd_component.advice.remedy import NO_REMEDY
-from etcd_component.advice.terms import Terms
 from etcd_component.model.words import some_of
 from etcd_component.shared.patroni.scope import Scope, Server
 from etcd_component.status.output import table
-from etcd_component.status.output.fix_text import wrapped
+from etcd_component.status.output.layout import TextLayout
 from etcd_component.status.results import Finding, PostgresReport, ScopeRow
 
 _COLUMNS = ("scope", "leader", "timeline", "Patroni", "paused", "failsafe", "members")
@@ -32,7 +31,7 @@ def verdict(report: PostgresReport) -> str:
     return f"{word}. {len(rows)} of {scopes} with a leader"
 
 
-def lines(report: PostgresReport, terms: Terms, width: int, *, all_scopes: bool) -> Iterator[str]:
+def lines(report: PostgresReport, layout: TextLayout, *, all_scopes: bool) -> Iterator[str]:
     """Return the verdict, the table and the findings; without `all_scopes` the most urgent."""
     yield f"PostgreSQL: {verdict(report)}"
     rows = report.rows if all_scopes else report.rows[:_MAX_ROWS]
@@ -40,7 +39,7 @@ def lines(report: PostgresReport, terms: Terms, width: int, *, all_scopes: bool)
         is_stale = report.reading.is_stale
         yield from ["The table has the last known keys, which may be outdated."] * is_stale
         yield ""
-        yield from _table(rows, None if all_scopes else width, is_stale=is_stale)
+        yield from _table(rows, None if all_scopes else layout.width, is_stale=is_stale)
     if more := len(report.rows) - len(rows):
         yield f"  and {more} more; --all-scopes lists all"
     alike: dict[object, list[Finding]] = {}
@@ -51,10 +50,10 @@ def lines(report: PostgresReport, terms: Terms, width: int, *, all_scopes: bool)
     for first, *others in groups:
         # The closing Fix has this remedy.
         line = replace(first, remedy=NO_REMEDY).line if first is report.first else first.line
-        yield from wrapped("- " if first.note else "! ", line, terms, width)
+        yield from layout.wrapped("- " if first.note else "! ", line)
         if others:
             names = some_of([each.member for each in others])
-            yield from wrapped("  ", f"Likewise: {names}.", terms, width)
+            yield from layout.wrapped("  ", f"Likewise: {names}.")
     if more := len(report.findings) - sum(map(len, groups)):
         yield f"Further findings: {more}; --all-scopes lists all."
 

@@ -31,7 +31,7 @@ def test_a_typed_password_is_asked_once_and_is_only_in_memory(site, monkeypatch)
     monkeypatch.setattr(getpass, "getpass", lambda _: answers.pop())
     with askpass.provided(ask=True):
         assert [step(each).stdout for each in "ab"] == ["input\n"] * 2
-        assert (askpass.flags(), PASSWORD in os.environ.values()) == (["-K"], False)
+        assert PASSWORD not in os.environ.values()
         folder = Path(os.environ["ETCD_SUDO_SOCKET"]).parent
         assert folder.stat().st_mode & 0o77 == 0
         assert all(each.is_socket() for each in folder.iterdir())

@@ -128,7 +128,7 @@ def test_an_empty_stack_is_reported(line, capsys):
     command, *more = line.split()
     assert run(command, "prod", *more, state={"deployment": {}})[0] != 0
     printed = capsys.readouterr()
-    assert (printed.out, "`pulumi up`" in printed.err) == ("", True)
+    assert (printed.out, "`etcd-cluster up" in printed.err) == ("", True)
 
 
 def test_relogin_takes_flags_and_leaves_other_resources_alone(state, tmp_path, capsys):

@@ -47,7 +47,7 @@ def opened(stack: str, port: int) -> Iterator[tuple[int, subprocess.Popen[bytes]
     if monitor is None:
         raise ReportedError(
             f"the stack {stack} has no monitor yet; set etcd:etcd_monitor, or add a Monitor to your"
-            f" program, and run: etcd-cluster up {stack} (on the lab: make up MONITOR=1)"
+            f" program, and run `etcd-cluster up {stack}` (on the lab: make up MONITOR=1)"
         )
     with listen(vmui_files(), monitor, port, inner) as web, forwarded(monitor, inner, stack) as ssh:
         threading.Thread(target=web.serve_forever, daemon=True).start()
@@ -124,7 +124,7 @@ def login_problem(log: str, monitor: Monitor, stack: str) -> str:
         return failed
     if ended := launcher_log.read(log):
         return _unreachable(monitor.login, ended.words)
-    relogin = f"run: etcd-cluster relogin {stack}"
+    relogin = f"run `etcd-cluster relogin {stack}`"
     for pattern, fix in {
         "Permission denied|Too many authentication failures": (
             f"if the user or the key of the stack has changed, {relogin}"
@@ -162,7 +162,7 @@ def service_problem(log: str, monitor: Monitor, stack: str) -> str:
         )
     return (
         f"the service etcd-monitor on {monitor.login.host} does not answer; start it with"
-        f" `systemctl start etcd-monitor` there, or repair it with: etcd-cluster up {stack}"
+        f" `systemctl start etcd-monitor` there, or repair it with `etcd-cluster up {stack}`"
     )
 
 

@@ -13,11 +13,11 @@ from typing import Any
 
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
-from etcd_component.cli import terminal, virtualenv
+from etcd_component.cli import advised_commands, terminal, virtualenv
 from etcd_component.cli.commands import preflight
 from etcd_component.cli.commands.init import archive, environment, state, transport, trust
 from etcd_component.cli.commands.init.files import Blueprint
-from etcd_component.cli.prompts import askpass, dialog, passphrase
+from etcd_component.cli.prompts import dialog, passphrase
 from etcd_component.cli.stack import AGENT, Stack, checked
 from etcd_component.inventory.stack_config import KEYS
 from etcd_component.model import releases
@@ -160,7 +160,7 @@ def _set_up(blueprint: Blueprint, answers: _Answers) -> None:
         stack, inside = place.stack, replace(blueprint, folder=Path(), stack=place.stack)
         # No stack yet: `inspect` may replace the stack file, and with it the passphrase's salt.
         if inside.lacks_nodes:
-            again = _command("init", *_stack_flag(stack))
+            again = advised_commands.line("init", *_stack_flag(stack))
             dialog.explain(f"{_missing_nodes(inside)} Then run:", *enter, again)
             return
         file, is_new = answers.passphrase_file, not place.has_stack
@@ -180,16 +180,12 @@ def _set_up(blueprint: Blueprint, answers: _Answers) -> None:
         )
     condition = "ready" if is_checked else "set up, but not fully checked"
     heading = f"The project is {condition}. This shows a preview, and asks before it applies it:"
-    dialog.explain(heading, *enter, _command("up"))
+    dialog.explain(heading, *enter, advised_commands.line("up"))
     _show_plain_pulumi()
 
 
-def _command(*words: str) -> str:
-    return shlex.join(["etcd-cluster", *words, *askpass.flags()])
-
-
 def _show_plain_pulumi() -> None:
-    if askpass.flags():  # Pulumi cannot ask for sudo's password.
+    if advised_commands.sudo_flag("up"):  # Pulumi cannot ask for sudo's password.
         return
     dialog.explain(
         "Pulumi's own command does the same, and lists every resource and output:",
@@ -246,7 +242,7 @@ def _stack_flag(stack: str) -> list[str]:
 def _way_on(blueprint: Blueprint, answers: _Answers) -> str:
     if blueprint.is_typed or answers != _Answers(None, None, ()):
         return "What is done is kept. To go on, repeat the command."
-    again = _command("init", str(blueprint.folder), *_stack_flag(blueprint.stack))
+    again = advised_commands.line("init", str(blueprint.folder), *_stack_flag(blueprint.stack))
     return f"What is done is kept. To go on, run:\n  {again}"
 
 
@@ -266,7 +262,7 @@ def _show_manual_steps(blueprint: Blueprint) -> None:
     ]
     if StackName.parse(blueprint.stack).organization:
         login = ["pulumi login"]
-    again = _command("init", *_stack_flag(blueprint.stack))
+    again = advised_commands.line("init", *_stack_flag(blueprint.stack))
     dialog.explain(
         f"Typed on a terminal, `{again}` in the project does the rest. To do it yourself,"
         " choose where the state is kept, and add the machines' host keys to ~/.ssh/known_hosts:",
@@ -275,6 +271,6 @@ def _show_manual_steps(blueprint: Blueprint) -> None:
         " && . venv/bin/activate && pip install -r requirements.txt",
         *login,
         f"pulumi stack init {blueprint.stack}",
-        _command("up"),
+        advised_commands.line("up"),
     )
     _show_plain_pulumi()

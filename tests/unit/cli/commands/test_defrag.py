@@ -112,7 +112,7 @@ def test_a_voter_that_is_down_in_an_unfinished_update_may_need_that_update(
     moving = [replace(each, files=replace(each.files, rolled_out=False)) for each in formed.members]
     monkeypatch.setattr(desired, "read", lambda *_: (replace(formed, members=moving),))
     run("defrag", "test", state=state)
-    assert "has stopped that member, run `pulumi up` first" in capsys.readouterr().err
+    assert "has stopped that member, run `etcd-cluster up test` first" in capsys.readouterr().err
 
 
 def test_an_unfinished_restore_is_left_to_the_nodes(fake, state, monkeypatch):

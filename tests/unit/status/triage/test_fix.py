@@ -294,7 +294,8 @@ def test_commands_reach_this_cluster_and_no_other(
     command.run("prod", print_json=True, no_ssh=False)
     assert json.loads(capsys.readouterr().out)["clusters"][0]["fix"][-1]["line"] == line
     command.run("prod", print_json=False, no_ssh=False)
-    assert line in capsys.readouterr().out.splitlines()[-1]
+    printed = line.replace("pulumi", "etcd-cluster").replace("--stack ", "")
+    assert printed in capsys.readouterr().out.splitlines()[-1]
 
 
 @pytest.mark.parametrize("name", sorted(FAULTS.keys() - {"peer url"}))
