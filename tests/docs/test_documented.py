@@ -11,7 +11,7 @@ import yaml
 
 from dev.driver.stack import COMMITTED_SUBNET
 from dev.pairs import cert_logins
-from etcd_component.manual import pages
+from etcd_component.manual import pages, topics
 from etcd_component.manual.pages import ROOT
 from etcd_component.shared.backups.backup_names import NAME
 from tests import documented
@@ -65,6 +65,8 @@ def test_each_marked_block_is_run_once():
         *documented.tour_of_the_lab(subnet),
         *documented.quickstart_and_tasks(subnet),
         *documented.drill(subnet),
+        *documented.unit_test_of_a_project(subnet),
+        *steps(topics.find("readme/test-your-program-with-mocks").text),  # in test_readme.py
         *documented.on_a_node(),
         *documented.adoption_from_pigsty(subnet, "~/pigsty", "8e9e05c52164694d"),
         *(

@@ -41,7 +41,7 @@ def test_from_init_to_a_program_in_another_backend(nodes, user):
     passphrase = user.home / ".config/etcd-cluster/my-etcd.prod.passphrase"
     user.environment["PULUMI_CONFIG_PASSPHRASE_FILE"] = str(passphrase)
 
-    with checks.proves("mirror", run):
+    with checks.proves("mirror", lambda line: user.types(f"cd my-etcd; ({line}) || true")):
         file.write_text(file.read_text().replace("/wrong", ""))
     user.follows(documented.unit_test_of_a_project(subnet))
 

@@ -99,7 +99,13 @@ class EtcdMocks(Mocks):
                 exports[name] = await pulumi.Output.from_input(value).future()
 
         def whole() -> Any:
-            program()
+            try:
+                program()
+            except SystemExit as end:
+                # The program from `init` logs a refusal and exits, and a test shows no log.
+                if isinstance(end.__context__, pulumi.RunError):
+                    end.add_note(str(end.__context__))
+                raise
             return resolve()
 
         with one_run():

@@ -29,18 +29,6 @@ def test_the_program_is_that_of_the_repository(tmp_path):
     assert (tmp_path / "__main__.py").read_text() == ours.read_text(), "run `make docs`"
 
 
-@pytest.mark.parametrize("former", ["", "from etcd_component import run_stack\nrun_stack()\n"])
-def test_a_second_run_knows_the_present_and_the_former_program(tmp_path, former):
-    init = "init", tmp_path, "--files-only", "--node", "a.invalid"
-    assert run(*init)[0] == 0
-    program = tmp_path / "__main__.py"
-    text = former or program.read_text()
-    program.write_text(text)
-    assert run(*init)[0] == 0
-    assert run(*init, "--typed")[0] == 1
-    assert program.read_text() == text
-
-
 def test_git_ignores_the_state_that_a_switch_of_transport_saves(tmp_path, monkeypatch):
     assert run("init", tmp_path)[0] == 0
     monkeypatch.chdir(tmp_path)

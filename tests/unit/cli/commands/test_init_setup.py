@@ -203,6 +203,15 @@ def test_a_second_run_refuses_flags_that_it_would_ignore(desk, flags):
     assert desk.files == before
 
 
+def test_a_second_run_keeps_the_program_of_an_earlier_release(desk):
+    assert desk.init(*UNTIL_KEYS, "y", "y") == 0
+    (desk.home / "site/__main__.py").write_text("from etcd_component import run_stack\nrun_stack()")
+    before = desk.files
+    assert desk.init("secret") == 0
+    assert desk.init(flags="--typed") == 1
+    assert desk.files == before
+
+
 @pytest.mark.parametrize("summary", [{"current": False}, {"current": True, "resourceCount": 70}])
 def test_the_stack_of_a_namesake_is_not_taken_over(desk, summary):
     desk.summary = summary
