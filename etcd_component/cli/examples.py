@@ -37,7 +37,9 @@ EXAMPLES: Final = {
     "dashboards": Example("etcd-cluster dashboards prod", "set-up-monitoring/dashboards"),
     "backup": Example("etcd-cluster backup prod", "backup/take-a-backup-now-and-list-all"),
     "backups": Example("etcd-cluster backups prod", "backup/take-a-backup-now-and-list-all"),
-    "backup-verify": Example("etcd-cluster backup-verify prod", "backup/keep-backups-off-the-nodes"),
+    "backup-verify": Example(
+        "etcd-cluster backup-verify prod", "backup/keep-backups-off-the-nodes"
+    ),
     "backup-key": Example("etcd-cluster backup-key prod", "backup/encryption"),
     "defrag": Example("etcd-cluster defrag prod", "defrag"),
     "relogin": Example(

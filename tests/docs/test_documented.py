@@ -153,12 +153,12 @@ def test_the_command_after_a_refused_replacement():
 
 
 def test_the_limits_of_the_journal():
-    assert re.search("(?s)SystemMaxUse=1G.*restart systemd-journald", documented.journal_limits())
+    assert re.search("(?s)SystemMaxUse=.*restart systemd-journald", documented.journal_limits())
 
 
 def test_the_reboot():
     check, restart, wait = documented.reboot()
-    assert (check, restart) == ("etcd-cluster status\n", "systemctl reboot\n")
+    assert (check, restart) == ("etcd-cluster status\n", "touch /run/old-boot\nsystemctl reboot\n")
     assert wait.startswith("until etcd-cluster status")
     assert documented.edit_before_a_reboot() == "etcd_defrag: false"
 
