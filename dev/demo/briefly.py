@@ -22,8 +22,8 @@ if TYPE_CHECKING:
 
 _STEPS = {
     "nodes": re.compile("."),
-    # A step's line begins with the name of its resource or member: see `transcript.of_step`.
-    "cluster": re.compile(r"\w+-\S+ "),
+    # A step's line begins with the name of its member or cluster: see `transcript.of_step`.
+    "cluster": re.compile(r"\w+-\S+ |(?!warning|error)[a-z]\w*: "),
 }
 _PROGRESS = re.compile(r"\[\d+ s\] ")
 

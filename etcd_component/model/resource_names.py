@@ -101,6 +101,15 @@ def is_step_of(cluster: str, name: str, services: Iterable[Service]) -> bool:
     return rest != name and bool(re.fullmatch(pattern, rest))
 
 
+def subject_of(name: str, services: Iterable[Service]) -> str:
+    """Return the instance, monitor or cluster that a step works on; else the name itself."""
+    steps = "|".join([*get_args(Step), *(each.name for each in services)])
+    for pattern in rf"(.+-\d+|{MONITOR}-.+?)-({steps})", r"(.+?)-(access|declared|(role|user)-.+)":
+        if found := re.fullmatch(pattern, name):
+            return found[1]
+    return name
+
+
 def is_step_of_monitor(name: str) -> bool:
     """Return whether the monitor may have a step of that name."""
     return any(owner_of(name, each).startswith(f"{MONITOR}-") for each in get_args(Step))

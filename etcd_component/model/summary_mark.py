@@ -18,6 +18,8 @@ In a note or a warning, that rest is what the reader still has to do. It may be 
 """
 STEPS_VARIABLE: Final = "ETCD_MARK_STEPS"
 """`etcd-cluster` sets this too. Up to release 0.6, it takes `ON_SUCCESS` only in a summary."""
+UPDATE_FOLLOWS: Final = "ETCD_UPDATE_FOLLOWS"
+"""This variable is set for the preview of `etcd-cluster up`, whose update shares its screen."""
 MINOR: Final = "[minor] "
 """The warning asks for no step after this update, so the closing lines do not repeat it."""
 URGENT: Final = "[urgent] "

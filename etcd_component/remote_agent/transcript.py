@@ -4,7 +4,9 @@ import re
 from collections.abc import Iterable
 from typing import Final
 
+from etcd_component.model import resource_names
 from etcd_component.shared.io.output import WARNING
+from etcd_component.shared.machine.node_services import SERVICES
 
 _RESULT: Final = re.compile(r"result v\d+: ")
 _PROOF: Final = re.compile(r"(.*) \[etcd-\w+ [\w-]+ done\]")
@@ -22,11 +24,16 @@ def for_people(lines: Iterable[str]) -> list[str]:
     return kept
 
 
+def subject(step: str) -> str:
+    """Return the name by which a person knows what a step works on, such as `etcd-1`."""
+    return resource_names.subject_of(step, SERVICES)
+
+
 def of_step(step: str, line: str) -> str:
-    """A line of a node, after the step's name unless it begins with that of the member."""
+    """A line of a node, after the step's subject unless it begins with the member's name."""
     first = line.partition(" ")[0].removesuffix(":")
     is_member = first[-1:].isdigit() and step.startswith(f"{first}-")
-    return line if is_member else f"{step}: {line}"
+    return line if is_member else f"{subject(step)}: {line}"
 
 
 def warning(step: str, line: str) -> str:

@@ -19,7 +19,7 @@ UP = "pulumi up --yes --skip-preview --stack"
 WITHOUT_HOOKS = UP.replace("--yes", "--yes --continue-on-error")
 CLI = f"{sys.executable} -m etcd_component"
 READ = [{"permission": "read", "prefix": "/a/"}]
-STRANGER = "warning: etcd-declared: unmanaged: user stranger"
+STRANGER = "warning: etcd: unmanaged: user stranger"
 DEPENDENT = r"""
 printf '[Unit]\nRequires=etcd.service\n[Service]\nExecStart=sleep infinity\n' \
   >/run/systemd/system/database.service
@@ -99,8 +99,10 @@ def test_a_warning_stays_once_and_only_when_its_step_ran(nodes, project, connect
     stack.edit(etcd_roles={"a": READ})
     text = at_the_end(stack, f"{CLI} up --yes --skip-preview")
     above, closing = text.split("Warnings above:")
-    for part in above, closing:
-        assert part.count("unmanaged: user stranger") == part.count("role b was removed from") == 1
+    assert text.count("declare those that clients use") == 1
+    assert (
+        closing.count("unmanaged: user stranger") == closing.count("role b was removed from") == 1
+    )
     assert "role c" not in text
     assert "Done in cluster etcd: role b was removed." in closing
     assert "bcrypt-cost" in above
@@ -122,14 +124,14 @@ def test_after_ctrl_c_a_step_ends_with_its_own_error_or_result(nodes, project):
         ):
             shell(nodes, FIRST, "timeout 120 cat /tmp/begun")
             os.killpg(run.pid, signal.SIGINT)
-            assert run.until(lambda text: "Waiting for etcd-1-rollout" in text, 60), run.text
+            assert run.until(lambda text: "Waiting for etcd-1:" in text, 60), run.text
             shell(nodes, FIRST, "echo >/tmp/go")
             assert run.wait().status
         print(run.text)
         assert "hook" not in run.text
         return run.text
 
-    assert "etcd-1-rollout failed:\n  own words" in interrupted("echo own words; exit 1")
+    assert "the step for etcd-1 failed:\n  own words" in interrupted("echo own words; exit 1")
     assert "Before the update stopped, etcd-1 restarted." in interrupted("true")
 
 
@@ -180,4 +182,4 @@ def test_a_library_with_secret_outputs_warns_of_a_removal_and_a_destroy(nodes, p
     assert "hook" not in text
     assert f"warning: {nodes.address(1)}: database.service has Requires=etcd.service" in text
     assert not shell(nodes, FIRST + 1, "grep -lx journalctl /proc/*/comm", check=False)
-    assert at_the_end(stack, f"{CLI} destroy --yes --skip-preview").count(harmed) == 2
+    assert at_the_end(stack, f"{CLI} destroy --yes --skip-preview").count(harmed) == 1

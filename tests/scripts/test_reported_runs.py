@@ -16,7 +16,7 @@ PROGRAM = """\
 import os, pulumi
 from etcd_component.resources.messages import display
 display.summary("The paragraph.")
-pulumi.warn("take care")
+pulumi.warn("take care. Much.")
 print("printed")
 if os.path.exists("refuse"):
     raise pulumi.RunError("not like this")
@@ -57,11 +57,16 @@ def test_a_stack_is_created_refused_and_destroyed_on_a_terminal(project):
     (project.directory / "__main__.py").write_text(PROGRAM)
     status, text = typed(project, "up --diff", {"Passphrase": "for a test\n", "[y/N]": "y\n"})
     assert status == 0, text
-    assert "The paragraph.\n\nUpdate the stack three? [y/N]" in text
-    assert text.endswith("The paragraph.\n\nwarning: take care\n")
-    assert text.count("take care") == 2, "once in the preview, and once in the closing lines"
-    assert "printed" in text
-    for once in ("+ input.size: 1", "[secret]", "created: pulumi:index:Stash own"):
+    assert text.index("The paragraph.") < text.index("+ input.size: 1")
+    assert "warning: take care. Much.\n\nUpdate the stack three? [y/N]" in text
+    assert text.endswith("The paragraph.\n\nwarning: take care (see above).\n")
+    for once in (
+        "Much.",
+        "printed",
+        "+ input.size: 1",
+        "[secret]",
+        "created: pulumi:index:Stash own",
+    ):
         assert text.count(once) == 1, text
     for hidden in ("hush-hush", "for a test", "answer"):
         assert hidden not in text

@@ -6,6 +6,7 @@ from functools import cache, partial
 
 from etcd_component.model import resource_types
 from etcd_component.model.errors import ReportedError
+from etcd_component.remote_agent import transcript
 from etcd_component.ssh import DEFAULT_PORT
 from etcd_component.ssh.plugin_errors import explanation
 from etcd_component.state import backend
@@ -22,8 +23,9 @@ def explained(errors: Mapping[str, str], stack: str) -> list[str]:
     previous, by_cause = _record(stack), dict[str, str]()
     sign_of_life = cache(partial(signs_of_life.of_machine, previous))
     for step, error in errors.items():
-        text = explanation(step, *_machine(previous, step), error, sign_of_life)
-        by_cause.setdefault(text.removeprefix(step), text)
+        subject = f"The step for {transcript.subject(step)}"
+        text = explanation(subject, *_machine(previous, step), error, sign_of_life)
+        by_cause.setdefault(text.removeprefix(subject), text)
     return [*by_cause.values()]
 
 

@@ -6,6 +6,7 @@ from enum import IntEnum, auto
 from typing import Final
 
 from etcd_component.cli import terminal
+from etcd_component.cli.engine.screen import Screen, gist, reference
 from etcd_component.model.summary_mark import MARK, MINOR, ON_SUCCESS, URGENT
 
 _DEMOTION: Final = "demote"
@@ -25,27 +26,29 @@ class _Message:
     rank: _Rank
     label: str
     text: str
-    afterwards: str
-    """What still matters once the update has gone well; empty if nothing does."""
+    steps: str | None
+    """What is left to do after an update that went well; None if the message holds as it is."""
 
-    def at_the_end(self, *, went_well: bool) -> str:
-        """Return its words for the closing lines of an update; empty if it has none."""
-        text = self.afterwards if went_well or self.rank is _Rank.NOTE else self.text
-        return text and self.label + text
+    def is_open(self, *, went_well: bool) -> bool:
+        """Return whether it is a danger that the update has not ended."""
+        return self.rank is not _Rank.NOTE and (self.steps is None or not went_well)
 
 
 class Messages:
-    """A preview prints all messages at its end, with the summary last.
+    """Each message is printed once, by a preview or by its update.
 
-    An update prints each at once, because it may be a reason to interrupt. Below the summary, its
-    closing lines have what is left to do, and they only count the other warnings. After a failure,
-    or if a summary is a warning, the precautions are repeated too: one of them may be the cause.
+    A preview ends with its notes and warnings. An update prints a new warning before its next step,
+    because that may be a reason to interrupt. It ends with the open dangers and the next steps, and
+    only names those that are on the screen. After a failure, or if a summary is a warning, the
+    precautions count as open too: one of them may be the cause.
     """
 
-    def __init__(self, previewed: set[str], *, is_preview: bool) -> None:
-        """A preview adds its lines to `previewed`, so that its update does not begin with them."""
-        self._previewed, self._is_preview = previewed, is_preview
+    def __init__(self, screen: Screen, *, is_preview: bool) -> None:
+        """A preview and its update have the same `screen`."""
+        self._screen, self._is_preview = screen, is_preview
         self._messages: list[_Message] = []
+        self._printed: list[_Message] = []
+        """The update has printed these among its steps."""
         self._summaries: list[str] = []
         self._is_in_doubt = False
 
@@ -56,42 +59,68 @@ class Messages:
         if mark == MARK:
             self._summaries.append(label + text)
             self._is_in_doubt |= is_warning
+            if self._is_preview:
+                self._screen.remember(text)
             return
         if is_warning and (mark == URGENT or _DEMOTION in text):
             rank = _Rank.URGENT
         else:
             rank = _Rank.WARNING if is_warning and not mark else _Rank.NOTE
         text, has_steps, steps = text.partition(ON_SUCCESS.rstrip())
-        afterwards = steps.lstrip() if has_steps or rank is _Rank.NOTE else text
-        message = _Message(rank, label, text, afterwards)
+        message = _Message(rank, label, text, steps.lstrip() if has_steps else None)
         if is_warning and message in self._messages:
             return
         self._messages.append(message)
-        lines = (label + text).split("\n")
-        if self._is_preview:
-            self._previewed.update(lines)
-        elif not self._previewed.issuperset(lines):
-            terminal.paragraphs(*lines)
+        if not (self._is_preview or message.is_open(went_well=True) or message.steps == text):
+            self._print(message)
+
+    def before_step(self) -> None:
+        """Print the new warnings, unless the update is so near its end that it has a result."""
+        for each in () if self._summaries else self._messages:
+            if each.is_open(went_well=True):
+                self._print(each)
+
+    def _print(self, message: _Message) -> None:
+        # What a program prints itself, such as a traceback, may have a line twice.
+        if not self._screen.has(message.text) or (not message.label and message in self._printed):
+            self._printed.append(message)
+            terminal.paragraphs(message.label + self._once(message.text))
+
+    def _once(self, text: str) -> str:
+        shortened = self._screen.shortened(text)
+        self._screen.remember(text)
+        return shortened
 
     def count_of_omitted(self, *, has_succeeded: bool) -> str:
-        """Return the sentence that stands for the warnings which an update does not repeat."""
+        """Return the sentence for the warnings among the steps that the closing lines omit."""
         went_well = has_succeeded and not self._is_in_doubt
-        count = sum(
-            not each.at_the_end(went_well=went_well) for each in self._messages if each.label
-        )
-        return f"Warnings above: {count}." if count and not self._is_preview else ""
+        warnings = (each for each in self._printed if each.label)
+        count = sum(not (each.steps or each.is_open(went_well=went_well)) for each in warnings)
+        return f"Warnings above: {count}." if count else ""
 
-    def closing(self, *, has_succeeded: bool) -> Iterator[str]:
-        """Yield the closing paragraphs, of which some may be empty."""
+    def summary(self, *, has_succeeded: bool) -> str:
+        """Return what the update will do, or has done."""
         wordings = (each.split(ON_SUCCESS) for each in self._summaries)
-        summaries = [each[-1 if has_succeeded else 0] for each in wordings]
-        messages = sorted(self._messages, key=lambda each: each.rank)
+        return "\n".join(each[-1 if has_succeeded else 0] for each in wordings)
+
+    def closing(self, errors: str, *, has_succeeded: bool) -> Iterator[str]:
+        """Yield the paragraphs between the summary and the `errors`. Some may be empty."""
+        messages = [each for each in self._messages if not (each.label and each.text in errors)]
+        messages.sort(key=lambda each: (each.rank, each.label))
         if self._is_preview:
-            yield "\n".join(each.label + each.text for each in messages)
-            yield from summaries
-        else:
-            went_well = has_succeeded and not self._is_in_doubt
-            yield "\n".join(summaries)
-            yield "\n".join(
-                filter(None, (each.at_the_end(went_well=went_well) for each in messages))
-            )
+            yield "\n".join(each.label + self._once(each.text) for each in messages)
+            return
+        went_well = has_succeeded and not self._is_in_doubt
+        dangers = (each for each in messages if each.is_open(went_well=went_well))
+        yield "\n".join(self._danger(each.text) for each in dangers if each.steps != each.text)
+        # The steps of a precaution are for an update that went well.
+        tasks = (e for e in messages if e.steps == e.text or not e.is_open(went_well=went_well))
+        yield "\n".join(self._task(each.label, each.steps) for each in tasks if each.steps)
+
+    def _danger(self, text: str) -> str:
+        return "warning: " + (reference(text) if self._screen.has(text) else self._once(text))
+
+    def _task(self, label: str, steps: str) -> str:
+        if self._screen.has(steps):
+            return f'{label}Now take the steps that are listed above for "{gist(steps)}".'
+        return label + self._once(steps)

@@ -27,7 +27,9 @@ def in_terminal(words: Sequence[str], read_error: Reader | None = None) -> Pulum
     return _run(words, None, read_error)
 
 
-def with_events(words: Sequence[str], read_event: Reader, read_error: Reader) -> PulumiExit:
+def with_events(
+    words: Sequence[str], read_event: Reader, read_error: Reader, *, update_follows: bool = False
+) -> PulumiExit:
     """Run `pulumi`, and pass on each line of its events and errors. Raises ReportedError.
 
     The events come through a pipe and reach no file. Pulumi replaces the secrets in them.
@@ -39,6 +41,7 @@ def with_events(words: Sequence[str], read_event: Reader, read_error: Reader) ->
         "PULUMI_SKIP_CONFIRMATIONS": "false",
         summary_mark.VARIABLE: summary_mark.ALL_MARKS,
         summary_mark.STEPS_VARIABLE: "1",
+        summary_mark.UPDATE_FOLLOWS: "1" if update_follows else "",
     }
     return _run(words, read_event, read_error, **variables)
 

@@ -13,6 +13,7 @@ from etcd_component.cli import terminal
 from etcd_component.cli.engine import changes, flag_advice, lost_connections
 from etcd_component.cli.engine.changes import ResourceChange
 from etcd_component.cli.engine.messages import Messages
+from etcd_component.cli.engine.screen import Screen
 from etcd_component.cli.progress import Progress
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.words import join_words
@@ -29,6 +30,7 @@ _CONSEQUENCE: Final = re.compile(
 _FAILED_COMMAND: Final = re.compile(r'(.*?): running "(?:[^"\\]|\\.)*":\s*(.*)', re.DOTALL)
 _REFUSED: Final = frozenset({"Process exited with status 1", "exit status 1", "exit status 255"})
 """The causes that add nothing to the output of the agent or of the launcher."""
+_REFUSAL: Final = ("etcd-node: ", "etcd-monitor: ")
 _DIAL: Final = re.compile(r"Dial (?:proxy |from proxy )?(\d+)/(\w+) failed: retrying")
 _CANCELLING: Final = " received; cancelling"
 _UNSENT: Final = " hostLogFailed="
@@ -36,20 +38,20 @@ _UNSENT: Final = " hostLogFailed="
 
 
 class ProgressReport:
-    """Prints the steps of an update as they end, and the outcome last."""
+    """A preview begins with its action. An update prints its steps, and then the outcome."""
 
     def __init__(
         self,
         progress: Progress,
-        previewed: set[str],
+        screen: Screen,
         *,
         is_preview: bool,
         is_destroy: bool = False,
         stack: str = "",
     ) -> None:
-        """`previewed` collects the messages of a preview, for the report of its update."""
+        """`screen` collects the messages of a preview, for the report of its update."""
         self._progress, self._is_preview, self._is_destroy = progress, is_preview, is_destroy
-        self._messages = Messages(previewed, is_preview=is_preview)
+        self._messages = Messages(screen, is_preview=is_preview)
         self._changes: list[ResourceChange] = []
         self._running: dict[str, list[str]] = {}
         """The output so far of each step that has not ended, by URN."""
@@ -61,6 +63,8 @@ class ProgressReport:
         """A destroy leaves this empty, because it explains lost connections itself."""
         self._is_cancelled = False
         self._errors: list[str] = []
+        self._failures: dict[str, set[str]] = {}
+        """The subjects of the failed steps, by the words of their failure."""
         self._counts: Mapping[str, int] = {}
         self._has_complained = False
 
@@ -112,7 +116,7 @@ class ProgressReport:
             self._tell_progress()
 
     def _waiting(self) -> str:
-        return f"Waiting for {join_words(map(_name, self._running))}"
+        return f"Waiting for {join_words(dict.fromkeys(map(_subject, self._running)))}"
 
     def _policy(self, policy: Mapping[str, Any]) -> None:
         text = policy.get("message", "it has changed the inputs").rstrip()
@@ -130,6 +134,8 @@ class ProgressReport:
             self._changes.append(change)
         is_custom = (step.get("new") or step.get("old") or {}).get("custom")
         if is_custom and step["op"] != "same" and not self._is_preview:
+            if _is_step(step["urn"]):
+                self._messages.before_step()
             self._running.setdefault(step["urn"], [])
             self._tell_progress()
 
@@ -154,7 +160,7 @@ class ProgressReport:
         output = _new_output(step)
         with contextlib.suppress(ValueError):  # The project may have a newer release than this.
             if (result := results.decode(output)) and result.restarted:
-                self._restarted.append(_name(urn).rpartition("-")[0])
+                self._restarted.append(_subject(urn))
         if self._is_cancelled:
             # The plugin has passed on no line since, and it keeps no output of a deletion.
             lines = self._running[urn]
@@ -172,10 +178,11 @@ class ProgressReport:
         if urn and self._is_cancelled:
             self._progress.tell(self._waiting())
         elif output and (dial := _DIAL.fullmatch(output[-1])):
-            self._progress.tell(f"{_name(urn)}: cannot connect, attempt {dial[1]} of {dial[2]}")
+            self._progress.tell(f"{_subject(urn)}: cannot connect, attempt {dial[1]} of {dial[2]}")
         else:
-            lines = _sentences(urn, output)
-            self._progress.tell(_of_step(urn, lines[-1]) if lines else urn and _name(urn))
+            lines = _sentences(urn, output) or ["in progress"]
+            is_named = urn and (_is_step(urn) or not changes.is_ours(urn))
+            self._progress.tell(_of_step(urn, lines[-1]) if is_named else "")
 
     def _diagnostic(self, event: Mapping[str, Any]) -> None:
         urn, severity, text = event.get("urn", ""), event["severity"], event["message"].rstrip()
@@ -191,10 +198,14 @@ class ProgressReport:
         if _is_step(urn) and (failure := _FAILED_COMMAND.fullmatch(text)):
             self._running.pop(urn, None)  # The error repeats the output.
             self._warn_of_node(urn, failure[2])
-            self._errors.append(_failed_step(urn, failure[1], failure[2]))
+            if error := launcher_log.password_error(failure[2]):  # All steps have it.
+                self._errors.append(f"error: {error[0]}. Fix: {error[1]}")
+            else:
+                words = _failure(urn, failure[1], failure[2])
+                self._failures.setdefault(words, set()).add(_subject(urn))
             return
         if urn and resource_types.of_urn(urn) != "pulumi:pulumi:Stack":
-            text = f"{_name(urn)}: {text}"
+            text = f"{_subject(urn)}: {text}"
         if severity == "error":
             self._show_output(urn)
             self._errors.append(f"error: {text}")
@@ -213,6 +224,8 @@ class ProgressReport:
         """Print what has waited for the end, the most important last."""
         for urn in [*self._running]:
             self._show_output(urn)
+        if self._is_preview and (action := self._messages.summary(has_succeeded=not status)):
+            terminal.paragraphs(action, "")
         listed = changes.without_repeats(self._changes)
         if with_diff:
             for diff in changes.diffs(listed):
@@ -233,17 +246,33 @@ class ProgressReport:
             yield f"Before the update stopped, {join_words(self._restarted)} restarted."
         if self._removed:
             yield f"Removed from the stack: {join_words(self._removed)}."
-        yield from self._messages.closing(has_succeeded=not status)
-        causes = [error for error in self._errors if not _CONSEQUENCE.fullmatch(error)]
+        if not self._is_preview:
+            yield self._messages.summary(has_succeeded=not status)
+            if self._is_destroy and not status:
+                yield f"Done. The stack {self._stack} and its configuration stay."
+        errors = [*self._error_lines(status)]
+        yield from self._messages.closing("\n".join(errors), has_succeeded=not status)
+        yield from errors
+
+    def _error_lines(self, status: int) -> Iterator[str]:
+        causes = [
+            f"error: the step for {join_words(sorted(subjects))} {words}"
+            for words, subjects in self._failures.items()
+        ]
+        causes += (error for error in self._errors if not _CONSEQUENCE.fullmatch(error))
         for error in dict.fromkeys(causes or self._errors):
             yield flag_advice.reworded(error, self._stack)
         yield from lost_connections.explained(self._step_errors, self._stack)
-        if status and not (self._errors or self._has_complained):
+        if status and not (causes or self._errors or self._has_complained):
             yield f"error: pulumi has ended with status {status}"
 
 
 def _name(urn: str) -> str:
     return resource_names.of_urn(urn)
+
+
+def _subject(urn: str) -> str:
+    return transcript.subject(_name(urn)) if changes.is_ours(urn) else _name(urn)
 
 
 def _is_step(urn: str) -> bool:
@@ -268,11 +297,15 @@ def _sentences(urn: str, lines: list[str]) -> list[str]:
     return [line for line in said if not transcript.warning(_name(urn), line)]
 
 
-def _failed_step(urn: str, cause: str, output: str) -> str:
-    if error := launcher_log.password_error(output):  # All steps have it, and it is shown once.
-        return f"error: {error[0]}. Fix: {error[1]}"
+def _failure(urn: str, cause: str, output: str) -> str:
     lines = _sentences(urn, output.split("\n"))
-    heading = f"error: {_name(urn)} failed:" + ("" if lines and cause in _REFUSED else f" {cause}")
+    # The agent prints a refusal both before and after its details.
+    start = next((i for i, line in enumerate(lines) if line.startswith(_REFUSAL)), None)
+    if start is not None and lines[start] in lines[start + 1 :]:
+        repeated = lines[lines.index(lines[start], start + 1) :]
+        if lines[start : start + len(repeated)] == repeated:
+            del lines[start : start + len(repeated)]
+    heading = "failed:" + ("" if lines and cause in _REFUSED else f" {cause}")
     if cause == KILLED:
-        heading = f"error: {_name(urn)} was interrupted" + (":" if lines else "")
+        heading = "was interrupted" + (":" if lines else "")
     return "\n  ".join([heading, *lines])

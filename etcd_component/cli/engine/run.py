@@ -10,6 +10,7 @@ from typing import Final
 from etcd_component.cli import progress, terminal
 from etcd_component.cli.engine import flag_advice, process
 from etcd_component.cli.engine.report import ProgressReport
+from etcd_component.cli.engine.screen import Screen
 from etcd_component.cli.prompts import dialog, passphrase
 from etcd_component.inventory import stack_file
 from etcd_component.model.errors import ReportedError
@@ -97,16 +98,19 @@ def _basis(stack: str) -> object:
 def _reported(
     command: str, stack: str, options: Sequence[str], question: str, **flags: bool
 ) -> int:
-    shown: set[str] = set()
+    screen = Screen()
 
     def run(*words: str, is_preview: bool) -> process.PulumiExit:
         activity = f"{'Previewing' if is_preview else _ACTIVITIES[command]} the stack {stack}"
         with progress.shown(activity, in_logs=True) as waiting:
             report = ProgressReport(
-                waiting, shown, is_preview=is_preview, is_destroy=command == "destroy", stack=stack
+                waiting, screen, is_preview=is_preview, is_destroy=command == "destroy", stack=stack
             )
             exited = process.with_events(
-                [*words, "--stack", stack], report.read_event, report.read_error
+                [*words, "--stack", stack],
+                report.read_event,
+                report.read_error,
+                update_follows=is_preview and command == "up",
             )
         with contextlib.suppress(OSError):  # Nobody reads any more; the exit status counts.
             with_diff = bool(flags.get("diff") and (is_preview or flags.get("skip_preview")))
@@ -138,6 +142,4 @@ def _reported(
     exited = run(command, *options, "--yes", "--skip-preview", is_preview=False)
     if exited.status and exited.was_interrupted:
         terminal.say("", "It was interrupted. To finish it, run the same command again.")
-    elif command == "destroy" and exited.status == 0:
-        terminal.paragraphs(f"Done. The stack {stack} and its configuration stay.")
     return exited.status

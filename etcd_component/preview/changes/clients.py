@@ -32,6 +32,7 @@ def notices(
     *,
     is_preview: bool,
     is_judged: bool = False,
+    update_follows: bool = False,
     seen: PatroniView | None = None,
     commands: ClientCommands | None = None,
 ) -> Iterator[Notice]:
@@ -61,9 +62,19 @@ def notices(
         steps += ((step, ()) for step in _restarts(plan, each))
         after = [step for step, clients in steps if (step, clients) not in said]
         said.update(steps)
+        if update_follows and _can_wait(plan, each):
+            after = []
         if before or after:
             found[place] = _notice(plan, each, before, after, commands or ClientCommands())
     return (found[place] for place in sorted(found))
+
+
+def _can_wait(plan: ClusterPlan, asked: ClientNeed) -> bool:
+    """Tell whether the later steps hold no danger to weigh, so that only the update names them."""
+    if asked.need is table.RESTORE:
+        return True  # Its summary has the danger, and the resume must not scroll away.
+    is_harmless = not asked.need.interrupts and asked.need is not table.UNKNOWN_CERTIFICATES
+    return is_harmless and not any(_restarts(plan, asked))
 
 
 def _notice(

@@ -22,7 +22,7 @@ def progress(text: str) -> None:
 def warn(text: str, mark: str = "", *, afterwards: str | None = None) -> None:
     """Show a warning. A mark of `summary_mark` says that it is minor or urgent.
 
-    The closing lines repeat it. If the update has gone well, `afterwards` replaces it there.
+    The closing lines remind of it. If the update has gone well, `afterwards` replaces it there.
     """
     text += _marked_steps(afterwards)
     pulumi.warn(printable_message(mark + text if _takes_all_marks() else text))
@@ -41,6 +41,11 @@ def summary(text: str, *, is_warning: bool = False, on_success: str = "") -> Non
     if os.environ.get(summary_mark.VARIABLE):
         text = summary_mark.MARK + text
     (warn if is_warning else info)(text)
+
+
+def update_follows() -> bool:
+    """Return whether this is a preview whose update will close the same screen."""
+    return bool(os.environ.get(summary_mark.UPDATE_FOLLOWS))
 
 
 def _takes_all_marks() -> bool:

@@ -145,6 +145,7 @@ class Reporter:
                 plan,
                 is_preview=stack.run.is_preview,
                 is_judged=is_judged,
+                update_follows=display.update_follows(),
                 seen=stack.observed.patroni.get(plan.cluster.name),
                 commands=ClientCommands.of(stack, plan),
             ):

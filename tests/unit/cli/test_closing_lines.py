@@ -7,6 +7,7 @@ import pulumi
 import pytest
 
 from etcd_component.cli.engine.report import ProgressReport
+from etcd_component.cli.engine.screen import Screen
 from etcd_component.cli.progress import Progress
 from etcd_component.model import summary_mark
 from etcd_component.plan.patroni import demotions
@@ -21,7 +22,7 @@ NEW_ROOT = used(root_password=None, root_password_generation=2)
 @pytest.fixture
 def update(monkeypatch, capsys):
     """Give a function that returns what an update prints at once, and what at its end."""
-    report = ProgressReport(Progress(""), set(), is_preview=False)
+    report = ProgressReport(Progress(""), Screen(), is_preview=False)
 
     def send(severity, message):
         event = {"severity": severity, "message": message}
@@ -54,7 +55,7 @@ def test_the_steps_for_clients_come_last(update, status):
 
 
 @pytest.mark.parametrize("trouble", [{}, {"status": 1}, {"is_in_doubt": True}])
-def test_a_precaution_is_repeated_only_after_trouble(update, trouble):
+def test_a_precaution_is_named_again_only_after_trouble(update, trouble):
     above, closing = update(used(), NEW_ROOT, **trouble)
     assert "demotes its primary" in above
     assert ("demotes its primary" in closing) is bool(trouble)
@@ -71,7 +72,8 @@ def test_the_steps_before_an_update_are_not_repeated(update):
     above, closing = update(used(), client(password_generation=2), scope(servers=()))
     assert "Before the update" in above
     assert "Before the update" not in closing
-    assert "the new password at once" in closing
+    assert (above + closing).count("the new password at once") == 1
+    assert "Now take the steps" in closing
 
 
 @pytest.mark.parametrize(
@@ -79,6 +81,19 @@ def test_the_steps_before_an_update_are_not_repeated(update):
 )
 def test_a_risk_that_may_show_later_is_repeated(update, edit):
     assert "demotes its primary" in update(*edit)[1]
+
+
+@pytest.mark.parametrize("follows", ["", "1"])
+def test_a_preview_leaves_only_harmless_steps_to_its_update(monkeypatch, follows):
+    stack = in_run(
+        planned(used(), client(cert_generation=2, password_generation=2)), is_preview=True
+    )
+    monkeypatch.setenv(summary_mark.UPDATE_FOLLOWS, follows)
+    monkeypatch.setattr(pulumi, "info", (said := []).append)
+    monkeypatch.setattr(pulumi, "warn", said.append)
+    Reporter(None).client_notices(stack)
+    assert "the new password at once" in "".join(said)
+    assert ("give them the new ones" in "".join(said)) is not bool(follows)
 
 
 def test_pulumi_and_an_older_command_get_no_mark_of_steps(monkeypatch):

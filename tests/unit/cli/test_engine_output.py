@@ -12,6 +12,7 @@ from etcd_component.cli.commands import backups
 from etcd_component.cli.engine import process, run
 from etcd_component.cli.engine.process import PulumiExit
 from etcd_component.cli.engine.report import ProgressReport
+from etcd_component.cli.engine.screen import Screen
 from etcd_component.model import resource_types, summary_mark
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
@@ -36,7 +37,7 @@ def step(urn, op="update", old=None, new=None, event="resourcePreEvent"):
 @pytest.fixture
 def printed(capsys):
     def of(*events, status=0, is_preview=True, diff=False):
-        report = ProgressReport(progress.Progress(""), set(), is_preview=is_preview)
+        report = ProgressReport(progress.Progress(""), Screen(), is_preview=is_preview)
         for event in events:
             report.read_event(event if isinstance(event, str) else json.dumps(event))
         report.conclude(status, with_diff=diff)
@@ -45,10 +46,10 @@ def printed(capsys):
     return of
 
 
-def test_the_paragraph_is_last_even_as_a_warning(printed):
+def test_the_action_is_first_and_the_dangers_are_last(printed):
     paragraph = said(f"{summary_mark.MARK}etcd-3 leaves", "warning")
     text = printed(paragraph, said("drift", "warning"), said("a detail"))
-    assert text.endswith("a detail\nwarning: drift\n\nwarning: etcd-3 leaves\n")
+    assert text == "warning: etcd-3 leaves\n\nResources: none.\n\na detail\nwarning: drift\n"
 
 
 def test_a_diff_is_shown_once_and_on_request(printed):
@@ -80,26 +81,61 @@ def test_the_error_of_a_node_has_no_command_line(printed, cause, shown):
     urn = f"{STEP}etcd-1-rollout"
     error = said(f'{cause}: running "etcd-node \\"a\\": b":\nno quorum', "error", urn=urn)
     events = said("no quorum", urn=urn, ephemeral=True), error, said("update failed", "error")
-    assert printed(*events, status=1) == f"error: etcd-1-rollout failed:{shown}\n  no quorum\n"
+    assert printed(*events, status=1) == f"error: the step for etcd-1 failed:{shown}\n  no quorum\n"
 
 
 @pytest.mark.parametrize("ending", ["update", "delete", "failure"])
-def test_the_warning_of_a_node_is_shown_at_once_and_at_the_end(printed, ending):
+def test_the_warning_of_a_node_is_shown_once(printed, ending):
     urn, line = f"{STEP}etcd-1-member", "warning: no backup"
     ended = [
         said(f"{line} [etcd-node join done]", urn=urn, ephemeral=True),
         step(urn, ending, event="resOutputsEvent"),
     ]
     rest = {
-        "update": [*ended, said("etcd-1-member: no backup", "warning")],
+        "update": [*ended, said("etcd-1: no backup", "warning")],
         "delete": ended,
         "failure": [said(f'EOF: running "x":\n{line}\nno quorum', "error", urn=urn)],
     }[ending]
     first = said(line, urn=urn, ephemeral=True)
     text = printed(first, *rest, is_preview=False, status=int(ending == "failure"))
-    assert text.startswith("warning: etcd-1-member: no backup\n")
-    assert text.count("no backup") == 2
-    assert "\n\nwarning: etcd-1-member: no backup\n" in text
+    assert text.count("no backup") == 1
+    assert "\nwarning: etcd-1: no backup\n" in text
+
+
+@pytest.mark.parametrize("status", [0, 1])
+def test_a_new_danger_comes_before_the_next_step_and_is_named_at_the_end(printed, status):
+    begun = {"metadata": {"op": "update", "urn": f"{STEP}etcd-1-tls", "new": {"custom": True}}}
+    danger = said("etcd-2 is down (off; cold). Start it", "warning")
+    text = printed(danger, *[{"resourcePreEvent": begun}] * 2, is_preview=False, status=status)
+    assert text.startswith("warning: etcd-2 is down (off; cold). Start it\n\n")
+    assert text.count("Start it") == 1
+    assert "\nwarning: etcd-2 is down (off; cold) (see above).\n" in text
+
+
+def test_a_refusal_of_several_nodes_is_shown_once(printed):
+    output = 'exit status 1: running "x":\netcd-node: no start\n  journal\netcd-node: no start'
+    errors = (said(output, "error", urn=f"{STEP}etcd-{seq}-rollout") for seq in (2, 1))
+    assert printed(*errors, status=1) == (
+        "error: the step for etcd-1 and etcd-2 failed:\n    journal\n  etcd-node: no start\n"
+    )
+    assert (
+        printed(said("refused", "warning"), said("refused", "error"), status=1)
+        == "error: refused\n"
+    )
+
+
+@pytest.mark.parametrize(
+    ("name", "subject"),
+    [
+        ("pg-1-12-restore-stop", "pg-1-12"),
+        ("a-user-db-1-leader-zone", "a-user-db-1"),
+        ("etcd-user-pg-main", "etcd"),
+        ("my-etcd-declared", "my-etcd"),
+        ("monitor-10.0.0.9-serve", "monitor-10.0.0.9"),
+    ],
+)
+def test_a_line_names_the_subject_of_its_step(printed, name, subject):
+    assert printed(said("done", urn=STEP + name)).startswith(f"{subject}: done\n")
 
 
 def test_an_update_closes_with_its_summaries_and_warnings_and_counts_the_rest(printed):
@@ -122,14 +158,37 @@ def test_an_update_closes_with_its_summaries_and_warnings_and_counts_the_rest(pr
     )
 
 
-def test_an_update_repeats_only_what_is_left_of_a_warning_of_its_preview(capsys):
-    previewed = set()
-    for is_preview, text in (True, "restore\n pause\n resume"), (False, "restore\n resume"):
-        capsys.readouterr()
-        report = ProgressReport(progress.Progress(""), previewed, is_preview=is_preview)
-        report.read_event(json.dumps(said(text, "warning")))
-        report.conclude(0, with_diff=False)
-    assert capsys.readouterr().out == "\nResources: none.\n\nwarning: restore\n resume\n"
+@pytest.fixture
+def after_preview(capsys):
+    """Give a function that returns what an update prints of a warning, after one of its preview."""
+
+    def of(previewed, warned):
+        screen = Screen()
+        for is_preview, text in (True, previewed), (False, warned):
+            capsys.readouterr()
+            report = ProgressReport(progress.Progress(""), screen, is_preview=is_preview)
+            report.read_event(json.dumps(said(text, "warning")))
+            report.conclude(0, with_diff=False)
+        return capsys.readouterr().out.replace("Resources: none.", "").strip()
+
+    return of
+
+
+def test_an_update_only_names_what_its_preview_has_said(after_preview):
+    cause = "  db-1 has a new host key. Compare it with the one on the console of that server."
+    assert after_preview(f"late.\n{cause}", f"late.\n{cause}") == "warning: late (see above)."
+    assert after_preview(f"late.\n{cause}", f"locked out.\n{cause}\n  Try again.") == (
+        "warning: locked out.\n  db-1 has a new host key (see above).\n  Try again."
+    )
+    steps = f"new CA.\n  pause\n  copy{summary_mark.ON_SUCCESS}new CA.\n  copy"
+    assert after_preview(steps, steps).endswith('the steps that are listed above for "new CA".')
+    summary = f"{summary_mark.MARK}Cluster a: a-3 leaves; a-4 joins."
+    assert after_preview(summary, f"{summary_mark.MINOR}a-3 leaves") == ""
+
+
+@pytest.mark.parametrize("previewed", ["a-1 lacks 10.0.0.12", "b-a-1 lacks 10.0.0.1"])
+def test_a_similar_warning_is_another_one(after_preview, previewed):
+    assert after_preview(previewed, "a-1 lacks 10.0.0.1") == "warning: a-1 lacks 10.0.0.1"
 
 
 def test_a_removal_counts_as_done_only_after_a_success(printed):
@@ -176,10 +235,10 @@ def test_after_ctrl_c_the_lines_of_a_step_come_from_its_output(printed, has_run)
         is_preview=False,
         status=1,
     )
-    assert "Waiting for etcd-1-rollout" in text
+    assert "Waiting for etcd-1:" in text
     assert text.count(": begun") == 1
     assert "hostLog" not in text
-    for words in "etcd-1-rollout: up", "etcd-1-rollout: slow", "stopped, etcd-1 restarted.":
+    for words in "etcd-1: up", "etcd-1: slow", "stopped, etcd-1 restarted.":
         assert (words in text) is has_run
 
 
@@ -209,7 +268,7 @@ def test_nothing_else_is_swallowed(printed, event, text):
 def engine(monkeypatch):
     engine = SimpleNamespace(calls=[], ending=PulumiExit(0), agrees=True)
 
-    def start(words, *_):
+    def start(words, *_, **__):
         engine.calls.append(" ".join(words).replace(" --stack prod", ""))
         return engine.ending
 
@@ -331,7 +390,7 @@ def test_pulumi_asks_for_a_passphrase_that_no_file_can_hold(engine, monkeypatch)
 
 def test_an_advised_destroy_names_the_stack_because_another_may_be_selected(capsys):
     error = "You must run with the `--run-program` flag to use delete hooks during destroy"
-    report = ProgressReport(progress.Progress(""), set(), is_preview=True, stack="acme/test")
+    report = ProgressReport(progress.Progress(""), Screen(), is_preview=True, stack="acme/test")
     report.read_event(json.dumps(said(error, "error")))
     report.conclude(1, with_diff=False)
     shown = " ".join(capsys.readouterr().out.split())

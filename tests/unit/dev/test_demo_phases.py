@@ -126,6 +126,7 @@ def briefly(log, script):
 def test_an_update_shows_warnings_errors_and_its_end_and_logs_its_steps(tmp_path):
     steps = [transcript.of_step("etcd-1-binary", line) for line in ("installed", "etcd-1 runs")]
     steps.append(transcript.of_step("monitor-10.10.10.20-serve", "all targets are scraped"))
+    steps.append(transcript.of_step("etcd-access", "root created"))
     shown = "warning: etcd-2: a slow disk\n\netcd-1 restarted.\n"
     output = "\n".join([*steps, shown])
     script = f"printf %s '{output}'; printf '[30 s] Updating\\nerror: no\\n' >&2; exit 7"

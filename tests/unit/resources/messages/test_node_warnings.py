@@ -23,7 +23,7 @@ def shown(monkeypatch):
 
 def test_each_is_shown_once_with_its_origin(shown):
     node_warnings.show(EngineRun(), "etcd-1-member", f"{OUTPUT}\n{OUTPUT}")
-    assert shown == ["etcd-1: a", "etcd-1-member: c"]
+    assert shown == ["etcd-1: a", "etcd-1: c"]
 
 
 @pytest.mark.parametrize(("before", "count"), [(None, 2), ({"stdout": OUTPUT}, 0)])

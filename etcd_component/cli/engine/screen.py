@@ -1,0 +1,48 @@
+"""What one command has said so far, so that it says nothing twice. Pure."""
+
+import re
+from typing import Final
+
+_SHORT: Final = 60
+"""A reference would be no shorter than a line of this length."""
+_FIRST_CLAUSE: Final = re.compile(r"(?:`[^`]*`|\([^()]*\)|(?![.;](?: |$)).)*")
+
+
+class Screen:
+    """The messages of a preview and of its update."""
+
+    def __init__(self) -> None:
+        """Begin with an empty screen."""
+        self._text = ""
+
+    def remember(self, text: str) -> None:
+        """Take a text that is printed."""
+        self._text += text + "\n"
+
+    def has(self, text: str) -> bool:
+        """Return whether each line was printed, also as a sentence or clause of another line."""
+        lines = (re.escape(line.strip().removesuffix(".")) for line in text.split("\n"))
+        return all(re.search(rf"(?m)(^ *|[.;:] ){each}([.;] |\.?$)", self._text) for each in lines)
+
+    def shortened(self, text: str) -> str:
+        """Return a message in which a reference replaces each long line that was printed."""
+        head, *details = text.split("\n")
+        if details and self.has(head):
+            head = reference(head)
+        return "\n".join(
+            [head, *(reference(each) if self._repeats(each) else each for each in details)]
+        )
+
+    def _repeats(self, line: str) -> bool:
+        return len(line) > _SHORT and not line.endswith(":") and self.has(line)
+
+
+def gist(text: str) -> str:
+    """Return the first clause of a message, which names its subject and what is wrong."""
+    clause: str = _FIRST_CLAUSE.findall(text.partition("\n")[0])[0]
+    return re.sub(r" \([^()]{30,}\)", "", clause).removesuffix(":")
+
+
+def reference(text: str) -> str:
+    """Return the line that reminds of a message on the screen."""
+    return f"{gist(text)} (see above)."
