@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.unit.helpers.source_code import LAYER_OF, PACKAGE, imports
+from tests.unit.helpers.source_code import FLOOR, PACKAGE, imports
 
 ALONE = {
     "advice": set(),
@@ -14,24 +14,24 @@ ALONE = {
     "agent": {"advice", "etcd_api", "shared"},
     "guest": {"advice", "etcd_api", "shared"},
     "etcd_api": set(),
-    "cli": LAYER_OF.keys() - {"resources"},
+    "cli": FLOOR.keys() - {"resources"},
 }
 
 
 def test_every_folder_has_its_layer() -> None:
     folders = {path.parent.name for path in PACKAGE.glob("*/__init__.py")}
-    assert folders == LAYER_OF.keys()
+    assert folders == FLOOR.keys()
 
 
-@pytest.mark.parametrize("folder", sorted(LAYER_OF))
+@pytest.mark.parametrize("folder", sorted(FLOOR))
 def test_an_import_points_down(folder: str) -> None:
     for file in (PACKAGE / folder).rglob("*.py"):
         for name in imports(file):
             parts = name.split(".")
             if parts[0] != PACKAGE.name or parts[1] == folder:
                 continue
-            assert LAYER_OF[parts[1]] <= LAYER_OF[folder], f"{file} imports {name}"
-            assert parts[1] in ALONE.get(folder, LAYER_OF), f"{file} imports {name}"
+            assert FLOOR[parts[1]] <= FLOOR[folder], f"{file} imports {name}"
+            assert parts[1] in ALONE.get(folder, FLOOR), f"{file} imports {name}"
 
 
 def test_a_shared_folder_imports_only_from_those_that_the_manual_lists_before_it():
@@ -105,7 +105,7 @@ def test_plan_and_preview_read_no_file_and_no_machine(folder):
     assert not importers(folder, "os", "pathlib", "socket", "subprocess", *own)
 
 
-@pytest.mark.parametrize("folder", sorted(LAYER_OF.keys() - {"state"}))
+@pytest.mark.parametrize("folder", sorted(FLOOR.keys() - {"state"}))
 def test_the_raw_state_stays_in_its_folder(folder):
     """Other folders get records, either from `reading` or from `from_export`."""
     raw = ("etcd_component.state.last_update", "etcd_component.state.decoding")
@@ -125,7 +125,7 @@ def test_only_the_rerun_triggers_ask_for_former_inputs():
     """The run holds them for it."""
     found = {
         file.relative_to(PACKAGE).as_posix()
-        for folder in LAYER_OF.keys() - {"state"}
+        for folder in FLOOR.keys() - {"state"}
         for file in (PACKAGE / folder).rglob("*.py")
         if "former_inputs" in file.read_text()
     }
