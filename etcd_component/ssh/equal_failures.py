@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterable
+from itertools import zip_longest
 from typing import NamedTuple
 
 from etcd_component.model.words import join_words
@@ -31,7 +32,7 @@ class SharedFailure(NamedTuple):
 
 
 def merged(failures: Iterable[MachineFailure]) -> list[SharedFailure]:
-    """Merge the failures that differ in nothing but the address of their own machine."""
+    """Merge the failures that differ in nothing but the addresses of their machines."""
     groups: list[list[MachineFailure]] = []
     for each in dict.fromkeys(failures):
         if group := next((group for group in groups if _are_equal(group[0], each)), None):
@@ -41,6 +42,12 @@ def merged(failures: Iterable[MachineFailure]) -> list[SharedFailure]:
     return [*map(_shared, groups)]
 
 
+def host_in(words: str, hosts: Iterable[str]) -> str:
+    """Return the host that the words name first; empty if they name none of these."""
+    found = _pattern(hosts).search(words)
+    return found[0] if found else ""
+
+
 def _shared(group: list[MachineFailure]) -> SharedFailure:
     words = group[0].words
     others = join_words(dict.fromkeys(each.host for each in group if each.words != words))
@@ -48,10 +55,12 @@ def _shared(group: list[MachineFailure]) -> SharedFailure:
 
 
 def _are_equal(one: MachineFailure, other: MachineFailure) -> bool:
-    return one.words == other.words or _without_host(one) == _without_host(other)
+    """After a refused password, the other machines quote the address of the one that refused it."""
+    either = _pattern([one.host, other.host])
+    pairs = zip_longest(either.split(one.words), either.split(other.words))
+    return all(a == b or (a, b) == (one.host, other.host) for a, b in pairs)
 
 
-def _without_host(failure: MachineFailure) -> list[str]:
-    if not failure.host:
-        return [failure.words]
-    return re.split(rf"(?<![\w.-]){re.escape(failure.host)}(?!\.?[\w-])", failure.words)
+def _pattern(hosts: Iterable[str]) -> re.Pattern[str]:
+    choice = "|".join(re.escape(each) for each in hosts if each) or "(?!)"
+    return re.compile(rf"(?<![\w.-])({choice})(?!\.?[\w-])")

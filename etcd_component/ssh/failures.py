@@ -385,7 +385,7 @@ def _changed_host_key(hop: Login, port: int, log: str, *, at_bastion: bool) -> F
         return failure(problem, kind=Kind.HOST_KEY, at_bastion=at_bastion)
     if mixed_up := of_other_machine(hop, offered[2]):
         return mixed_up
-    problem += f" from {fingerprint(hop.host_key)} to {offered[2]}"
+    problem += f" to {offered[2]}"
     remedy = _trust(hop, offered[1].lower(), offered[2])
     return failure(problem, remedy, Kind.HOST_KEY, at_bastion=at_bastion)
 

@@ -32,8 +32,6 @@ _MEND_PROXY: Final = f"check the proxy, and that it reaches the sshd of that mac
 _MAY_FORBID: Final = "Its bastion answers, but may forbid the way (AllowTcpForwarding, PermitOpen)"
 _PREVIEW: Final = "the host key or sudo stops the login; `pulumi preview` shows the fix"
 _BUILTIN_FAILED: Final = "Process exited with status"
-_NO_PASSWORD: Final = f"sudo asks for a password. Fix: {sudoers.GIVE_PASSWORD}"
-_SWITCH: Final = "That needs the transport openssh, and `etcd-cluster switch-transport -K`"
 _NOT_ENOUGH: Final = "If that is not enough, `pulumi preview` shows the fix"
 _NO_EXEC: Final = (
     "it could not start a program, for which noexec in sudoers is one cause;"
@@ -75,8 +73,9 @@ def explanation(
 
 def _of_login(error: str) -> str:
     if sudoers.ASKS.search(error):
-        more = f"{_SWITCH}. {_NOT_ENOUGH}" if _BUILTIN_FAILED in error else _NOT_ENOUGH
-        return f"{_NO_PASSWORD}. {more}; {sudoers.PASSWORD_HELP}"
+        is_builtin = _BUILTIN_FAILED in error
+        way = sudoers.SWITCH_AND_GIVE_PASSWORD if is_builtin else sudoers.GIVE_PASSWORD
+        return "sudo asks for a password. Fix: " + way + f". {_NOT_ENOUGH}; {sudoers.PASSWORD_HELP}"
     if _REFUSED.search(error):
         return _PREVIEW
     # The installed agent takes a Python that it may not start for a missing one.

@@ -14,6 +14,14 @@ GIVE_PASSWORD = (
     f"give the password with -K after the command of `etcd-cluster`, or set {sudo_password.ASKPASS}"
     " to a program that prints it"
 )
+SWITCH_AND_GIVE_PASSWORD = Text(
+    "set {setting}{place}, run `etcd-cluster switch-transport -K` if the stack has had an update,"
+    " and from then on {give}",
+    place=either(" in the stack file", ""),
+    setting=parameter("etcd:sshTransport", Transport.OPENSSH.value),
+    give=GIVE_PASSWORD,
+)
+"""The built-in transport cannot give a password."""
 PASSWORD_HELP = "see `etcd-cluster help nodes/sudo-passwords`"  # noqa: S105 - a topic
 ASKS = re.compile(r"sudo(-rs)?: (a password|interactive authentication) is required")
 """The error of `sudo -n` in English."""
@@ -123,15 +131,7 @@ def first_of_password(reasons: Iterable[str]) -> str:
 
 def _ways_to_root(login: Login, log: str) -> str:
     """Return the advice for a login without a password. sudo may have answered in any language."""
-    way = GIVE_PASSWORD
-    if not login.uses_openssh:
-        way = Text(
-            "set {setting}{place}, run `etcd-cluster switch-transport -K` if the stack has had an"
-            " update, and from then on {give}",
-            place=either(" in the stack file", ""),
-            setting=parameter("etcd:sshTransport", Transport.OPENSSH.value),
-            give=GIVE_PASSWORD,
-        )
+    way = GIVE_PASSWORD if login.uses_openssh else SWITCH_AND_GIVE_PASSWORD
     condition = "" if ASKS.search(log) else "if sudo asks for a password, "
     return condition + way + f" ({PASSWORD_HELP}). Or {addition(login, rule(login))}"
 

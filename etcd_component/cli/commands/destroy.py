@@ -261,7 +261,8 @@ def unreachable(
     """Host and reason for each instance or monitor where a login fails; each is tried once.
 
     `mend` gets the logins that fail, and returns those that it has replaced by working ones.
-    Raises ReportedError if sudo lacks only the password, for which no machine must be skipped.
+    Raises ReportedError if a given password for sudo fails, or if all logins fail and one of them
+    lacks that password. Otherwise a machine whose sudo asks for it counts as unreachable.
     """
     pairs = [(each.owner, each.login) for each in uninstalls]
     tried = sudo_password.distinct(login for _, login in pairs)

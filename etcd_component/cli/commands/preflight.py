@@ -5,7 +5,7 @@ Each runs `etcd-node preflight` of this package, which is sent along and not ins
 
 import shlex
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any
@@ -27,7 +27,8 @@ from etcd_component.remote_agent import command_line
 from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.render.services import preflight_flags
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh import DEFAULT_USER, client, route, sudo_listing, sudo_password, sudoers
+from etcd_component.ssh import DEFAULT_USER, client, route, sudo_listing, sudo_password
+from etcd_component.ssh.equal_failures import MachineFailure, merged
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Failure
 from etcd_component.state.records.instance import InstanceRecord
@@ -53,8 +54,8 @@ def run(stack: str, **flags: Any) -> int:
     members = [(plan, each) for plan in map(_inspected, update.clusters) for each in plan.present]
     monitor = declared.monitor.node.address if declared.monitor else ""
     results = for_each(lambda each: _check_with_uploads(source, *each, monitor), members)
-    titles = [f"{member.name} ({member.instance.node.address})" for _, member in members]
-    _show(source, titles, [message for _, message in results])
+    machines = {f"{e.name} ({e.instance.node.address})": e.instance.node.login for _, e in members}
+    _show(source, machines.items(), results)
     for plan in update.clusters:
         for record in _replaced(plan):
             if warnings := _firewall_warnings(source, plan, record):
@@ -65,14 +66,19 @@ def run(stack: str, **flags: Any) -> int:
     return 0 if all(passed for passed, _ in results) else 1
 
 
-def _show(stack: Stack, titles: list[str], messages: list[str]) -> None:
-    """Print the message of each machine, and a refused password once for all of them."""
-    groups: dict[tuple[str, str], list[str]] = {}
-    for title, message in zip(titles, messages, strict=True):
-        own = "" if sudoers.is_of_password(message) else title
-        groups.setdefault((own, message), []).append(title)
-    for (_, message), group in groups.items():
-        terminal.show(f"{', '.join(group)}: {render(message, stack.terms)}")
+def _show(
+    stack: Stack, machines: Iterable[tuple[str, Login]], results: list[tuple[bool, str]]
+) -> None:
+    """Print the result of each machine under its title, and equal failures once."""
+    checked = [*zip(machines, results, strict=True)]
+    failed = (MachineFailure(title, at.host, text) for (title, at), (ok, text) in checked if not ok)
+    by_first = {each.names[0]: each for each in merged(failed)}
+    for (title, _), (has_passed, text) in checked:
+        words = render(text, stack.terms)
+        if has_passed:
+            terminal.show(f"{title}: {words}")
+        elif shared := by_first.get(title):
+            terminal.show(f"{shared.place}: {words}{shared.likewise}")
 
 
 def _check_monitor(stack: Stack, configuration: Configuration | None) -> None:
@@ -111,16 +117,16 @@ def _check_servers(stack: Stack, configuration: Configuration | None) -> None:
     else:
         servers = [replace(each, login=stack.login(each.login)) for each in stack.previous.servers]
     results = for_each(lambda each: _server_result(stack, each.login), servers)
-    _show(stack, [f"server {each.address}" for each in servers], results)
+    _show(stack, [(f"server {each.address}", each.login) for each in servers], results)
 
 
-def _server_result(stack: Stack, login: Login) -> str:
+def _server_result(stack: Stack, login: Login) -> tuple[bool, str]:
     login = sudo_password.on_server(login)
     if login.lacks_host_key:  # It is trusted on first use, and gets none of the stack's secrets.
         login = replace(login, obstacle=())
     if problem := _server_problem(login):
-        return "warning: an update would deliver no files: " + problem
-    return "\n  ".join(["login and Python work", *_sudo_warnings(stack, login)])
+        return False, "warning: an update would deliver no files: " + problem
+    return True, "\n  ".join(["login and Python work", *_sudo_warnings(stack, login)])
 
 
 def _server_problem(login: Login) -> str:
@@ -222,7 +228,7 @@ def _check(stack: Stack, plan: ClusterPlan, member: MemberPlan, monitor: str) ->
         reason = logins.problem(login) or reason
     if status and isinstance(reason, Failure) and reason.remedy:
         fault = "preflight failed:\n  - " + reason.problem + ". Fix: " + reason.remedy + "."
-        return False, fault if sudoers.is_of_password(fault) else render(fault, cluster.terms)
+        return False, render(fault, cluster.terms)
     why = render(reason, cluster.terms)
     if status == 0:
         first = printed.strip().partition("\n")[0][:100]

@@ -7,7 +7,7 @@ from etcd_component.model.errors import masked
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import StackPlan
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.ssh import sudoers
+from etcd_component.ssh.equal_failures import MachineFailure, merged
 from etcd_component.ssh.failures import Kind
 
 _RECOVERIES = frozenset(
@@ -23,26 +23,26 @@ def refused(plan: StackPlan) -> Iterator[Problem]:
     may_refuse = plan.run.needs_all_steps and not plan.run.has_prerequisites
     essential = _recovering(plan) if is_recovery(plan) else {*plan.configuration.nodes}
     failures = plan.observed.refused_logins
-    for name, failed in failures.items():
-        # One refused password fails all machines, in the same words.
-        names = [name]
-        if sudoers.is_of_password(failed):
-            names = [other for other, each in failures.items() if each == failed]
-        if name != names[0]:
-            continue
-        place, reason = ", ".join(names), masked(failed.problem)
-        uses_openssh = plan.configuration.nodes[name].login.uses_openssh
-        certain = _CERTAIN_WITH_OPENSSH if uses_openssh else _CERTAIN
-        if may_refuse and failed.kind in certain and essential.intersection(names):
+    logins = {name: plan.configuration.nodes[name].login for name in failures}
+
+    def is_certain(name: str) -> bool:
+        certain = _CERTAIN_WITH_OPENSSH if logins[name].uses_openssh else _CERTAIN
+        return name in essential and failures[name].kind in certain
+
+    for shared in merged(MachineFailure(n, logins[n].host, each) for n, each in failures.items()):
+        failed = failures[shared.names[0]]
+        place, reason = shared.place, masked(failed.problem)
+        remedy = failed.remedy and failed.remedy + shared.likewise
+        if may_refuse and any(map(is_certain, shared.names)):
             text = Coded("ssh-login-fails", "its steps would fail, because {reason}", reason=reason)
-            yield Problem(place, text, failed.remedy, separator=". Fix: ")
+            yield Problem(place, text, remedy, separator=". Fix: ")
         else:
             text = Coded(
                 "ssh-login-may-fail",
                 "its steps will fail unless this is fixed: {reason}",
                 reason=reason,
             )
-            yield Problem(place, text, failed.remedy, is_warning=True)
+            yield Problem(place, text, remedy, is_warning=True)
 
 
 def is_recovery(stack: StackPlan) -> bool:

@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Sequence
-from dataclasses import asdict
+from dataclasses import asdict, replace
 
 from etcd_component.model.decoding import from_json
 from etcd_component.model.login import Login
@@ -27,7 +27,8 @@ _WRITE_SECONDS = 60
 
 def visit(login: Login, requests: Sequence[DeliveryRequest]) -> list[DeliveryReport]:
     """Return a report for each request, in order. A failure is in the reports, and not raised."""
-    login = sudo_password.on_server(login)
+    # `relogin` also replaces the host key of a new server, so no advice needs its known_hosts.
+    login = replace(sudo_password.on_server(login), known_in=())
     line, program = command_line.guest(sudo=login.sudo)
     stdin = program + json.dumps([asdict(request) for request in requests]).encode()
     seconds = sum(_SECONDS.get(request.mode, _WRITE_SECONDS) for request in requests)

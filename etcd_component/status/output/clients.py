@@ -6,8 +6,10 @@ from typing import Any
 
 from etcd_component.model.words import join_words
 from etcd_component.status.findings.clients.copies import OUTDATED
+from etcd_component.status.findings.clients.rotations import UNFINISHED
 from etcd_component.status.output import table
 from etcd_component.status.output.layout import TextLayout
+from etcd_component.status.output.repeats import without_repeats
 from etcd_component.status.results import ClientsReport, Finding, ServerRow
 
 _COLUMNS = ("client", "server", "program", "files", "cert expires")
@@ -27,9 +29,9 @@ def lines(report: ClientsReport, layout: TextLayout) -> Iterator[str]:
     yield f"Clients: {verdict(report)}"
     if report.rows:
         yield ""
-        yield from table.lines([_COLUMNS, *map(_cells, report.rows)])
+        yield from table.lines([_COLUMNS, *(_cells(row, report) for row in report.rows)])
     alike: dict[str, list[Finding]] = {}
-    for finding in report.findings:
+    for finding in without_repeats(report.findings, [row.address for row in report.rows]):
         alike.setdefault(finding.problem, []).append(finding)
     yield from [""] * bool(alike)
     for first, *others in alike.values():
@@ -39,16 +41,19 @@ def lines(report: ClientsReport, layout: TextLayout) -> Iterator[str]:
             yield from layout.wrapped("  ", f"Likewise: {names}.")
 
 
-def _cells(row: ServerRow) -> tuple[str, ...]:
+def _cells(row: ServerRow, report: ClientsReport) -> tuple[str, ...]:
     if not row.report.has_answered:
-        return row.client, row.address, "no answer"
+        return row.client, row.address, "not inspected"
     states = {"running" if each.is_running else "stopped" for each in row.programs}
-    same = "unknown" if row.report.error else "current"
+    files = "unknown" if row.report.error else "current"
+    if row.differs or row.report.outdated:
+        is_rotating = any(each.type is UNFINISHED for each in report.findings)
+        files = "new login pending" if row.is_healthy and is_rotating else "differ"
     return (
         row.client,
         row.address,
         ", ".join(sorted(states)) or "none",
-        "differ" if row.differs or row.report.outdated else same,
+        files,
         datetime.fromtimestamp(row.end, UTC).date().isoformat() if row.end else "",
     )
 

@@ -10,7 +10,7 @@ import pytest
 from etcd_component.model import Node
 from etcd_component.observe.nodes import machines
 from etcd_component.plan.observations import HostingMachine
-from etcd_component.ssh import Bastion, LoginError, LoginSettings, client, key_format, probe
+from etcd_component.ssh import Bastion, LoginError, LoginSettings, client, probe
 from etcd_component.ssh.login_settings import History
 from tests.ports import closed_port
 from tests.ssh_server import Server
@@ -120,9 +120,8 @@ def test_a_changed_key_is_named(settings, servers, wait, tmp_path, changed):
 
     answer, lines = wait(login)
 
-    listed = subprocess.check_output(["ssh-keygen", "-lf", other], text=True)
-    offered = key_format.fingerprint(public(tmp_path / changed))
-    assert f"from {listed.split()[1]} to {offered}" in lines[0]
+    listed = subprocess.check_output(["ssh-keygen", "-lf", tmp_path / changed], text=True)
+    assert f"has changed to {listed.split()[1]}" in lines[0]
     assert answer.mismatch is (login if changed == "node" else login.bastion)
 
 

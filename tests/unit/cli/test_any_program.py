@@ -262,7 +262,8 @@ def test_preflight_asks_the_machines_of_the_state(state, monkeypatch, capsys):
     monkeypatch.setattr(uploads, "trial", lambda _: UploadTrial())
     monkeypatch.setattr("etcd_component.ssh.client.run_once", lambda *_: (255, "", "it is off"))
     assert run("preflight", "prod", state=state)[0] == 1
-    assert capsys.readouterr().out.count("not checked: it is off") == 3
+    (names,) = re.findall("(.*): not checked: it is off", capsys.readouterr().out)
+    assert len(names.split(", ")) == 3
 
 
 @pytest.mark.parametrize(

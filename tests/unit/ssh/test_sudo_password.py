@@ -98,10 +98,15 @@ def test_a_new_project_gets_the_transport_that_takes_a_password(given):
     assert why_openssh([], "admin", None, None) == "a password for sudo needs it"
 
 
-def test_one_refusal_is_one_error_of_a_preview():
+@pytest.mark.parametrize("is_given", [True, False])
+def test_one_refusal_is_one_error_of_a_preview(is_given):
     plan = stack_plan_of(None, MODEL)
     plan = in_run(plan, is_preview=True, needs_all_steps=True)
-    plan = having_seen(plan, refused_logins={"etcd-1": REFUSED, "etcd-2": REFUSED})
+    asking = {
+        e.name: sudoers.refusal(replace(LOGIN, host=e.node.login.host), REQUIRED)
+        for e in MODEL.instances
+    }
+    plan = having_seen(plan, refused_logins=dict.fromkeys(asking, REFUSED) if is_given else asking)
     (problem,) = checked(plan, CheckStage.LOGINS).refusals
     assert (problem, problem.place) == (Code("ssh-login-fails"), "etcd-1, etcd-2")
 

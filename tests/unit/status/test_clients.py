@@ -201,3 +201,13 @@ def test_a_server_gets_one_login_for_all_its_clients(monkeypatch):
         name: {ADDRESS: DeliveryReport(name)} for name in "ab"
     }
     assert visits == [ADDRESS]
+
+
+def test_a_server_that_waits_for_its_new_login_does_not_differ(seen):
+    rotations = CredentialRotations(
+        (CredentialRotation("pg", "patroni", PREFIX, Hold(("pg",)), ("pg",)),)
+    )
+    rotating = replace(seen, cluster=replace(seen.cluster, rotations=rotations))
+    for observed, cell in (seen, "differ"), (rotating, "new login pending"):
+        result = report(observed, server("password", outdated=(FILE,)))
+        assert f"running  {cell}  " in formats.as_text([result], width=100, colour=False)

@@ -33,6 +33,7 @@ from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.backups.table import table
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import sudoers
+from etcd_component.ssh.equal_failures import MachineFailure, merged
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.collect import nodes
 from etcd_component.status.collect.facts import document_in
@@ -61,8 +62,12 @@ def show(
     ]
     with progress.shown("Listing the backups in all targets"):
         results = for_each(lambda place: _read(*place, access), places)
-    terminal.show(*dict.fromkeys(text for _, text in results))
-    return 0 if all(was_read for was_read, _ in results) else 1
+    failures = merged(each for each in results if isinstance(each, MachineFailure))
+    terminal.show(
+        *(each for each in results if isinstance(each, str)),
+        *("\n".join(each.names) + f"\n  {each.words}{each.likewise}" for each in failures),
+    )
+    return 1 if failures else 0
 
 
 def take(stack: str, cluster: str | None, **flags: Any) -> None:
@@ -221,8 +226,8 @@ def _read(
     arguments: Mapping[str, Any],
     voter: Instance | None,
     access: S3Access,
-) -> tuple[bool, str]:
-    """Whether a target, or its directory on a voter's node, can be read; and lines about it."""
+) -> str | MachineFailure:
+    """Return the lines about a target or its directory on a voter's node, or what has failed."""
     where = f"{cluster.name}: target {name}"
     try:
         if voter:
@@ -236,10 +241,9 @@ def _read(
             where += f" ({store.where})"
             held = store.files()
     except (StoreError, InspectionError) as error:
-        if sudoers.is_of_password(str(error)):  # It names its machine, and is shown once.
-            where = f"{cluster.name}: target {name}"
-        return False, f"{where}\n  {error}{access.advice(arguments)}"
-    return True, join("\n", (where, *table(listing(cluster.name, held), time.time())))
+        host = voter.node.login.host if voter else ""
+        return MachineFailure(where, host, f"{error}{access.advice(arguments)}")
+    return join("\n", (where, *table(listing(cluster.name, held), time.time())))
 
 
 def _files_on(voter: Instance, options: list[str], stdin: bytes = b"") -> dict[str, int]:

@@ -7,13 +7,16 @@ from etcd_component.model import Client
 from etcd_component.model.expiry import described_end, expires_soon
 from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.delivery.verification import Reason, ServerObstacle
-from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Urgency
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
 from etcd_component.shared.protocol.delivery import CERTIFICATE, PASSWORD, USER
 from etcd_component.status.findings.clients.view import ClientsView
 from etcd_component.status.results import Finding, ServerRow
 
 NO_ANSWER = FindingType(
-    "server-no-answer", Section.CLIENTS, "A server in `hosts` could not be inspected."
+    "server-no-answer",
+    Section.CLIENTS,
+    "A server in `hosts` could not be inspected.",
+    traits=Trait.PRINTED_ONCE,
 )
 DRIFT = FindingType(
     "server-files",

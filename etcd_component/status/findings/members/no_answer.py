@@ -17,7 +17,10 @@ NO_ANSWER = FindingType(
     hidden_by=Condition.FAILED_DISK | Condition.FAILED_PEER_DISK | Condition.MISSING_MOUNT,
 )
 NOT_INSPECTED = FindingType(
-    "not-inspected", Section.MEMBERS, "The member's node could not be inspected over SSH."
+    "not-inspected",
+    Section.MEMBERS,
+    "The member's node could not be inspected over SSH.",
+    traits=Trait.PRINTED_ONCE,
 )
 SSH_LIMIT = FindingType(
     "ssh-limit",

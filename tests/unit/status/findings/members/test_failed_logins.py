@@ -11,6 +11,7 @@ from etcd_component.ssh import Login
 from etcd_component.ssh.failures import Kind, kind_of
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect.nodes import failure_reason
+from etcd_component.status.output import formats
 from etcd_component.status.triage import fix
 from tests.unit.status.observations import (
     NO_LEADER,
@@ -83,3 +84,16 @@ def test_a_machine_that_a_peer_reaches_needs_no_start(well, outcome):
 def test_a_rate_limit_is_a_note(well):
     (finding,) = analyze(with_facts(well, 1, ssh_limit="limited")).findings
     assert (finding.key, finding.note) == ("ssh-limit", True)
+
+
+def test_a_missing_password_for_sudo_is_printed_once_for_all_machines(well):
+    members = tuple(
+        replace(e, login=replace(LOGIN, host=f"{e.name}.test")) for e in well.cluster.members
+    )
+    facts = {e.name: failure_reason(e.login, 1, "sudo: a password is required") for e in members}
+    report = analyze(replace(well, cluster=replace(well.cluster, members=members), facts=facts))
+    text = formats.as_text([report], width=1000, colour=False)
+    assert [text.count(each) for each in ("cannot become root", "visudo")] == [1, 1]
+    assert "etcd-1, etcd-2, etcd-3: node not inspected" in text
+    assert text.rstrip().endswith("(likewise on etcd-2.test and etcd-3.test).")
+    assert [each.member for each in report.findings] == [*facts]
