@@ -94,10 +94,11 @@ def tour_of_the_lab(subnet: str) -> list[Step]:
     return _steps_in(subnet, _text("../README.md#top") + _text("../README.md#preview-a-change"))
 
 
-def quickstart_and_tasks(subnet: str) -> list[Step]:
-    """The steps of the README's quickstart and of `TASKS`."""
+def quickstart_and_tasks(subnet: str, without: tuple[str, ...] = ()) -> list[Step]:
+    """The steps of the README's quickstart, and of the `TASKS` that are not on these pages."""
     quickstart = "../README.md#quickstart-on-your-own-machines"
-    return _steps_in(subnet, "\n".join(map(_text, (quickstart, *TASKS))))
+    tasks = (each for each in TASKS if not each.startswith(without))
+    return _steps_in(subnet, "\n".join(map(_text, (quickstart, *tasks))))
 
 
 def drill(subnet: str) -> list[Step]:

@@ -18,6 +18,8 @@ __all__ = ["user"]
 pytestmark = pytest.mark.feature("quickstart")
 
 UP = [("Enter your passphrase", PASSPHRASE), ("perform this update?", "yes")]
+WITH_SCREENS = ("operations/change-a-setting.md", "emergencies/restore.md")
+"""`test_screens.py` takes the steps of these pages too."""
 
 
 @pytest.mark.core
@@ -31,11 +33,17 @@ def test_the_first_screen_and_the_preview_print_the_documented_output(lab, tmp_p
         follow([*enter, *documented.tour_of_the_lab(subnet)], tmp_path / "checkout", unasked)
 
 
-@pytest.mark.core
+@pytest.mark.parametrize(
+    "without",
+    [
+        pytest.param(WITH_SCREENS, id="most", marks=pytest.mark.core),
+        pytest.param((), id="all", marks=pytest.mark.slow),
+    ],
+)
 @pytest.mark.timeout(1800)
-def test_commands_in_readme_and_operations_print_the_documented_output(nodes, user):
-    todo = documented.quickstart_and_tasks(nodes.naming.subnet)
-    assert len(todo) > 20, "the README lacks its `<!-- run -->` comments"
+def test_commands_in_readme_and_operations_print_the_documented_output(nodes, user, without):
+    todo = documented.quickstart_and_tasks(nodes.naming.subnet, without)
+    assert len(todo) > 15, "the README lacks its `<!-- run -->` comments"
     install, init, enter, up = (step.command for step in todo[:4])
     user.types(f"uv build --quiet --wheel --out-dir . '{CHECKOUT}'; {install}/*.whl")
     screen = user.types(init, STATE, *NEW, ("Save it", "y"), *[(TRUST, "y")] * 3)
