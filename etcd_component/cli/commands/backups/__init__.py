@@ -63,10 +63,12 @@ def show(
     with progress.shown("Listing the backups in all targets"):
         results = for_each(lambda place: _read(*place, access), places)
     failures = merged(each for each in results if isinstance(each, MachineFailure))
-    terminal.show(
-        *(each for each in results if isinstance(each, str)),
-        *("\n".join(each.names) + f"\n  {each.words}{each.likewise}" for each in failures),
-    )
+    by_first = {each.names[0]: each for each in failures}
+    for each in results:
+        if isinstance(each, str):
+            terminal.show(each)
+        elif shared := by_first.get(each.name):
+            terminal.show(*shared.names, f"  {shared.words}{shared.likewise}")
     return 1 if failures else 0
 
 
