@@ -47,8 +47,7 @@ class Messages:
         """A preview and its update have the same `screen`."""
         self._screen, self._is_preview = screen, is_preview
         self._messages: list[_Message] = []
-        self._printed: list[_Message] = []
-        """The update has printed these among its steps."""
+        self._notes: set[_Message] = set()
         self._summaries: list[str] = []
         self._is_in_doubt = False
 
@@ -80,11 +79,17 @@ class Messages:
             if each.is_open(went_well=True):
                 self._print(each)
 
-    def _print(self, message: _Message) -> None:
+    def _print(self, new: _Message) -> None:
         # What a program prints itself, such as a traceback, may have a line twice.
-        if not self._screen.has(message.text) or (not message.label and message in self._printed):
-            self._printed.append(message)
-            terminal.paragraphs(message.label + self._once(message.text))
+        if new in self._notes or not self._screen.has(new.text):
+            terminal.paragraphs(self._in_full(new))
+
+    def _in_full(self, message: _Message) -> str:
+        if message.label:
+            self._screen.warnings.add(message.text)
+        else:
+            self._notes.add(message)
+        return message.label + self._once(message.text)
 
     def _once(self, text: str) -> str:
         shortened = self._screen.shortened(text)
@@ -92,10 +97,11 @@ class Messages:
         return shortened
 
     def count_of_omitted(self, *, has_succeeded: bool) -> str:
-        """Return the sentence for the warnings among the steps that the closing lines omit."""
+        """Return the sentence for the warnings that the closing lines omit, such as of drift."""
         went_well = has_succeeded and not self._is_in_doubt
-        warnings = (each for each in self._printed if each.label)
-        count = sum(not (each.steps or each.is_open(went_well=went_well)) for each in warnings)
+        named = (each for each in self._messages if each.steps or each.is_open(went_well=went_well))
+        gists = {gist(each.text) for each in named}
+        count = sum(gist(each) not in gists for each in self._screen.warnings)
         return f"Warnings above: {count}." if count else ""
 
     def summary(self, *, has_succeeded: bool) -> str:
@@ -108,7 +114,7 @@ class Messages:
         messages = [each for each in self._messages if not (each.label and each.text in errors)]
         messages.sort(key=lambda each: (each.rank, each.label))
         if self._is_preview:
-            yield "\n".join(each.label + self._once(each.text) for each in messages)
+            yield "\n".join(map(self._in_full, messages))
             return
         went_well = has_succeeded and not self._is_in_doubt
         dangers = (each for each in messages if each.is_open(went_well=went_well))

@@ -14,6 +14,8 @@ class Screen:
     def __init__(self) -> None:
         """Begin with an empty screen."""
         self._text = ""
+        self.warnings: set[str] = set()
+        """The warnings that were printed before the closing lines of the update."""
 
     def remember(self, text: str) -> None:
         """Take a text that is printed."""

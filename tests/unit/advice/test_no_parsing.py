@@ -43,6 +43,7 @@ NO_MESSAGES = {
 }
 """Functions that only seem to read a message of ours, and what they do read."""
 ANY_WORDING = {
+    "cli/engine/screen.py:gist": "takes the first clause, to refer to a printed message",
     "agent/defrag/waiting.py:_repeat": "does not print the same line twice",
     "agent/etcd/membership.py:change": "does not print the same line twice",
     "cli/engine/messages.py:add": "does not print the same warning twice",
@@ -53,7 +54,7 @@ ANY_WORDING = {
 }
 """Functions that filter what is printed, whatever its words are."""
 FORMATS = {
-    "cli/engine/messages.py:closing": "a mark of the program",
+    "cli/engine/messages.py:summary": "a mark of the program",
     "guest/texts.py:with_settings": "the first line of a delivered file",
     "ssh/plugin_errors.py:_of_login": "the error of installed agents, also those of release 0.7",
     "state/decoding/cluster.py:_left_behind": "the names of resources in released states",

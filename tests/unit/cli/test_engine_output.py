@@ -178,6 +178,7 @@ def test_an_update_only_names_what_its_preview_has_said(after_preview):
     cause = "  db-1 has a new host key. Compare it with the one on the console of that server."
     assert after_preview(f"late.\n{cause}", f"late.\n{cause}") == "warning: late (see above)."
     assert after_preview(f"late.\n{cause}", f"locked out.\n{cause}\n  Try again.") == (
+        "Warnings above: 1.\n\n"
         "warning: locked out.\n  db-1 has a new host key (see above).\n  Try again."
     )
     steps = f"new CA.\n  pause\n  copy{summary_mark.ON_SUCCESS}new CA.\n  copy"
@@ -188,7 +189,7 @@ def test_an_update_only_names_what_its_preview_has_said(after_preview):
 
 @pytest.mark.parametrize("previewed", ["a-1 lacks 10.0.0.12", "b-a-1 lacks 10.0.0.1"])
 def test_a_similar_warning_is_another_one(after_preview, previewed):
-    assert after_preview(previewed, "a-1 lacks 10.0.0.1") == "warning: a-1 lacks 10.0.0.1"
+    assert after_preview(previewed, "a-1 lacks 10.0.0.1").endswith("\nwarning: a-1 lacks 10.0.0.1")
 
 
 def test_a_removal_counts_as_done_only_after_a_success(printed):
