@@ -1,9 +1,10 @@
-"""Lists of words in a sentence."""
+"""Lists of words in a sentence, and verbs that agree with them in number."""
 
-from collections.abc import Iterable
+import re
+from collections.abc import Iterable, Sequence, Sized
 
 from etcd_component.advice.remedy import Action, by_hand
-from etcd_component.advice.text import Text, either, join
+from etcd_component.advice.text import Text, either, in_both, join
 
 
 def join_words(words: Iterable[str]) -> str:
@@ -20,6 +21,17 @@ def some_of(words: Iterable[str], most: int = 3) -> str:
     if len(listed) > most + 1:
         listed[most:] = [f"{len(listed) - most} more"]
     return join_words(listed)
+
+
+def agreeing(template: str, subjects: Sized) -> str:
+    """The template with each `<singular|plural>` in the number of the subjects."""
+    form = r"\2" if len(subjects) > 1 else r"\1"
+    return in_both(lambda words: re.sub(r"<(.*?)\|(.*?)>", form, words), template)
+
+
+def sentence(subjects: Sequence[str], template: str) -> str:
+    """The subjects, followed by a predicate that agrees with them, such as `restart<s|>`."""
+    return join_words(subjects) + " " + agreeing(template, subjects)
 
 
 OMIT = either("delete the line", "omit it")

@@ -7,8 +7,8 @@ import hashlib
 from collections.abc import Iterator
 from dataclasses import replace
 
+from etcd_component.model.words import sentence
 from etcd_component.plan.types import ClusterPlan, MemberPlan, names_of
-from etcd_component.preview.changes.phrases import sentence
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.status.findings.members.unrecorded import OTHER_MEMBER
 from etcd_component.status.results import Report

@@ -8,13 +8,12 @@ from types import MappingProxyType
 
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Cluster
-from etcd_component.model.words import join_words
+from etcd_component.model.words import agreeing, join_words, sentence
 from etcd_component.plan.members.removals import by_cluster, successor, undeclared
 from etcd_component.plan.observations import Occupants
 from etcd_component.plan.restore import fence_warnings
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.preview import retain_option
-from etcd_component.preview.changes.phrases import agreeing, sentence
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.state.records.stack import StackRecord

@@ -7,9 +7,9 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.quorum import quorum
+from etcd_component.model.words import agreeing, sentence
 from etcd_component.plan.engine.retain_option import STATE_ONLY, real_removal
 from etcd_component.plan.types import ClusterPlan
-from etcd_component.preview.changes.phrases import agreeing, sentence
 from etcd_component.state.records.instance import InstanceRecord
 
 

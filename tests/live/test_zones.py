@@ -60,7 +60,7 @@ def test_zones_for_a_running_cluster(nodes, project, connect):
 
     etcd("move-leader", f"{etcd.members()['etcd-1']['ID']:x}")
     stack.edit(etcd_snapshot_count=20000)
-    assert "etcd-1 restarted after etcd-3 took over" in stack.up().text
+    assert "etcd-1: restarted after etcd-3 took over" in stack.up().text
     assert etcd.leader() == "etcd-3"
 
     assert "etcd-3 took over as leader from" in stack.action("defrag")

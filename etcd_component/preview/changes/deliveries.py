@@ -7,7 +7,7 @@ from dataclasses import replace
 from etcd_component.advice import clients as table
 from etcd_component.advice.text import join
 from etcd_component.model import Client, Delivery
-from etcd_component.model.words import join_words, some_of
+from etcd_component.model.words import join_words, sentence, some_of
 from etcd_component.plan.delivery import coverage, stored_logins
 from etcd_component.plan.delivery.verification import (
     Reports,
@@ -16,7 +16,6 @@ from etcd_component.plan.delivery.verification import (
     own_programs,
 )
 from etcd_component.plan.types import ClusterPlan, StackPlan
-from etcd_component.preview.changes.phrases import sentence
 from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.protocol.delivery import PASSWORD, USER, ClientProgram, DeliveryReport
 

@@ -6,12 +6,12 @@ from typing import NamedTuple
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.model.releases import number
-from etcd_component.model.words import join_words
+from etcd_component.model.words import agreeing, join_words, sentence
 from etcd_component.plan.operations import has_reached_version
 from etcd_component.plan.settings.types import Switch
 from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, StackPlan
 from etcd_component.preview.changes.certificates import changed_trust
-from etcd_component.preview.changes.phrases import agreeing, located, sentence
+from etcd_component.preview.changes.phrases import located
 from etcd_component.preview.changes.settings import differences
 from etcd_component.remote_agent import agent_file
 from etcd_component.shared.machine.node_services import SERVICES

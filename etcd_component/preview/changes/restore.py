@@ -6,9 +6,9 @@ from dataclasses import replace
 from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.text import Text, join, parameter
 from etcd_component.model import Cluster, Restore
-from etcd_component.model.words import join_words
+from etcd_component.model.words import join_words, sentence
 from etcd_component.plan.types import ClusterPlan, RestorePlan
-from etcd_component.preview.changes.phrases import located, sentence
+from etcd_component.preview.changes.phrases import located
 from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.shared.values.times import how_old, utc
 

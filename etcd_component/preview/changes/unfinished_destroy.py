@@ -5,8 +5,9 @@ from collections.abc import Iterator
 from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import quorum
+from etcd_component.model.words import sentence
 from etcd_component.plan.types import ClusterPlan, UnfinishedDestroy
-from etcd_component.preview.changes.phrases import located, sentence
+from etcd_component.preview.changes.phrases import located
 from etcd_component.state.records.cluster import ClusterRecord
 
 _TAKEN_BACK = "an unfinished destroy is taken back"

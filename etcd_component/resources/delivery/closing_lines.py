@@ -9,11 +9,10 @@ from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import join
 from etcd_component.model import Client
-from etcd_component.model.words import join_words, some_of
+from etcd_component.model.words import agreeing, join_words, sentence, some_of
 from etcd_component.plan.delivery import verification
 from etcd_component.plan.delivery.types import CredentialRotation
 from etcd_component.plan.patroni.instructions import accepting
-from etcd_component.preview.changes.phrases import agreeing, sentence
 from etcd_component.resources.delivery.deployer import ClientOnServer
 from etcd_component.resources.delivery.procedure import Procedure
 from etcd_component.shared.patroni.scope import ScopesReading
