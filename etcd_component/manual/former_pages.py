@@ -34,6 +34,7 @@ PATHS: Final = (
 
 # fmt: off
 TOPICS: Final = {
+    "access/if-it-is-lost": "access/reset-a-lost-root-password",
     "automation-api": "component/run-clusters-with-the-automation-api",
     "backup/keep-them-off-the-nodes": "backup/keep-backups-off-the-nodes",
     "certificates/a-ca-without-its-key": "company-ca/a-ca-without-its-key",

@@ -119,7 +119,7 @@ def test_the_commands_on_a_node():
 
 def test_the_adoption_from_pigsty():
     todo = documented.adoption_from_pigsty(SUBNET, "/srv/pigsty", "c0ffee")
-    assert outline(todo) == "inspect edit stack config config config up> status>"
+    assert outline(todo) == "inspect edit stack config config config config up> status>"
     assert addresses(todo) == {"10", "11", "12"}
     assert re.search("c0ffee.* /srv/pigsty/pigsty.yml$", todo[1].command)
 

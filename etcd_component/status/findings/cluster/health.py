@@ -47,7 +47,7 @@ NO_LIST = FindingType(
     "no-list",
     Section.OTHER,
     "Root's login failed on all members. Somebody may have [changed the"
-    " password](../clients/access.md#if-it-is-lost).",
+    " password](../clients/access.md#reset-a-lost-root-password).",
     traits=Trait.SYMPTOM | Trait.NEEDS_CONNECTION,
     hidden_by=Condition.RESTORE,
     urgency=Urgency.UNEXPLAINED_OUTAGE,
@@ -79,7 +79,8 @@ _CHECK_LOGIN = Remedy(
     "",
     look=Manual(
         Action.LOOK,
-        "if etcd rejects root's password, follow `etcd-cluster help access/if-it-is-lost`;"
+        "if etcd rejects root's password, follow"
+        " `etcd-cluster help access/reset-a-lost-root-password`;"
         " otherwise the cause is unknown, so read etcd's journal on the leader",
     ),
 )
