@@ -30,6 +30,9 @@ def follow_the_unit_test(project):
 
 def test_a_project_from_init_passes_its_test(tmp_path):
     assert run("init", tmp_path, "--files-only", "--node", "10.10.10.10")[0] == 0
+    file = tmp_path / "stacks/Pulumi.prod.yaml"
+    secret = f"etcd_backup:\n{'':10}passphrase:\n{'':12}secure: v1:c2FsdC9z+WxA:Y2lwaGVy/GV4dA=="
+    file.write_text(file.read_text().replace("etcd_backup: true", secret))
     follow_the_unit_test(tmp_path)
 
 
