@@ -64,6 +64,38 @@ def test_the_fix_for_a_changed_host_key_leaves_nothing_to_do(three, lab, tmp_pat
         assert not preview.changed, preview.text
 
 
+def test_an_open_change_of_password_says_which_one_works(nodes, project, connect, tmp_path):
+    server = FIRST + 3
+    app = {"kind": "generic", "prefix": "/app/", "hosts": [nodes.naming.address(server)]}
+    config = inventory(nodes, 3, etcd_clients={"app": app, "other": app | {"prefix": "/other/"}})
+    stack = project.stack(config | own_known_hosts(nodes, tmp_path))
+    stack.up()
+    client, old = connect(stack), stack.output("user_passwords")["app"]
+
+    def works(password):
+        login = {"ETCDCTL_USER": "app", "ETCDCTL_PASSWORD": password}
+        done = client.run("get", "/app/a", ETCDCTL_ENDPOINTS=client.endpoints[0], **login)
+        return done.returncode == 0
+
+    clients = config["inventory"]["etcd"]["vars"]["etcd_clients"]
+    stack.edit(etcd_clients=clients | {"app": app | {"password_generation": 2}})
+    with new_host_keys(nodes, server):
+        print(text := stack.action("up", "--yes"))
+        assert ("the old password stays valid" in text, works(old)) == (True, True)
+        assert (text.count("ssh-keygen -lf"), "does not answer" in text) == (1, False)
+        stack.action("relogin", "--host-key", re.search(r"--host-key (SHA256:[\w+/]+)", text)[1])
+
+        nodes.kill(FIRST + 2)
+        print(text := stack.action("up", "--yes"))
+        assert ("the old password no longer works" in text, works(old)) == (True, False)
+        assert "is not finished on all members" in text
+        assert works(stack.output("user_passwords")["app"])
+
+        nodes.start(FIRST + 2)
+        print(text := stack.action("up", "--yes"))
+        assert "is not finished" not in text
+
+
 def test_sudo_stops_only_an_update_that_needs_the_machine(three, lab):
     with sudo_rules(lab, FIRST + 2, PASSWORD):
         assert not three.preview().changed
