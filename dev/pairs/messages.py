@@ -32,7 +32,7 @@ def _settings(match: re.Match[str]) -> Remedy:
     """The edits and updates of a way, in the order of its words."""
     steps: list[Step] = []
     for name, value, deleted in re.findall(
-        rf"{_SETTING}|this edit, without (.*?),|`pulumi up`", match[0]
+        rf"{_SETTING}|this edit, without (.*?),|{advice.UPDATE}", match[0]
     ):
         if name:
             parsed = yaml.safe_load(value)

@@ -10,6 +10,8 @@ import yaml
 
 from dev.walk.model import Cluster
 
+UPDATE = r"`(?:pulumi up|etcd-cluster up(?: [^ `]+)?)`"
+"""The advice to update, as Pulumi and `etcd-cluster` print it."""
 _ADDRESS = r"\d+\.\d+\.\d+\.\d+"
 
 
@@ -50,8 +52,10 @@ class Cure:
 
 def for_space(text: str, *, raises_quota: bool) -> Cure | None:
     """The first cure in a text; with `raises_quota` a higher quota, if that is offered."""
-    words, command = " ".join(text.split()), r"`etcd-cluster (defrag[^`]*)`"
-    raised = re.search(rf"raise etcd_quota, run `pulumi up` and then {command}", words)
+    # The driver adds the stack's name to a command, so that is left out.
+    words = re.sub(r"(`etcd-cluster defrag) \w[^ `]*", r"\1", " ".join(text.split()))
+    command = r"`etcd-cluster (defrag[^`]*)`"
+    raised = re.search(rf"raise etcd_quota, run {UPDATE} and then {command}", words)
     if raised and raises_quota:
         return Cure(tuple(raised[1].split()), raises_quota=True)
     if match := re.search(rf"largest prefixes[^:]*: (\S+) .*delete keys and run {command}", words):

@@ -11,6 +11,7 @@ from dev.walk.invariants import Violation
 from dev.walk.operations.space import FAULTS
 from dev.walk.watcher import next_revision
 from etcd_component.agent.defrag import usage
+from etcd_component.cli import advised_commands
 from tests.unit.helpers.etcd.observed import answering
 
 BEGUN, FINISHED = "defragmenting", "finished defragmenting directory"
@@ -73,6 +74,9 @@ def test_the_cure_is_read_from_the_message_of_the_command(history, raises_quota,
     counted = usage.Usage(Counter({b"/space/": 900, b"/walk/": 9}), history, is_complete=True)
     text = usage.advice(counted, answering("etcd-1", size=2**24, quota=2**24))
     assert advice.for_space(text, raises_quota=raises_quota) == cure
+    with advised_commands.like("walk-1", asks_sudo=False):
+        printed = advised_commands.reworded(text)
+    assert advice.for_space(printed, raises_quota=raises_quota) == cure
 
 
 def test_a_quota_is_not_raised_unless_that_is_advised():
