@@ -15,9 +15,11 @@ from etcd_component.cli.arguments import COMMANDS, PASS_ON, PROGRAM
 _QUOTED: Final = re.compile(
     r"(?P<past>\b(?:last|last successful|No) )?"
     rf"`(?P<program>pulumi(?= (?:up|preview|destroy)\b)|{PROGRAM}) (?P<name>[a-z-]+)"
-    r"(?P<rest>(?: [^`\n&|;<>'\"]*)?)`(?P<elsewhere> with the stack)?"
+    r"(?P<rest>(?: [^`\n&|;<>'\"]*)?)`"
 )
-"""A single command in backticks. The words around it may show that another run is meant."""
+"""A single command in backticks. The words before it may show that an earlier run is meant."""
+_ELSEWHERE: Final = re.compile(r"(?<![^.;\n])[^.;\n]*the stack that created it[^.;\n]*")
+"""The commands in such a clause are for another stack."""
 _STACK: Final = re.compile(r" --stack[ =](\S+)")
 
 
@@ -65,11 +67,12 @@ def _reworded(found: re.Match[str]) -> str:
         passed = " ".join(each for each in options if each not in known)
         if passed and name not in PASS_ON:
             return found[0]
-    if not (found["past"] or found["elsewhere"]):
+    elsewhere = (e.start() <= found.start() < e.end() for e in _ELSEWHERE.finditer(found.string))
+    if not (found["past"] or any(elsewhere)):
         # The stack is optional, and comes before a client's name and a directory.
         given = next((i for i, word in enumerate(words) if word.startswith("-")), len(words))
         if _Typed.stack and "stack" in known and given == len({"name", "directory"} & {*known}):
             words.insert(0, shlex.quote(_Typed.stack))
         words += [each for each in sudo_flag(name) if each not in words]
     command = " ".join([PROGRAM, name, *words, *(["--", passed] if passed else [])])
-    return f"{found['past'] or ''}`{command}`{found['elsewhere'] or ''}"
+    return f"{found['past'] or ''}`{command}`"

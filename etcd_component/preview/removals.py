@@ -104,7 +104,7 @@ def _removal(cluster: str, removed: Sequence[InstanceRecord], *, whole: bool) ->
         yield f"a final snapshot stays in {FINAL_SNAPSHOTS} on each node"
     elif whole and deleted:
         yield Text(
-            "no final snapshot is taken (that needs a `pulumi up` with {etcd_final_snapshot:true})"
+            "no final snapshot is taken (that needs an update with {etcd_final_snapshot:true})"
         )
 
 

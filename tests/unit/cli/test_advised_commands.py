@@ -59,9 +59,17 @@ def test_what_only_pulumi_can_do_stays(text):
     assert reworded(text) == text
 
 
-@pytest.mark.parametrize("text", ["the last `{} up` ended", "Run `{} up` with the stack that"])
+@pytest.mark.parametrize(
+    "text",
+    [
+        "the last `{} up` ended",
+        "Run `{} up` with the stack that created it",
+        "In the stack that created it, run `etcd-cluster migrate` and then `{} up`",
+    ],
+)
 def test_another_run_gets_no_arguments_of_this_one(text):
     assert reworded(text.format("pulumi")) == text.format("etcd-cluster")
+    assert reworded(text + "; or run `pulumi up`").endswith(" up acme/test -K`")
 
 
 def test_each_update_that_a_message_advises_becomes_a_valid_command():
