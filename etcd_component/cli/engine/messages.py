@@ -46,6 +46,7 @@ class Messages:
     def __init__(self, screen: Screen, *, is_preview: bool) -> None:
         """A preview and its update have the same `screen`."""
         self._screen, self._is_preview = screen, is_preview
+        self._follows_preview = not screen.is_empty()
         self._messages: list[_Message] = []
         self._notes: set[_Message] = set()
         self._summaries: list[str] = []
@@ -70,12 +71,13 @@ class Messages:
         if is_warning and message in self._messages:
             return
         self._messages.append(message)
-        if not (self._is_preview or message.is_open(went_well=True) or message.steps == text):
+        can_wait = message.steps == text and (self._follows_preview or not is_warning)
+        if not (self._is_preview or message.is_open(went_well=True) or can_wait):
             self._print(message)
 
     def before_step(self) -> None:
-        """Print the new warnings, unless the update is so near its end that it has a result."""
-        for each in () if self._summaries else self._messages:
+        """Print the new warnings. A summary is no end: removals and other clusters follow it."""
+        for each in () if self._is_preview else self._messages:
             if each.is_open(went_well=True):
                 self._print(each)
 

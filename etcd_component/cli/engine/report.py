@@ -134,7 +134,7 @@ class ProgressReport:
             self._changes.append(change)
         is_custom = (step.get("new") or step.get("old") or {}).get("custom")
         if is_custom and step["op"] != "same" and not self._is_preview:
-            if _is_step(step["urn"]):
+            if _is_step(step["urn"]) or not changes.is_ours(step["urn"]):
                 self._messages.before_step()
             self._running.setdefault(step["urn"], [])
             self._tell_progress()
@@ -210,6 +210,7 @@ class ProgressReport:
             self._show_output(urn)
             self._errors.append(f"error: {text}")
         elif event.get("ephemeral") and severity != "warning":
+            self._messages.before_step()
             self._progress.tell(text)
         else:
             self._messages.add(text, is_warning=severity == "warning")

@@ -6,6 +6,7 @@ from typing import Final
 _SHORT: Final = 60
 """A reference would be no shorter than a line of this length."""
 _FIRST_CLAUSE: Final = re.compile(r"(?:`[^`]*`|\([^()]*\)|(?![.;](?: |$)).)*")
+_COSTS_PRIMARY: Final = re.compile(r"(demote|lose)s? (its|the|their) primar")
 
 
 class Screen:
@@ -20,6 +21,10 @@ class Screen:
     def remember(self, text: str) -> None:
         """Take a text that is printed."""
         self._text += text + "\n"
+
+    def is_empty(self) -> bool:
+        """Return whether no message was printed yet."""
+        return not self._text
 
     def has(self, text: str) -> bool:
         """Return whether each line was printed, also as a sentence or clause of another line."""
@@ -47,4 +52,6 @@ def gist(text: str) -> str:
 
 def reference(text: str) -> str:
     """Return the line that reminds of a message on the screen."""
+    if _COSTS_PRIMARY.search(text) and not _COSTS_PRIMARY.search(gist(text)):
+        return f"{gist(text)} (see above for the danger to PostgreSQL's primary)."
     return f"{gist(text)} (see above)."

@@ -112,6 +112,28 @@ def test_a_new_danger_comes_before_the_next_step_and_is_named_at_the_end(printed
     assert "\nwarning: etcd-2 is down (off; cold) (see above).\n" in text
 
 
+@pytest.mark.parametrize("urn", [f"{STEP}b-1-member", MACHINE])
+def test_a_danger_precedes_a_deletion_although_another_cluster_is_done(printed, urn):
+    begun = {"metadata": {"op": "delete", "urn": urn, "old": {"custom": True}}}
+    done, danger = said(f"{summary_mark.MARK}Done in cluster a."), said("b-2 is down", "warning")
+    text = printed(done, danger, {"resourcePreEvent": begun}, is_preview=False)
+    assert text.startswith("warning: b-2 is down\n")
+
+
+def test_a_danger_precedes_a_delivery_or_a_wait_of_the_program(printed):
+    events = said("b-2 is down", "warning"), said("Waiting 900 s", ephemeral=True)
+    assert printed(*events, is_preview=False).startswith("warning: b-2 is down\n")
+    assert printed(*events).count("b-2 is down") == 1
+
+
+def test_without_a_preview_an_interruption_of_clients_is_named_at_once(printed):
+    steps = "new passwords.\n  Logins fail until you copy them."
+    urgent = said(summary_mark.URGENT + steps + summary_mark.ON_SUCCESS + steps, "warning")
+    text = printed(urgent, is_preview=False)
+    assert text.startswith(f"warning: {steps}\n")
+    assert text.endswith('the steps that are listed above for "new passwords".\n')
+
+
 def test_a_refusal_of_several_nodes_is_shown_once(printed):
     output = 'exit status 1: running "x":\netcd-node: no start\n  journal\netcd-node: no start'
     errors = (said(output, "error", urn=f"{STEP}etcd-{seq}-rollout") for seq in (2, 1))
@@ -185,6 +207,19 @@ def test_an_update_only_names_what_its_preview_has_said(after_preview):
     assert after_preview(steps, steps).endswith('the steps that are listed above for "new CA".')
     summary = f"{summary_mark.MARK}Cluster a: a-3 leaves; a-4 joins."
     assert after_preview(summary, f"{summary_mark.MINOR}a-3 leaves") == ""
+
+
+@pytest.mark.parametrize("harm", ["Patroni demotes its primary", "It may lose its primary"])
+def test_a_reminder_keeps_the_danger_to_a_primary(after_preview, harm):
+    assert after_preview(*[f"etcd serves main. {harm}"] * 2) == (
+        "warning: etcd serves main (see above for the danger to PostgreSQL's primary)."
+    )
+    assert after_preview(*[f"{harm}. Pause it"] * 2) == f"warning: {harm} (see above)."
+
+
+def test_after_a_preview_new_steps_come_last(after_preview):
+    text = after_preview("pause it", f"resume it{summary_mark.ON_SUCCESS}resume it")
+    assert text.endswith("\nwarning: resume it")
 
 
 @pytest.mark.parametrize("previewed", ["a-1 lacks 10.0.0.12", "b-a-1 lacks 10.0.0.1"])
