@@ -44,6 +44,7 @@ TOPICS: Final = {
     "dashboards": "set-up-monitoring/dashboards",
     "dead-machine/a-member-cannot-run-with-its-data":
         "dead-machine/rejoin-a-member-that-has-lost-its-data",
+    "dead-machine/a-node-is-away": "dead-machine/one-node-is-down",
     "dependent-units": "nodes/units-that-depend-on-etcds",
     "disks": "nodes/missing-disks",
     "empty-project": "new-project/an-empty-project",
@@ -61,10 +62,10 @@ TOPICS: Final = {
     "openssh/sudo-passwords": "nodes/sudo-passwords",
     "own-program/use-the-component-from-other-languages": "other-languages",
     "patroni/2-write-its-files": "copy-files/declare-the-client-and-write-its-files",
-    "patroni/3-copy-them-to-each-database-server":
-        "copy-files/patroni-and-vip-manager-by-hand",
+    "patroni/3-copy-them-to-each-database-server": "copy-files/patroni-and-vip-manager-by-hand",
     "patroni/4-start-patroni": "patroni/3-start-patroni",
     "patroni/5-turn-the-failsafe-mode-on": "patroni/4-turn-the-failsafe-mode-on",
+    "patroni/versions": "patroni/supported-versions-of-patroni",
     "restart": "reboot",
     "restore/a-drill-practise-the-loss-of-all-machines": "drill",
     "restore/delete-the-former-data": "restore/undo-a-restore",

@@ -11,7 +11,7 @@ from etcd_component.status.results import ClusterView, Finding, Row
 NO_ANSWER = FindingType(
     "no-answer",
     Section.MEMBERS,
-    "The member is [unreachable](../emergencies/dead-machine.md#a-node-is-away). If etcd is"
+    "The member is [unreachable](../emergencies/dead-machine.md#one-node-is-down). If etcd is"
     " running, check the firewall.",
     traits=Trait.OUTAGE | Trait.SYMPTOM | Trait.NOT_IN_PREVIEW,
     hidden_by=Condition.FAILED_DISK | Condition.FAILED_PEER_DISK | Condition.MISSING_MOUNT,

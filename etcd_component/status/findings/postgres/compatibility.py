@@ -15,13 +15,15 @@ from etcd_component.status.results import Finding
 TOO_OLD = FindingType(
     "patroni-too-old",
     Section.POSTGRES,
-    "A member's Patroni is [too old](../clients/patroni.md#versions) for a running etcd.",
+    "A member's Patroni is [too old](../clients/patroni.md#supported-versions-of-patroni)"
+    " for a running etcd.",
     urgency=Urgency.CAUSE,
 )
 FRAGILE = FindingType(
     "patroni-fragile",
     Section.POSTGRES,
-    "A note: a member's [release of Patroni](../clients/patroni.md#versions) may demote its"
+    "A note: a member's"
+    " [release of Patroni](../clients/patroni.md#supported-versions-of-patroni) may demote its"
     " primary when etcd's leader stalls.",
 )
 SHORT_TIMES = FindingType(
