@@ -8,7 +8,8 @@ from sphinx.application import Sphinx
 from sphinx.builders.html import StandaloneHTMLBuilder
 
 from etcd_component.manual import entries, log_lines, search, typos, words
-from etcd_component.manual.entries import ManualEntry, Passage
+from etcd_component.manual.entries import ManualEntry
+from etcd_component.manual.passages import Passage
 
 _SCRIPTS_OF_SPHINX: Final = ("searchtools.js", "language_data.js")
 """The theme copies these parts of Sphinx's search even if that is off."""
@@ -18,9 +19,12 @@ def _rules() -> dict[str, Any]:
     """Return the patterns and weights. The patterns must mean the same in JavaScript."""
     return {
         "word": words.WORD.pattern,
+        "vague": words.VAGUE.pattern,
+        "name": words.NAME.pattern,
+        "forms": words.FORMS,
         "fillers": words.FILLERS.pattern,
         "spelling": words.SPELLING.pattern,
-        "usual_spellings": [*words.SPELLINGS.values()],
+        "usual_spellings": [*words.SPELLINGS.items()],
         "endings": [each.pattern for each in words.ENDINGS],
         "synonyms": [words.terms(group) for group in words.SYNONYMS],
         "checked": typos.CHECKED.pattern,
@@ -33,7 +37,7 @@ def _rules() -> dict[str, Any]:
 
 
 def _passage(passage: Passage) -> dict[str, Any]:
-    return {"text": passage.text, "terms": passage.terms}
+    return {"text": passage.text, "excerpt": passage.excerpt, "terms": passage.terms}
 
 
 def _entry(entry: ManualEntry) -> dict[str, Any]:
@@ -44,10 +48,8 @@ def _entry(entry: ManualEntry) -> dict[str, Any]:
         "topics": sorted(entry.topics),
         "names": [*map(_passage, entry.names)],
         "body": [*map(_passage, entry.body)],
-        "about": sorted(entry.about),
-        "subject": sorted(entry.subject),
-        "is_reference": entry.is_reference,
-        "importance": search.importance(entry),
+        "context": [*map(_passage, entry.context)],
+        "prior": entry.prior,
     }
 
 
@@ -59,7 +61,7 @@ def script() -> str:
         "entries": [*map(_entry, index.entries)],
         "messages": index.messages,
         "vocabulary": index.vocabulary,
-        "terms": sorted(index.terms),
+        "postings": dict(sorted(index.postings.items())),
     }
     return f"const MANUAL = {json.dumps(manual, separators=(',', ':'))};\n"
 

@@ -1,35 +1,23 @@
-"""The index of the search: the sections of the manual, their words, and the known messages."""
+"""The index of the search: the sections of the manual, their terms, and the known messages."""
 
 import functools
 import re
 from collections import Counter, defaultdict
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final
 
-from etcd_component.manual import index, log_lines, pages, topics, words
-from etcd_component.manual.pages import Page, PageSection
+from etcd_component.manual import index, log_lines, pages, passages, topics, words
+from etcd_component.manual.pages import Page
+from etcd_component.manual.passages import Passage
 from etcd_component.manual.topics import ManualPlace
 
-_MARKUP: Final = re.compile(r"\A.*|<!--.*-->|<a id.*?/a>|```.*|\*\*|\|[-| :]+\|")
-_END_OF_PASSAGE: Final = re.compile(r"(?<=[.:])\s(?=[A-Z])|\n[\n|-]")
-
-
-@dataclass(frozen=True)
-class Passage:
-    """A heading, a sentence or a row of a table."""
-
-    text: str
-    terms: tuple[str, ...]
-
-    @functools.cached_property
-    def phrase(self) -> str:
-        """Its words, each between blanks."""
-        return f" {' '.join(words.words(self.text))} "
-
-    @classmethod
-    def of(cls, text: str) -> "Passage":
-        """Find the terms of a text."""
-        return cls(text, (*words.terms(text), *words.terms_inside_names(text)))
+_LINK_MARKUP: Final = re.compile(r"\[([^][]*)\]\(([^)]*)\)")
+_HEADING, _QUESTION, _CONTEXT, _LINK, _OPENING = 3, 5.5, 1, 1.5, 1.5
+"""What a term counts in each field, if it counts 1 in a body of the usual length."""
+_USUAL_LENGTH: Final = 80
+_PRIORS: Final = {"move-in": 0.75, "programs": 0.75, "reference": 0.65, "alerts": 0.55}
+"""What the parts and pages count that are no guides to everyday tasks."""
 
 
 @dataclass(frozen=True)
@@ -41,27 +29,35 @@ class ManualEntry:
     topics: frozenset[str]
     """The topics of `etcd-cluster help` that lead to it."""
     names: list[Passage]
-    """Its heading, and the questions for which the index names it."""
-    linked_as: frozenset[str]
-    """The terms of the links that lead to it."""
-    subject: frozenset[str]
-    """The terms of its page's topic, title and questions."""
+    """Its heading, and the questions of the index, or their parts, that link to it."""
+    context: list[Passage]
+    """Its page's topic and questions, and the headings above it."""
+    links: list[Passage]
+    """The words of each link that leads to it."""
     body: list[Passage]
 
-    @functools.cached_property
-    def counts(self) -> Counter[str]:
-        """How often it has each term."""
-        return Counter(term for each in (*self.names, *self.body) for term in each.terms)
+    def frequencies(self) -> dict[str, float]:
+        """Return how often it has each term and pair of terms, weighted by field as in BM25F."""
+        length = max(sum(len(each.terms) for each in self.body) / _USUAL_LENGTH, 0.5)
+        counts = Counter(term for each in self.body for term in words.with_pairs(each.terms))
+        found = {term: round(count * 2 / (1 + length), 2) for term, count in counts.items()}
+        for weight, field in (
+            (_HEADING, self.names[:1]),
+            (_QUESTION, self.names[1:]),
+            (_CONTEXT, self.context),
+            (_LINK, self.links),
+            (_OPENING, self.body[:1]),
+        ):
+            for term in {term for each in field for term in words.with_pairs(each.terms)}:
+                found[term] = found.get(term, 0) + weight
+        return found
 
     @functools.cached_property
-    def about(self) -> frozenset[str]:
-        """The terms that say what it is about."""
-        return self.subject.union(self.linked_as, *(name.terms for name in self.names))
-
-    @property
-    def is_reference(self) -> bool:
-        """Whether its page describes no task."""
-        return self.place.page.part == "reference" or self.place.page.path in pages.GENERAL
+    def prior(self) -> float:
+        """What it counts whatever the question is."""
+        page = self.place.page
+        part = "reference" if page.path in pages.GENERAL else page.part
+        return _PRIORS.get(part) or _PRIORS.get(page.topic, 1)
 
 
 @dataclass(frozen=True)
@@ -72,48 +68,53 @@ class SearchIndex:
     messages: list[str]
 
     @functools.cached_property
+    def postings(self) -> dict[str, dict[int, float]]:
+        """By each term, its frequency in the entries that have it, by their positions."""
+        found: dict[str, dict[int, float]] = {}
+        for position, entry in enumerate(self.entries):
+            for term, frequency in entry.frequencies().items():
+                found.setdefault(term, {})[position] = frequency
+        return found
+
+    @functools.cached_property
     def vocabulary(self) -> list[str]:
         """The words to which a typo may be corrected, the most frequent first."""
-        passages = (each.phrase for entry in self.entries for each in (*entry.names, *entry.body))
-        counts = Counter(" ".join([*passages, *words.SYNONYMS]).split())
+        phrases = (each.phrase for entry in self.entries for each in (*entry.names, *entry.body))
+        counts = Counter(" ".join([*phrases, *words.SYNONYMS, *words.FORMS]).split())
         return [word for word, _ in counts.most_common() if word.isalpha()]
 
     @functools.cached_property
     def terms(self) -> frozenset[str]:
         """The terms that the manual has, or for which it has a synonym."""
-        synonyms = frozenset(words.terms(" ".join(words.SYNONYMS)))
-        return synonyms.union(*(entry.counts for entry in self.entries))
+        return frozenset(words.terms(", ".join(words.SYNONYMS))).union(self.postings)
 
 
-def _body(section: PageSection) -> list[Passage]:
-    text = _MARKUP.sub("", pages.without_links(section.text))
-    passages = (each.strip("| \n") for each in _END_OF_PASSAGE.split(text))
-    return [Passage.of(each) for each in passages if each]
-
-
-def _words_of_links(searched: list[Page]) -> dict[str, str]:
-    by_target: dict[str, str] = defaultdict(str)
+def _entries(searched: list[Page]) -> Iterator[ManualEntry]:
+    named, questions, links = topics.by_link(), defaultdict(list), defaultdict(list)
+    for text, link in index.questions():
+        questions[link].append(Passage(_LINK_MARKUP.sub("", text)))
+        for part, target in _LINK_MARKUP.findall(text):
+            questions[Page(pages.INDEX).resolve(target)].append(Passage(part))
+    for page in (*searched, pages.by_path()[pages.INDEX]):
+        for text, link in _LINK_MARKUP.findall(page.text):
+            links[page.resolve(link)].append(Passage(text))
     for page in searched:
-        for text, link in re.findall(r"\[([^][]*)\]\(([^)]*)\)", page.text):
-            by_target[page.resolve(link)] += f" {text}"
-    return by_target
+        headings = [Passage(page.topic)]
+        for section in page.sections:
+            headings[section.level :] = [Passage(re.sub(r"^\d+\. ", "", section.title))]
+            place = ManualPlace(page, section.anchor if section.level > 1 else "")
+            yield ManualEntry(
+                place,
+                title=f"{page.title}: {section.title}" if place.anchor else page.title,
+                topics=frozenset(named[place.link]),
+                names=[headings[-1], *questions[place.link]],
+                context=headings[:-1] + questions[page.path],
+                links=links[place.link],
+                body=[*passages.split(section.text)],
+            )
 
 
 def read() -> SearchIndex:
     """Return the index of all pages for operators."""
-    named = topics.by_link()
     searched = [page for page in pages.by_path().values() if page.is_searched]
-    linked_as, questions, found = _words_of_links(searched), index.questions(), []
-    for page in searched:
-        asked = " ".join(text for text, answer in questions if answer == page.path)
-        subject = frozenset(words.terms(f"{page.topic} {page.title} {asked}"))
-        for section in page.sections:
-            place, link, title = ManualPlace(page), page.path, page.title
-            if section.level > 1:
-                place, link = ManualPlace(page, section.anchor), f"{link}#{section.anchor}"
-                title = f"{title}: {section.title}"
-            names = [section.title, *(text for text, answer in questions if answer == link)]
-            links = frozenset(words.terms(linked_as[link]))
-            own, passages = frozenset(named[link]), [*map(Passage.of, names)]
-            found.append(ManualEntry(place, title, own, passages, links, subject, _body(section)))
-    return SearchIndex(found, log_lines.messages())
+    return SearchIndex([*_entries(searched)], log_lines.messages())

@@ -1,20 +1,23 @@
 """Finds the sections of the manual that are about some words.
 
+The ranking is BM25F (`ManualEntry.frequencies`). A score grows with how much of the question the
+section covers, and with how much of its heading the question covers.
+
 A browser cannot run Python, so `dev/site/static/ranking.js` takes the same steps, with the index,
 the patterns and the weights of this package. A test of the site compares the results of both.
 """
 
-import itertools
 import math
 import re
 from collections import Counter
-from collections.abc import Collection
 from dataclasses import dataclass
+from operator import itemgetter
 from typing import Final
 
 from etcd_component.manual import log_lines, pages, typos, words
-from etcd_component.manual.entries import ManualEntry, Passage, SearchIndex
+from etcd_component.manual.entries import ManualEntry, SearchIndex
 from etcd_component.manual.pages import Page
+from etcd_component.manual.passages import Passage
 from etcd_component.manual.topics import ManualPlace
 
 
@@ -22,24 +25,25 @@ from etcd_component.manual.topics import ManualPlace
 class Weights:
     """The numbers of the ranking."""
 
-    synonym: float = 0.7
+    saturation: float = 6
+    """BM25's k1: the frequency at which a section earns half of a term's weight."""
+    synonym: float = 0.35
     """What a synonym counts, if the word itself counts 1."""
-    rarest: float = 3.5
-    """The most that a word weighs, so that an incidental rare one does not outweigh the subject."""
-    least_share: float = 0.4
+    pair: float = 0.3
+    """What two terms count in addition if they are neighbours in the section too."""
+    rarest: float = 2.7
+    """The most that a term weighs, so that an incidental rare one does not outweigh the subject."""
+    heading: float = 0.5
+    """By how much the score grows if the question contains the whole heading."""
+    least_coverage: float = 0.3
     """A section with less of the question is no answer."""
-    content: float = 1.5
-    """What a section's page, its best passage and its repetitions each count beside its names."""
-    usual_length: int = 100
-    """A section with so many terms needs twice the repetitions of a very short one."""
-    reference: float = 0.65
-    """What a page counts that describes no task."""
-    alerts: float = 0.8
-    """Likewise for the runbooks, which mostly link to a task."""
+    quote: int = 6
+    """From so many words on, a section that has exactly these words comes first."""
+    same_page: float = 0.85
+    """What is left of a score for each better hit on the same page."""
     precision: int = 10**6
     """Scores are rounded to its inverse, because Python and JavaScript differ in the last digit."""
-    hits_of_a_page: int = 3
-    hits: int = 7
+    hits: int = 5
 
 
 WEIGHTS: Final = Weights()
@@ -47,126 +51,111 @@ WEIGHTS: Final = Weights()
 
 @dataclass(frozen=True)
 class Hit:
-    """A section, and its sentence or row that fits best."""
+    """A section, and its sentence that fits best; empty if it has only tables or code."""
 
     place: ManualPlace
     title: str
     passage: str
 
 
+class _Term:
+    """A term of the question, or a pair of them."""
+
+    def __init__(self, term: str, index: SearchIndex) -> None:
+        self.is_pair, self.forms = " " in term, {term, *words.synonyms(term)}
+        self.frequencies = found = [0.0] * len(index.entries)
+        for synonym in words.synonyms(term):
+            for at, frequency in index.postings.get(synonym, {}).items():
+                found[at] = max(found[at], WEIGHTS.synonym * frequency)
+        for at, frequency in index.postings.get(term, {}).items():
+            found[at] += frequency
+        having = sum(min(each, 1) for each in found if each)
+        # A word that the manual lacks, such as a host's name in a log, must not hide the rest.
+        is_telling = having and not words.VAGUE.fullmatch(term)
+        rarity = math.log(1 + len(found) / having) if is_telling else 1
+        capped = rarity if words.NAME.fullmatch(term) else min(rarity, WEIGHTS.rarest)
+        self.weight = capped * (WEIGHTS.pair if self.is_pair else 1)
+
+    def score(self, at: int) -> float:
+        """Return what the entry at this position earns for it."""
+        return self.weight * self.frequencies[at] / (self.frequencies[at] + WEIGHTS.saturation)
+
+
 class _Question:
-    """What the reader has typed. A term weighs more the fewer sections have it."""
+    """What the reader has typed."""
 
     def __init__(self, typed: str, index: SearchIndex) -> None:
-        line, entries = typed.lower(), index.entries
+        line = typed.lower()
         text = typos.corrected(log_lines.essence(line), index.terms, index.vocabulary)
         is_log_line = bool(log_lines.LOG_LINE.search(line))
-        self.message = log_lines.known_message(text, index.messages, is_log_line=is_log_line)
-        self.words, terms = words.words(self.message or text), words.terms(self.message or text)
-        self.pairs = set(itertools.pairwise(terms))
-        rarity = {}
-        for term in terms:
-            having = sum(_match(term, entry.counts) for entry in entries)
-            # A word that the manual lacks, such as a host's name in a log, must not hide the rest.
-            # Nor must a number, which is mostly the reader's version or count of nodes.
-            is_telling = having and not term[0].isdigit()
-            rarity[term] = (
-                min(math.log(1 + len(entries) / having), WEIGHTS.rarest) if is_telling else 1
-            )
-        self.weights = {term: each / sum(rarity.values()) for term, each in rarity.items()}
-        self.related = {*terms}.union(*map(words.synonyms, terms))
-
-    def share(self, terms: Collection[str]) -> float:
-        """How much of the question these terms cover, from 0 to 1."""
-        return sum(weight * _match(term, terms) for term, weight in self.weights.items())
-
-    def fit(self, passage: Passage) -> float:
-        """Like `share`, and up to half more for terms in the same order."""
-        in_order = len(self.pairs.intersection(itertools.pairwise(passage.terms)))
-        return self.share(passage.terms) + in_order / (2 * len(self.pairs) or 1)
-
-    def is_quoted_in(self, passage: Passage) -> bool:
-        """Whether the passage has the exact phrase."""
-        return len(self.words) > 1 and f" {' '.join(self.words)} " in passage.phrase
+        message = log_lines.known_message(text, index.messages, is_log_line=is_log_line)
+        spelled, terms = words.words(message or text), words.terms(message or text)
+        self.key = line if len(spelled) > 1 and " " not in line else ""
+        is_quote = message or len(spelled) >= WEIGHTS.quote
+        self.topic, self.quote = "-".join(spelled), " ".join(spelled) if is_quote else ""
+        self.names = {*filter(words.NAME.fullmatch, spelled)}
+        self.terms = [_Term(term, index) for term in dict.fromkeys(words.with_pairs(terms))]
+        self.singles = [term for term in self.terms if not term.is_pair]
+        self.total = sum(term.weight for term in self.singles)
+        self.forms = {form for term in self.singles for form in term.forms}
 
     def is_topic_of(self, entry: ManualEntry) -> bool:
-        """Whether `etcd-cluster help` has these words as a topic that leads to the section."""
-        return "-".join(self.words) in entry.topics
+        """Whether it is a topic that leads to the section, or names the alert of this runbook."""
+        return self.topic in entry.topics or entry.place.anchor in self.names
 
-    def focus(self, name: Passage) -> float:
-        """How much of a heading is in the question, from 0 to 1."""
-        return sum(term in self.related for term in name.terms) / (len(name.terms) or 1)
+    def is_quoted_in(self, passage: Passage) -> bool:
+        """Whether the passage has the message or the key that the reader has pasted."""
+        if self.key:
+            return self.key in passage.text
+        return bool(self.quote) and f" {self.quote} " in passage.phrase
 
-    def frequency(self, counts: Counter[str]) -> float:
-        """How often a section repeats the terms for its length, from 0 to 1, as in BM25."""
-        half = 1 + counts.total() / WEIGHTS.usual_length
-        return sum(
-            weight * counts[term] / (counts[term] + half) for term, weight in self.weights.items()
+    def coverage(self, at: int) -> float:
+        """Return how much of the question the entry at this position has, from 0 to 1."""
+        return sum(term.weight / self.total for term in self.singles if term.frequencies[at])
+
+    def score(self, at: int, entry: ManualEntry) -> float:
+        """Return how well an entry answers."""
+        named = max(
+            sum(term in self.forms for term in name.terms) / (len(name.terms) + 1)
+            for name in entry.names
         )
+        bm25 = sum(term.score(at) for term in self.terms)
+        return bm25 * math.sqrt(self.coverage(at)) * (1 + WEIGHTS.heading * named) * entry.prior
 
+    def excerpt(self, entry: ManualEntry) -> str:
+        """Return the first sentence, unless another has much of what the headings lack."""
+        named = {term for each in entry.context + entry.names for term in each.terms}
+        lacking = [term for term in self.singles if not term.forms & named]
 
-def _match(term: str, terms: Collection[str]) -> float:
-    if term in terms:
-        return 1
-    return WEIGHTS.synonym * any(each in terms for each in words.synonyms(term))
+        def fit(passage: Passage) -> tuple[bool, float]:
+            added = (term for term in lacking if not term.forms.isdisjoint(passage.terms))
+            share = _rounded(sum(term.weight / self.total for term in added))
+            return self.is_quoted_in(passage), max(share, WEIGHTS.least_coverage)
+
+        whole = [each for each in entry.body if each.excerpt]
+        return max(whole, key=fit).excerpt if whole else ""
 
 
 def _rounded(score: float) -> float:
     return math.floor(score * WEIGHTS.precision + 0.5) / WEIGHTS.precision
 
 
-def importance(entry: ManualEntry) -> float:
-    """Return what a section counts for the kind of its page, from 0 to 1."""
-    if entry.is_reference:
-        return WEIGHTS.reference
-    return WEIGHTS.alerts if entry.place.page.topic == "alerts" else 1
-
-
-def _rank(question: _Question, entry: ManualEntry) -> tuple[bool, bool, float]:
-    """Whether a section is the topic; whether it has the phrase or is named by all terms; score."""
-    passages = [*entry.names, *entry.body]
-    content = (
-        question.share(entry.subject)
-        + max(map(question.fit, passages))
-        + question.frequency(entry.counts)
-    )
-    score = question.share({*entry.counts, *entry.about}) * (
-        max(question.share(name.terms) * (1 + question.focus(name)) for name in entry.names)
-        + question.share(entry.about)
-        + WEIGHTS.content * content
-    )
-    is_quoted = any(map(question.is_quoted_in, passages))
-    # Only a section that quotes a message explains it, whatever the names of the others are.
-    is_named = not (question.message or entry.is_reference) and all(
-        _match(term, entry.about) for term in question.weights.keys() - {"etcd"}
-    )
-    return question.is_topic_of(entry), is_quoted or is_named, _rounded(score * importance(entry))
-
-
-def _hit(question: _Question, entry: ManualEntry) -> Hit:
-    best = max(
-        entry.body,
-        key=lambda each: (question.is_quoted_in(each), _rounded(question.fit(each))),
-        default=None,
-    )
-    return Hit(entry.place, entry.title, best.text if best else "")
-
-
 def search(typed: str, index: SearchIndex) -> list[Hit]:
-    """The sections that answer a question, the best first, and only a few of each page."""
+    """Return the sections that answer a question: its topic, those that quote it, and the best."""
     question = _Question(typed, index)
-    found = [
-        each
-        for each in index.entries
-        if question.is_topic_of(each)
-        or _rounded(question.share(each.counts)) >= WEIGHTS.least_share
+    scored = [
+        (_rounded(question.score(at, entry)), entry)
+        for at, entry in enumerate(index.entries)
+        if question.is_topic_of(entry) or _rounded(question.coverage(at)) >= WEIGHTS.least_coverage
     ]
-    hits, shown = [], Counter[Page]()
-    for entry in sorted(found, key=lambda each: _rank(question, each), reverse=True):
-        shown[entry.place.page] += 1
-        if shown[entry.place.page] <= WEIGHTS.hits_of_a_page:
-            hits.append(_hit(question, entry))
-    return hits[: WEIGHTS.hits]
+    ranked, better = [], Counter[Page]()
+    for score, entry in sorted(scored, key=itemgetter(0), reverse=True):
+        is_quoted = any(map(question.is_quoted_in, entry.names + entry.body))
+        left = _rounded(score * WEIGHTS.same_page ** better[entry.place.page])
+        ranked.append(((question.is_topic_of(entry), is_quoted, left), entry))
+        better[entry.place.page] += 1
+    best = sorted(ranked, key=itemgetter(0), reverse=True)[: WEIGHTS.hits]
+    return [Hit(entry.place, entry.title, question.excerpt(entry)) for _, entry in best]
 
 
 def definitions(name: str) -> list[tuple[Page, str]]:

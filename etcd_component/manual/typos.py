@@ -6,8 +6,8 @@ from typing import Final
 
 from etcd_component.manual import words
 
-CHECKED: Final = re.compile(r"\b[a-z]{4,}\b(?!['\u2019]t)", re.ASCII)
-"""The words that may be corrected. A shorter word is one letter away from too many others."""
+CHECKED: Final = re.compile(rf"{words.SPELLING.pattern}|\b[a-z]{{4,}}\b", re.ASCII)
+"""A known phrase, or a word that may be corrected. A shorter word is too close to many others."""
 ONLY_SWAPS: Final = 4
 """For the same reason, a word of this length is corrected only by swapping two letters."""
 

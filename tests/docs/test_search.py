@@ -1,9 +1,11 @@
 """Questions in the words of operators find their answers with `etcd-cluster help`."""
 
+import re
+
 import pytest
 
-from etcd_component.manual import entries, log_lines, topics, typos, words
-from etcd_component.manual.search import search
+from etcd_component.manual import entries, log_lines, pages, passages, topics, typos, words
+from etcd_component.manual.search import definitions, search
 from tests.questions import FIRST, LOG_LINES, TYPOS, json_line
 
 
@@ -12,16 +14,70 @@ def sections():
     return entries.read()
 
 
-def answers(question, sections):
-    """The pages that the command shows. It does not search for a topic."""
-    if place := topics.find(question):
-        return [place.page.topic]
-    return [hit.place.page.topic for hit in search(question, sections)]
+def places(question, sections):
+    return [hit.place.topic for hit in search(question, sections)]
 
 
 @pytest.mark.parametrize("question", FIRST)
-def test_the_answer_comes_first(question, sections):
-    assert answers(question, sections)[0] in FIRST[question].split()
+def test_the_section_with_the_answer_comes_first(question, sections):
+    assert places(question, sections)[0] == FIRST[question]
+
+
+def test_no_page_fills_all_hits(sections):
+    for question in ("remove member from cluster", "restore backup", "change a password"):
+        assert len({hit.place.page for hit in search(question, sections)}) > 1
+
+
+def test_a_rare_section_is_found_by_its_title(sections):
+    """The preference for everyday tasks must not bury a heading that says enough."""
+    entries = [each for each in sections.entries if len(each.names[0].phrase.split()) > 3]
+    assert [e.title for e in entries if e.place.topic not in places(e.title, sections)] == []
+
+
+@pytest.mark.parametrize("page", ["configuration", "status"])
+def test_each_parameter_and_key_of_a_finding_is_found(page, sections):
+    """The command shows a name's row above the hits, and the site has only the hits."""
+    names = set(re.findall(r"(?m)^\| `(\w+[-_][\w-]+)` \|", topics.find(page).text))
+    assert len(names) > 50
+    for name in names:
+        assert definitions(name)
+        assert any(name in hit.place.text for hit in search(name, sections)), name
+
+
+def test_each_excerpt_is_whole_sentences_of_its_section(sections):
+    excerpts = [(e, each.excerpt) for e in sections.entries for each in e.body if each.excerpt]
+    assert len(excerpts) > 1000
+    for entry, excerpt in excerpts:
+        prose = re.sub(r'`[^`]+`|"[^"]+"', "X", excerpt)
+        assert re.fullmatch(r"[^][|*<`\"\n]+[.?]", prose), excerpt
+        assert prose.count("(") == prose.count(")"), excerpt
+        source = re.sub(r"(?s)```.*?```|\*|<a id.*?/a>", "", pages.without_links(entry.place.text))
+        last = excerpt.replace("*", "").rpartition(": ")[2][:-1]
+        assert re.search(rf"{re.escape(last)}[.?:](?!\S)", " ".join(source.split())), excerpt
+
+
+@pytest.mark.parametrize(
+    ("markdown", "excerpts"),
+    [
+        ("Do **not**\n[do it](a.md). etcd is up.", ["Do not do it.", "etcd is up."]),
+        ("The cause is clear: Raft waits.", ["The cause is clear: Raft waits."]),
+        ('It logs "A. B" or `c. D`.', ['It logs "A. B" or `c. D`.']),
+        ("A node is down. It is back.", ["A node is down. It is back."]),
+        ("**1. Stop the node.**\n2. Start the node.", ["Stop the node.", "Start the node."]),
+        ("It fails if:\n- a node is down;\n- a disk is full.", []),
+        ("Run this as root:\n\n```shell\nA line of code.\n\nAnd one more.\n```", []),
+        ("![A picture of it.](a.svg)\n\n<!-- Not for a reader. -->", []),
+        ("| a | b |\n|---|---|\n| `c` | a piece |\n| `d` | It is full. |", ["`d`: It is full."]),
+    ],
+)
+def test_only_sentences_become_excerpts(markdown, excerpts):
+    found = passages.split(f"## A heading\n\n{markdown}\n")
+    assert [each.excerpt for each in found if each.excerpt] == excerpts
+
+
+def test_a_hit_shows_its_opening_or_the_pasted_message(sections):
+    assert "learner" in search("add a member", sections)[0].passage
+    assert "rpc not supported" in search("rpc not supported for learner", sections)[0].passage
 
 
 @pytest.mark.parametrize("line", LOG_LINES, ids=LOG_LINES.values())
@@ -47,7 +103,9 @@ def test_a_typo_changes_no_result(typed, sections):
     assert search(typed, sections) == search(TYPOS[typed], sections) != []
 
 
-@pytest.mark.parametrize("text", ["doesn't", "pool", "bumping", "restoring", "xyzzy", "node10"])
+@pytest.mark.parametrize(
+    "text", ["doesn't", "pool", "bumping", "restoring", "xyzzy", "node10", "tear down"]
+)
 def test_a_word_that_is_no_typo_stays(text, sections):
     assert typos.corrected(text, sections.terms, sections.vocabulary) == text
 
@@ -81,7 +139,8 @@ def test_the_name_of_an_alert_finds_its_runbook(sections):
     alerts = [each for each in sections.entries if each.place.topic.startswith("alerts/etcd")]
     assert alerts
     for alert in alerts:
-        assert search(alert.names[0].text, sections)[0].place == alert.place
+        for typed in (alert.names[0].text, f"alert {alert.names[0].text} is firing"):
+            assert search(typed, sections)[0].place == alert.place
 
 
 def test_the_changelog_and_the_pages_for_contributors_are_not_searched(sections):
@@ -98,6 +157,7 @@ def test_the_changelog_and_the_pages_for_contributors_are_not_searched(sections)
         "address addresses",
         "proxy proxies",
         "stop stopped",
+        "automatic automatically automated",
         "add added adding",
         "can't cannot doesn't not",
     ],

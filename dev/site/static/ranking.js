@@ -4,11 +4,11 @@
 
 const RULES = MANUAL.rules;
 const WEIGHTS = RULES.weights;
+const POSTINGS = new Map(Object.entries(MANUAL.postings));
 
 const everywhere = (pattern) => new RegExp(pattern, "g");
 const whole = (pattern) => new RegExp(`^(?:${pattern})$`);
 const sum = (numbers) => numbers.reduce((total, each) => total + each, 0);
-const pairs = (terms) => new Set(terms.slice(1).map((term, at) => `${terms[at]} ${term}`));
 const rounded = (score) => Math.floor(score * WEIGHTS.precision + 0.5) / WEIGHTS.precision;
 
 /** Sort by a list of numbers, the highest first. Equal items keep their order. */
@@ -21,22 +21,30 @@ function bestFirst(items, key) {
 
 const words = (text) => text.toLowerCase().match(everywhere(RULES.word)) ?? [];
 const phrase = (text) => ` ${words(text).join(" ")} `;
-const synonyms = (term) => RULES.synonyms.filter((group) => group.includes(term)).flat();
+const pair = (a, b) => (a < b ? `${a} ${b}` : `${b} ${a}`);
+const withPairs = (terms) => [...terms, ...terms.slice(1).map((term, at) => pair(terms[at], term))];
 
-function stem(word) {
+function synonyms(term) {
+  const [a, b] = term.split(" ");
+  if (b) return [...synonyms(b).map((each) => pair(a, each)), ...synonyms(a).map((each) => pair(b, each))];
+  return RULES.synonyms.filter((group) => group.includes(term)).flat().filter((each) => each !== term);
+}
+
+function stem(typed) {
+  const word = Object.hasOwn(RULES.forms, typed) ? RULES.forms[typed] : typed;
   if (whole(RULES.fillers).test(word)) return "";
   if (!/^[a-z]+$/.test(word)) return word;
   return RULES.endings.reduce((rest, ending) => rest.replace(everywhere(ending), ""), word);
 }
 
 function terms(text) {
-  const usual = (_, ...groups) => RULES.usual_spellings[groups.findIndex(Boolean)];
+  const usual = (found) => RULES.usual_spellings.find(([pattern]) => whole(pattern).test(found))[1];
   return words(text.replace(everywhere(RULES.spelling), usual)).map(stem).filter(Boolean);
 }
 
 // ---- typos.py
 
-const KNOWN_TERMS = new Set(MANUAL.terms);
+const KNOWN_TERMS = new Set([...POSTINGS.keys(), ...RULES.synonyms.flat()]);
 
 function withOneTypo(word) {
   const forms = [];
@@ -71,107 +79,97 @@ function knownMessage(text, isLogLine) {
   return bestFirst(found, (each) => [line.lastIndexOf(` ${each} `) + each.length])[0];
 }
 
-// ---- entries.py
-
-const ENTRIES = MANUAL.entries.map((entry) => {
-  const passages = [...entry.names, ...entry.body];
-  const counts = new Map();
-  for (const passage of passages) {
-    for (const term of passage.terms) counts.set(term, (counts.get(term) ?? 0) + 1);
-    passage.phrase = phrase(passage.text);
-    passage.pairs = pairs(passage.terms);
-    passage.distinct = new Set(passage.terms);
-  }
-  return { ...entry, passages, counts, about: new Set(entry.about), subject: new Set(entry.subject) };
-});
-
 // ---- search.py
+
+class Term {
+  constructor(term) {
+    const others = synonyms(term);
+    this.isPair = term.includes(" ");
+    this.forms = [term, ...others];
+    this.frequencies = MANUAL.entries.map((_, at) => {
+      const frequency = (each) => POSTINGS.get(each)?.[at] ?? 0;
+      return WEIGHTS.synonym * Math.max(0, ...others.map(frequency)) + frequency(term);
+    });
+    const having = sum(this.frequencies.map((each) => Math.min(each, 1)));
+    const isTelling = having && !whole(RULES.vague).test(term);
+    const rarity = isTelling ? Math.log(1 + MANUAL.entries.length / having) : 1;
+    const capped = whole(RULES.name).test(term) ? rarity : Math.min(rarity, WEIGHTS.rarest);
+    this.weight = capped * (this.isPair ? WEIGHTS.pair : 1);
+  }
+
+  isIn(passage) {
+    return this.forms.some((form) => passage.terms.includes(form));
+  }
+
+  score(at) {
+    return (this.weight * this.frequencies[at]) / (this.frequencies[at] + WEIGHTS.saturation);
+  }
+}
 
 class Question {
   constructor(typed) {
     const line = typed.toLowerCase();
     const text = corrected(essence(line));
-    this.message = knownMessage(text, new RegExp(RULES.log_line).test(line));
-    this.words = words(this.message ?? text);
-    const all = terms(this.message ?? text);
-    this.terms = [...new Set(all)];
-    this.pairs = [...pairs(all)];
-    this.synonyms = new Map(this.terms.map((term) => [term, synonyms(term)]));
-    this.related = new Set([...all, ...all.flatMap(synonyms)]);
-    const rarities = this.terms.map((term) => {
-      const having = sum(ENTRIES.map((entry) => this.match(term, entry.counts)));
-      const isTelling = having && !/^\d/.test(term);
-      return isTelling ? Math.min(Math.log(1 + ENTRIES.length / having), WEIGHTS.rarest) : 1;
-    });
-    this.weights = rarities.map((each) => each / sum(rarities));
-  }
-
-  match(term, others) {
-    if (others.has(term)) return 1;
-    return WEIGHTS.synonym * this.synonyms.get(term).some((each) => others.has(each));
-  }
-
-  share(others) {
-    return sum(this.terms.map((term, at) => this.weights[at] * this.match(term, others)));
-  }
-
-  fit(passage) {
-    const inOrder = this.pairs.filter((pair) => passage.pairs.has(pair)).length;
-    return this.share(passage.distinct) + inOrder / (2 * this.pairs.length || 1);
+    const message = knownMessage(text, new RegExp(RULES.log_line).test(line));
+    const spelled = words(message ?? text);
+    this.key = spelled.length > 1 && !line.includes(" ") ? line : "";
+    this.topic = spelled.join("-");
+    this.quote = message || spelled.length >= WEIGHTS.quote ? spelled.join(" ") : "";
+    this.names = spelled.filter((word) => whole(RULES.name).test(word));
+    this.terms = [...new Set(withPairs(terms(message ?? text)))].map((term) => new Term(term));
+    this.singles = this.terms.filter((term) => !term.isPair);
+    this.total = sum(this.singles.map((term) => term.weight));
+    this.forms = new Set(this.singles.flatMap((term) => term.forms));
   }
 
   isQuotedIn(passage) {
-    return this.words.length > 1 && passage.phrase.includes(` ${this.words.join(" ")} `);
+    if (this.key) return passage.text.includes(this.key);
+    return Boolean(this.quote) && phrase(passage.text).includes(` ${this.quote} `);
   }
 
-  isTopicOf(entry) {
-    return entry.topics.includes(this.words.join("-"));
+  share(some) {
+    return sum(some.map((term) => term.weight / this.total));
   }
 
-  focus(name) {
-    return name.terms.filter((term) => this.related.has(term)).length / (name.terms.length || 1);
+  coverage(at) {
+    return this.share(this.singles.filter((term) => term.frequencies[at]));
   }
 
-  frequency(counts) {
-    const half = 1 + sum([...counts.values()]) / WEIGHTS.usual_length;
-    const repeats = this.terms.map((term) => counts.get(term) ?? 0);
-    return sum(repeats.map((count, at) => (this.weights[at] * count) / (count + half)));
+  score(at, entry) {
+    const asked = (name) => name.terms.filter((term) => this.forms.has(term)).length;
+    const named = Math.max(...entry.names.map((name) => asked(name) / (name.terms.length + 1)));
+    const bm25 = sum(this.terms.map((term) => term.score(at)));
+    return bm25 * Math.sqrt(this.coverage(at)) * (1 + WEIGHTS.heading * named) * entry.prior;
+  }
+
+  excerpt(entry) {
+    const named = [...entry.context, ...entry.names];
+    const lacking = this.singles.filter((term) => !named.some((each) => term.isIn(each)));
+    const fit = (passage) => {
+      const share = rounded(this.share(lacking.filter((term) => term.isIn(passage))));
+      return [this.isQuotedIn(passage), Math.max(share, WEIGHTS.least_coverage)];
+    };
+    return bestFirst(entry.body.filter((each) => each.excerpt), fit)[0]?.excerpt ?? "";
   }
 }
 
-function rank(question, entry) {
-  const content =
-    question.share(entry.subject) +
-    Math.max(...entry.passages.map((each) => question.fit(each))) +
-    question.frequency(entry.counts);
-  const score =
-    question.share(new Set([...entry.counts.keys(), ...entry.about])) *
-    (Math.max(...entry.names.map((name) => question.share(name.distinct) * (1 + question.focus(name)))) +
-      question.share(entry.about) +
-      WEIGHTS.content * content);
-  const isQuoted = entry.passages.some((each) => question.isQuotedIn(each));
-  const isNamed =
-    !(question.message || entry.is_reference) &&
-    question.terms.every((term) => term === "etcd" || question.match(term, entry.about) > 0);
-  return [question.isTopicOf(entry), isQuoted || isNamed, rounded(score * entry.importance)];
-}
-
-function hit(question, entry) {
-  const [best] = bestFirst(entry.body, (each) => [question.isQuotedIn(each), rounded(question.fit(each))]);
-  const link = entry.anchor ? `${entry.page}#${entry.anchor}` : entry.page;
-  return { link, title: entry.title, passage: best?.text ?? "" };
-}
-
-/** Return the sections that answer a question, the best first, and only a few of each page. */
+/** Return the sections that answer a question: its topic, those that quote it, and the best. */
 function search(typed) {
   const question = new Question(typed);
-  const found = ENTRIES.filter(
-    (each) => question.isTopicOf(each) || rounded(question.share(each.counts)) >= WEIGHTS.least_share,
-  );
-  const shown = new Map();
-  const kept = bestFirst(found, (each) => rank(question, each)).filter(({ page }) => {
-    shown.set(page, (shown.get(page) ?? 0) + 1);
-    return shown.get(page) <= WEIGHTS.hits_of_a_page;
+  const isTopic = (entry) => entry.topics.includes(question.topic) || question.names.includes(entry.anchor);
+  const scored = MANUAL.entries
+    .map((entry, at) => ({ entry, score: rounded(question.score(at, entry)) }))
+    .filter(({ entry }, at) => isTopic(entry) || rounded(question.coverage(at)) >= WEIGHTS.least_coverage);
+  const counts = new Map();
+  const ranked = bestFirst(scored, ({ score }) => [score]).map(({ entry, score }) => {
+    const better = counts.get(entry.page) ?? 0;
+    counts.set(entry.page, better + 1);
+    const isQuoted = [...entry.names, ...entry.body].some((each) => question.isQuotedIn(each));
+    return { entry, rank: [isTopic(entry), isQuoted, rounded(score * WEIGHTS.same_page ** better)] };
   });
-  return kept.slice(0, WEIGHTS.hits).map((entry) => hit(question, entry));
+  return bestFirst(ranked, ({ rank }) => rank).slice(0, WEIGHTS.hits).map(({ entry }) => ({
+    link: entry.anchor ? `${entry.page}#${entry.anchor}` : entry.page,
+    title: entry.title,
+    passage: question.excerpt(entry),
+  }));
 }

@@ -17,7 +17,7 @@ function showHits(typed) {
   for (const hit of hits) {
     const link = element("a", ...withCode(hit.title));
     link.href = hit.link;
-    const passage = element("p", ...withCode(hit.passage.replaceAll(" | ", " – ")));
+    const passage = element("p", ...withCode(hit.passage));
     document.getElementById("search-hits").append(element("li", link, passage));
   }
   let summary = `The manual has nothing about "${typed}". Try other words.`;

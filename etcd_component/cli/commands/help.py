@@ -6,14 +6,13 @@ import os
 import pydoc
 import shutil
 import sys
-import textwrap
 from typing import Final
 
 from etcd_component.cli import arguments
 from etcd_component.cli.terminal import say, verbatim
 from etcd_component.manual import entries, index, pages, topics
 from etcd_component.manual.plain_text import fill, render
-from etcd_component.manual.search import definitions, search
+from etcd_component.manual.search import Hit, definitions, search
 from etcd_component.model.errors import ReportedError
 
 _NARROWEST, _WIDEST = 40, 100
@@ -88,13 +87,14 @@ def _results(typed: str, width: int) -> str:
     if not rows and [hit for hit in hits if hit.place.anchor == anchor] == hits[:1]:
         # The reader has typed the heading of the best section.
         return _page(hits[0].place, typed, width)
-    sections = (
-        f"{fill(hit.title, width)}\n"
-        f"{fill(textwrap.shorten(hit.passage, 2 * width - 30), width, '  ', '  ')}\n"
-        f"  etcd-cluster help {hit.place.topic}"
-        for hit in hits
-    )
-    return "\n\n".join([*rows, *sections])
+    return "\n\n".join([*rows, *(_hit(hit, typed, width) for hit in hits)])
+
+
+def _hit(hit: Hit, typed: str, width: int) -> str:
+    # The row of a typed name stands above the hits already.
+    is_new = hit.passage and not (hit.passage.startswith(f"`{typed}`:") and definitions(typed))
+    excerpt = [fill(hit.passage, width, "  ", "  ")] if is_new else []
+    return "\n".join([fill(hit.title, width), *excerpt, f"  etcd-cluster help {hit.place.topic}"])
 
 
 def _display(text: str) -> None:

@@ -144,13 +144,19 @@ def test_an_unknown_section_gives_the_whole_page(shown):
 @pytest.mark.parametrize(
     ("words", "found"),
     [
-        ("my databases are full", ["space/a-full-database", "disks"]),
+        ("my databases are full", ["space/a-full-database", "disks", "space/afterwards"]),
         ("limits", ["disks/limits", "space/limits"]),
     ],
 )
 def test_other_words_are_searched_for(shown, words, found):
     topics = re.findall(r"etcd-cluster help (\S+)", shown(*words.split()))
     assert (sorted(topics) if words == "limits" else topics) == found
+
+
+def test_a_long_sentence_of_a_hit_is_not_cut(shown, tmp_path):
+    sentence = f"A drive has {'many words and ' * 20}an end."
+    (tmp_path / "docs/care/disks.md").write_text(f"# Disks\n\n{sentence} Not this one.\n")
+    assert " ".join(shown("drive").split()).startswith(f"Disks {sentence} etcd-cluster help disks")
 
 
 def test_a_mistyped_topic_is_the_first_hit(shown):
