@@ -18,8 +18,6 @@ __all__ = ["user"]
 pytestmark = pytest.mark.feature("quickstart")
 
 UP = [("Enter your passphrase", PASSPHRASE), ("perform this update?", "yes")]
-WITH_SCREENS = ("operations/change-a-setting.md", "emergencies/restore.md")
-"""`test_screens.py` takes the steps of these pages too."""
 
 
 @pytest.mark.core
@@ -36,7 +34,7 @@ def test_the_first_screen_and_the_preview_print_the_documented_output(lab, tmp_p
 @pytest.mark.parametrize(
     "without",
     [
-        pytest.param(WITH_SCREENS, id="most", marks=pytest.mark.core),
+        pytest.param(documented.WITH_SCREENS, id="most", marks=pytest.mark.core),
         pytest.param((), id="all", marks=pytest.mark.slow),
     ],
 )
