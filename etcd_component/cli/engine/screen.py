@@ -29,7 +29,8 @@ class Screen:
     def has(self, text: str) -> bool:
         """Return whether each line was printed, also as a sentence or clause of another line."""
         lines = (re.escape(line.strip().removesuffix(".")) for line in text.split("\n"))
-        return all(re.search(rf"(?m)(^ *|[.;:] ){each}([.;] |\.?$)", self._text) for each in lines)
+        start = r"(?m)(^ *|[.;:] )(Then )?"
+        return all(re.search(rf"{start}{each}([.;] |\.?$)", self._text) for each in lines)
 
     def shortened(self, text: str) -> str:
         """Return a message in which a reference replaces each long line that was printed."""

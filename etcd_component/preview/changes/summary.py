@@ -54,6 +54,7 @@ def planned(
         if (parts := _paragraph(each, [*_of_cluster(each, up_to_date)]))
     ]
     sentences += [("Then " if sentences else "") + text + "." for text in leaving]
+    sentences += (text for each in plan.clusters for text in timers.lost_backups(each))
     if {cluster.name for cluster in clusters} & {*from_0_1.pending(previous)}:
         sentences.append("The files of release 0.1 on the nodes are converted; all data stays.")
     elif updated := instances.outdated_agents(plan):

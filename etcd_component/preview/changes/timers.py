@@ -13,10 +13,14 @@ def backup_first(plan: ClusterPlan) -> Iterator[str]:
         yield "a backup is taken first"
 
 
+def lost_backups(plan: ClusterPlan) -> Iterator[str]:
+    """Yield a whole sentence on the backups that go with their voters."""
+    if voters := plan.timers.unavailable_backups:
+        yield f"Backups on the disks of {join_words(voters)} are no longer available for a restore."
+
+
 def changes(plan: ClusterPlan) -> Iterator[str]:
     """Yield the sentences about an existing cluster."""
-    if voters := plan.timers.unavailable_backups:
-        yield f"backups on the disks of {join_words(voters)} are no longer available for a restore"
     yield from _backups(plan)
     yield from _defrag(plan)
 

@@ -142,7 +142,8 @@ def _of_servers(
         lost = " or ".join(what for each in ended for what in _retired(done, each))
         if faults and (lost or client.name not in named):
             behind[lost].append(client.name)
-    heads += (_behind(names, lost) for lost, names in behind.items())
+    for lost, names in behind.items():
+        heads.insert(0 if lost else len(heads), _behind(names, lost))  # A lockout comes first.
     if heads:
         lines = verification.merged_lines(causes)
         yield _paragraph(*heads, *lines, _AGAIN + _to_lock_out(done, waiting, reading))

@@ -205,8 +205,8 @@ def test_an_update_only_names_what_its_preview_has_said(after_preview):
     )
     steps = f"new CA.\n  pause\n  copy{summary_mark.ON_SUCCESS}new CA.\n  copy"
     assert after_preview(steps, steps).endswith('the steps that are listed above for "new CA".')
-    summary = f"{summary_mark.MARK}Cluster a: a-3 leaves; a-4 joins."
-    assert after_preview(summary, f"{summary_mark.MINOR}a-3 leaves") == ""
+    for summary in "Cluster a: a-3 leaves; a-4 joins.", "Cluster a: a-4 joins. Then a-3 leaves.":
+        assert after_preview(summary_mark.MARK + summary, f"{summary_mark.MINOR}a-3 leaves") == ""
 
 
 @pytest.mark.parametrize("harm", ["Patroni demotes its primary", "It may lose its primary"])

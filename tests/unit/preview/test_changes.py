@@ -114,6 +114,13 @@ def test_a_removal_is_reported_after_the_join() -> None:
     )
 
 
+def test_a_removal_comes_before_what_it_does_to_backups() -> None:
+    before, model = after(3, backup=Backup()), cluster(2, backup=Backup())
+    assert planned(stack_plan_of(before, model, now=NOW.timestamp()), ["etcd-3 leaves"]).text == (
+        "etcd-3 leaves. Backups on the disks of etcd-3 are no longer available for a restore."
+    )
+
+
 def test_the_removal_of_a_lost_member_is_reported_once() -> None:
     lost = with_instance(cluster(4), 3, lost=True)
     assert summary(after(3), lost) == (

@@ -266,6 +266,19 @@ def test_a_member_that_is_down_keeps_no_old_login(name, words):
     ]
 
 
+def test_a_lockout_comes_first_because_a_reminder_has_only_the_first_line():
+    world = World()
+    world.machines[REPLICA].is_down = True
+    done = world.update(PASSWORD, accepted=["main"], password="new")
+    reports = done.deployer.reports
+    reports |= {type(place)("other", place.address): each for place, each in reports.items()}
+    plan = replace(done.goal.plan, clients=(replace(MAIN, name="other"), MAIN))
+    done.goal = replace(done.goal, plan=plan)
+    first, second, *_ = warned(done).split("\n  ")
+    assert first.endswith("is locked out.")
+    assert second.startswith("client other: ")
+
+
 def test_a_failure_of_two_servers_with_two_clients_is_said_once():
     world, goal = World(), World().update().goal
     plan = replace(goal.plan, clients=(MAIN, replace(MAIN, name="other")))

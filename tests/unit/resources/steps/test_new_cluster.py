@@ -76,8 +76,8 @@ def test_further_voters_of_release_0_5_connect_only_for_an_edit_and_if_they_are_
 
 
 def test_preview_says_that_the_backups_of_a_removed_voter_go_with_it():
-    assert [*timers.changes(plan_of(state(), cluster(2, backup=Backup())))] == [
-        "backups on the disks of etcd-3 are no longer available for a restore"
+    assert [*timers.lost_backups(plan_of(state(), cluster(2, backup=Backup())))] == [
+        "Backups on the disks of etcd-3 are no longer available for a restore."
     ]
 
 
