@@ -11,7 +11,7 @@ run = MONITOR=$(call flag,MONITOR,1) PATRONI=$(call flag,PATRONI,1) scripts/stac
 
 .DEFAULT_GOAL := help
 .PHONY: help up preview destroy outputs client etcdctl monitoring dashboards status preflight relogin switch-transport recover env setup \
-	backup backups backup-verify backup-key defrag container lab-up lab-down down migrate docs test test-all test-feature test-vm test-pairs test-guards lint bench walk site dist pictures checksums
+	backup backups backup-verify backup-key defrag container lab-up lab-down down migrate docs test test-all test-feature test-vm test-pairs test-guards lint bench walk site dist pictures screens checksums
 
 help:
 	@scripts/help $(MAKEFILE_LIST)
@@ -129,6 +129,9 @@ lint: ## ruff, mypy, shellcheck, actionlint
 
 docs: ## write what is generated from the declared parameters: reference, example stack, Pulumi.yaml, JSON Schemas; also the diagrams
 	@scripts/python && .venv/bin/python -m dev.reference
+
+screens: ## write the golden files in tests/screens again, from everyday tasks on lab nodes (root)
+	@WRITE_SCREENS=1 PYTEST_ADDOPTS='-k test_screens.py' dev/test live
 
 site: ## build the manual as a site with navigation and search, in build/site; fails on a broken link
 	@dev/site/build

@@ -33,6 +33,7 @@ def of_step(step: str, line: str) -> str:
     """A line of a node, after the step's subject unless it begins with the member's name."""
     first = line.partition(" ")[0].removesuffix(":")
     is_member = first[-1:].isdigit() and step.startswith(f"{first}-")
+    is_member |= bool(re.fullmatch(rf"{re.escape(subject(step))}-\d+", first))
     return line if is_member else f"{subject(step)}: {line}"
 
 
