@@ -68,7 +68,7 @@ def _aligned(table):
 
 def _in_fixed_order(screen):
     def kind(message):
-        return "step" if re.match(r"etcd(: |-\d)", message) else message.startswith("warning: ")
+        return bool(re.match(r"etcd(: |-\d)|warning: ", message))
 
     for is_parallel, group in groupby(re.split(r"\n(?! )", screen), kind):
         yield from "\n".join((sorted if is_parallel else list)(group)).split("\n")

@@ -6,7 +6,7 @@ from enum import IntEnum, auto
 from typing import Final
 
 from etcd_component.cli import terminal
-from etcd_component.cli.engine.screen import Screen, gist, reference
+from etcd_component.cli.engine.screen import Screen, covers, gist, reference
 from etcd_component.model.summary_mark import MARK, MINOR, ON_SUCCESS, URGENT
 
 _DEMOTION: Final = "demote"
@@ -101,9 +101,10 @@ class Messages:
     def count_of_omitted(self, *, has_succeeded: bool) -> str:
         """Return the sentence for the warnings that the closing lines omit, such as of drift."""
         went_well = has_succeeded and not self._is_in_doubt
-        named = (each for each in self._messages if each.steps or each.is_open(went_well=went_well))
-        gists = {gist(each.text) for each in named}
-        count = sum(gist(each) not in gists for each in self._screen.warnings)
+        named = [e.text for e in self._messages if e.steps or e.is_open(went_well=went_well)]
+        count = sum(
+            not any(covers(closing, each) for closing in named) for each in self._screen.warnings
+        )
         return f"Warnings above: {count}." if count else ""
 
     def summary(self, *, has_succeeded: bool) -> str:

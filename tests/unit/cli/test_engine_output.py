@@ -109,7 +109,7 @@ def test_a_new_danger_comes_before_the_next_step_and_is_named_at_the_end(printed
     text = printed(danger, *[{"resourcePreEvent": begun}] * 2, is_preview=False, status=status)
     assert text.startswith("warning: etcd-2 is down (off; cold). Start it\n\n")
     assert text.count("Start it") == 1
-    assert "\nwarning: etcd-2 is down (off; cold) (see above).\n" in text
+    assert "\nwarning: etcd-2 is down (see above).\n" in text
 
 
 @pytest.mark.parametrize("urn", [f"{STEP}b-1-member", MACHINE])
@@ -132,6 +132,10 @@ def test_without_a_preview_an_interruption_of_clients_is_named_at_once(printed):
     text = printed(urgent, is_preview=False)
     assert text.startswith(f"warning: {steps}\n")
     assert text.endswith('the steps that are listed above for "new passwords".\n')
+
+
+def test_the_step_of_a_cluster_names_only_the_member_that_speaks(printed):
+    assert printed(said("etcd-1: done", urn=f"{STEP}etcd-declared")).startswith("etcd-1: done")
 
 
 def test_a_refusal_of_several_nodes_is_shown_once(printed):
@@ -200,9 +204,12 @@ def test_an_update_only_names_what_its_preview_has_said(after_preview):
     cause = "  db-1 has a new host key. Compare it with the one on the console of that server."
     assert after_preview(f"late.\n{cause}", f"late.\n{cause}") == "warning: late (see above)."
     assert after_preview(f"late.\n{cause}", f"locked out.\n{cause}\n  Try again.") == (
-        "Warnings above: 1.\n\n"
         "warning: locked out.\n  db-1 has a new host key (see above).\n  Try again."
     )
+    cause = cause.replace("db-1", "db-1: it")
+    assert after_preview(f"a\n{cause}", f"b\n{cause}").endswith("db-1: see above for what to do.")
+    aged = (f"{summary_mark.MINOR}the backup is {age} old" for age in ("119 s", "2 min"))
+    assert "backup" not in after_preview(*aged)
     steps = f"new CA.\n  pause\n  copy{summary_mark.ON_SUCCESS}new CA.\n  copy"
     assert after_preview(steps, steps).endswith('the steps that are listed above for "new CA".')
     for summary in "Cluster a: a-3 leaves; a-4 joins.", "Cluster a: a-4 joins. Then a-3 leaves.":
@@ -224,7 +231,9 @@ def test_after_a_preview_new_steps_come_last(after_preview):
 
 @pytest.mark.parametrize("previewed", ["a-1 lacks 10.0.0.12", "b-a-1 lacks 10.0.0.1"])
 def test_a_similar_warning_is_another_one(after_preview, previewed):
-    assert after_preview(previewed, "a-1 lacks 10.0.0.1").endswith("\nwarning: a-1 lacks 10.0.0.1")
+    assert after_preview(previewed, "a-1 lacks 10.0.0.1") == (
+        "Warnings above: 1.\n\nwarning: a-1 lacks 10.0.0.1"
+    )
 
 
 def test_a_removal_counts_as_done_only_after_a_success(printed):

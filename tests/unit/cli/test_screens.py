@@ -22,7 +22,7 @@ def messages(text):
 
 @each_screen
 def test_no_sentence_comes_twice(name):
-    lines = (line.removeprefix("warning: ") for line in messages(SCREENS[name]))
+    lines = (re.sub(r"^warning: | \(see above\)", "", line) for line in messages(SCREENS[name]))
     sentences = (each.strip() for line in lines for each in re.split(r"\.(?: |$)", line))
     counts = Counter(each for each in sentences if len(each.split()) > 3)
     assert [each for each, count in counts.items() if count > 1] == []
