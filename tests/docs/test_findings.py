@@ -16,7 +16,7 @@ PAGES = {
     "missed-restore": "still has the former data",
     "split-brain": "sides, that may each have accepted writes",
 }
-"""These keys are also the topics of pages, which must explain them."""
+"""The keys that are also the topics of pages, which must explain them."""
 MEANINGS = {each.key: pages.without_links(each.meaning) for each in declared_types()} | PAGES
 HALF_DONE = {*INTERRUPTIBLE, Operation.REPAIR} - {Operation.DEFRAG}
 

@@ -172,8 +172,6 @@ def test_nothing_prints_past_the_filter(having):
     }
     assert having(r"pulumi\.(log|info|warn|error)\b|RunError\(") == {
         "resources/messages/display.py",
-        # The program that it writes passes on the refusal of display.py.
-        "cli/commands/init/files.py",
     }
 
 
