@@ -56,11 +56,12 @@ def test_patroni_and_a_program_are_connected_and_get_new_logins(pair, project, e
             stack.up()
         assert "by hand" not in "".join(pair.run_on_both(f"cat {HBA}"))
 
+        with checks.proves("revoked", run):
+            stack.edit(etcd_clients=tool | {"pg-new": patroni})
+            stack.up()
+
         run("umask 077; etcd-cluster etcdctl >old/root.env")
-        with (
-            checks.proves("revoked", run),
-            checks.proves("root-password", lambda check: run(f". old/root.env\n{check}")),
-        ):
-            stack.edit(etcd_clients=tool | {"pg-new": patroni}, etcd_root_password_generation=2)
+        with checks.proves("root-password", lambda check: run(f". old/root.env\n{check}")):
+            stack.edit(etcd_root_password_generation=2)
             stack.up()
         run("rm -r old")
