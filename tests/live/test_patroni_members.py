@@ -47,7 +47,7 @@ def test_the_first_member_is_removed_right_after_a_growth(pair, nodes, project, 
 
     with same_primary(pair):
         declare(stack, nodes, 1, 2, 3)
-        assert "etcd-2 and etcd-3 protect Patroni from" in words(stack.up())
+        assert "Patroni may not know etcd-2 and etcd-3" in words(stack.up())
         # vip-manager and patronictl need these files. A running Patroni ignores their hosts.
         install_client_files(stack, pair, "pg-main", tmp_path)
         before = processes(nodes, 3)

@@ -79,13 +79,13 @@ def _scopes(cluster: Cluster, wanted: Restore) -> list[str]:
 def _patroni(cluster: Cluster, wanted: Restore) -> Iterator[str]:
     scopes = _scopes(cluster, wanted)
     if not scopes:
-        yield "Patroni's keys, if there are any, are not taken back"
+        yield "Patroni's keys, if there are any, do not go back in time"
         return
     where = f"{', '.join(scopes[:_NAMED_SCOPES])} and any other scope"
     if wanted.survivor:
         yield f"in {where}, a running primary takes its lock again, or else Patroni elects one"
     else:
-        yield f"Patroni's keys in {where} are NOT TAKEN BACK"
+        yield f"Patroni's keys in {where} do NOT GO BACK IN TIME"
         yield "a running primary takes its lock again"
 
 

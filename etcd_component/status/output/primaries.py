@@ -74,9 +74,8 @@ def protection(plan: ClusterPlan, before: ScopesReading, joined: float, now: flo
         return ""
     moment = time.strftime("%H:%M:%S UTC", time.gmtime(joined + seconds))
     return (
-        f"{join_words(new)} {'protect' if new[1:] else 'protects'} Patroni from {moment} on, in"
-        f" {math.ceil(joined + seconds - now)} s. Until then it may know only the former members,"
-        " so keep those running."
+        f"Keep the other members running until {moment} ({math.ceil(joined + seconds - now)} s"
+        f" from now). Patroni may not know {join_words(new)} before then."
     )
 
 

@@ -78,7 +78,7 @@ def test_the_preview_names_the_scopes_of_the_nodes_and_of_the_source(tmp_path):
     previous = record_of(state_after(recorded(cluster(3))))
     model = with_scopes(plan_of(previous, cluster(3, restore=Restore(1, file=str(file)))), None)
     text = previewed(plan_of(previous, model))
-    assert "keys in /pg/now/, /pg/old/ and any other scope are NOT TAKEN BACK" in text
+    assert "keys in /pg/now/, /pg/old/ and any other scope do NOT GO BACK IN TIME" in text
     assert "locks and keys on a lease return for one TTL" in text
     assert "outdated" not in text
     lost = tuple(replace(each, lost=each.seq > 1) for each in model.instances)

@@ -68,7 +68,7 @@ def test_an_update_after_an_outage_says_that_it_has_not_checked_a_declared_patro
 def test_a_growth_says_from_when_the_new_members_protect_patroni():
     state, used = state_after(recorded(cluster(1))), ScopesReading((scope(),))
     growth = plan_of(state, cluster(3))
-    expected = "etcd-2 and etcd-3 protect Patroni from 00:06:30 UTC on, in 320 s"
+    expected = "until 00:06:30 UTC (320 s from now). Patroni may not know etcd-2 and etcd-3"
     assert expected in protection(growth, used, 60, 70)
     assert not protection(growth, used, 60, 390)
     assert not protection(growth, ScopesReading(), 60, 70)
