@@ -51,6 +51,9 @@ def apply_edits(stack: Stack, report: StatusReport) -> None:
 
 
 def type_in(stack, line, etcdctl):
-    environment = stack.project.environment | stack.environment
+    # The status ran with the fork server's PULUMI_HOME, which records the selected stack.
+    forked = stack.project.forked.get(stack.project.program, {})
+    home = {name: value for name, value in forked.items() if name == "PULUMI_HOME"}
+    environment = stack.project.environment | stack.environment | home
     environment["PATH"] = f"{etcdctl.parent}:{environment['PATH']}"
     subprocess.run(["sh", "-c", line], cwd=stack.project.program, env=environment, check=True)
