@@ -195,9 +195,9 @@ def test_a_cluster_that_was_not_created_completely_is_reported(
     assert "\nother: NOT FORMED. " in text
     assert all(reason in text for reason in missing)
     if "other-1-node" in ends:
-        assert text.endswith("preflight`, and correct what it reports.\n  2. Run `pulumi up`.\n")
+        assert text.endswith("correct what it reports.\n  2. Run `etcd-cluster up test`.\n")
     else:
-        assert text.endswith("\nFix: run `pulumi up`.\n")
+        assert text.endswith("\nFix: run `etcd-cluster up test`.\n")
 
 
 def test_a_machine_that_was_lost_before_its_claim_is_not_inspected() -> None:
