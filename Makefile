@@ -131,7 +131,7 @@ docs: ## write what is generated from the declared parameters: reference, exampl
 	@scripts/python && .venv/bin/python -m dev.reference
 
 screens: ## write the golden files in tests/screens again, from everyday tasks on lab nodes (root)
-	@WRITE_SCREENS=1 PYTEST_ADDOPTS='-k test_screens.py' dev/test live
+	@WRITE_SCREENS=1 PYTEST_ADDOPTS='-k test_screens.py -m slow' dev/test live
 
 site: ## build the manual as a site with navigation and search, in build/site; fails on a broken link
 	@dev/site/build

@@ -110,7 +110,7 @@ def test_a_git_url_runs_the_project_that_init_writes(user, nodes):
     assert traces(nodes, FIRST) == []
 
 
-@pytest.mark.core
+@pytest.mark.slow
 def test_the_wheel_has_every_command_for_a_program_that_exports_nothing(user, nodes):
     user(f"uv build --python '{sys.executable}' --wheel --out-dir . '{CHECKOUT}'")
     user.init("./*.whl", f"--typed --node {nodes.address(0)}")

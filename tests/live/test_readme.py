@@ -38,6 +38,7 @@ def test_the_first_screen_and_the_preview_print_the_documented_output(lab, tmp_p
         pytest.param((), id="all", marks=pytest.mark.slow),
     ],
 )
+@pytest.mark.feature("package")
 @pytest.mark.timeout(1800)
 def test_commands_in_readme_and_operations_print_the_documented_output(nodes, user, without):
     todo = documented.quickstart_and_tasks(nodes.naming.subnet, without)

@@ -14,7 +14,7 @@ from tests.screens import golden
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("previews"), pytest.mark.core, pytest.mark.timeout(1800)]
+pytestmark = [pytest.mark.feature("previews"), pytest.mark.timeout(1800)]
 
 AS_INIT_WRITES = {"etcd_version": RECOMMENDED} | dict.fromkeys(
     ("etcd_safeguard", "etcd_defrag", "etcd_backup"), True
@@ -88,7 +88,14 @@ class Tasks:
         self.screens.record("new-password-member-down")
 
 
-def test_everyday_tasks_print_the_golden_screens(pair, project, connect):
+@pytest.mark.parametrize(
+    "is_whole",
+    [
+        pytest.param(False, id="short", marks=pytest.mark.core),
+        pytest.param(True, id="whole", marks=pytest.mark.slow),
+    ],
+)
+def test_everyday_tasks_print_the_golden_screens(pair, project, connect, is_whole):
     config = inventory(pair.lab, 3, **AS_INIT_WRITES, **DEFAULT_COST, **ETCD_TIMES)
     stack = project.stack(config, name="prod")
     tasks = Tasks(stack, pair, connect)
@@ -99,12 +106,14 @@ def test_everyday_tasks_print_the_golden_screens(pair, project, connect):
         tasks.up("new-password", etcd_clients=tasks.client(password_generation=2))
         tasks.meet_a_new_host_key()
         tasks.make_a_refused_edit()
-        tasks.up("change-setting", etcd_snapshot_count=20000, etcd_safeguard=False)
-        tasks.resize("add-member", 4)
-        tasks.resize("remove-member", 3)
-        tasks.restore()
-        tasks.work_with_a_member_down()
+        if is_whole:
+            tasks.up("change-setting", etcd_snapshot_count=20000, etcd_safeguard=False)
+            tasks.resize("add-member", 4)
+            tasks.resize("remove-member", 3)
+            tasks.restore()
+            tasks.work_with_a_member_down()
 
     advice = "If these changes are intended, run `make screens`."
     assert not tasks.screens.differences, "\n".join([*tasks.screens.differences, advice])
-    assert sorted(tasks.screens.names) == [*golden.screens()]
+    if is_whole:
+        assert sorted(tasks.screens.names) == [*golden.screens()]
