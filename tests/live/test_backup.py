@@ -116,6 +116,24 @@ def test_backup_by_command_is_kept_on_a_second_voter(nodes, backed_up):
     assert holders() == (["1"], True)
 
 
+LOOK_DURING_A_VERIFICATION = """
+systemd-run -q --unit backups sh -c 'while :; do etcd-node backup --cluster etcd; done'
+until pid=$(pgrep -f 'bin/etcd --name [v]erification') && kill -STOP $pid; do :; done
+etcd-node inspect </dev/null | grep '^{'
+etcd-node contents </dev/null | grep '^{'
+kill -CONT $pid && systemctl stop backups
+"""
+
+
+@pytest.mark.slow
+def test_the_etcd_that_verifies_a_backup_is_not_taken_for_another_cluster(nodes, project):
+    project.stack(inventory(nodes, 1, etcd_backup=True)).up()
+    printed = shell(nodes, FIRST, "timeout 120 sh", stdin=LOOK_DURING_A_VERIFICATION)
+    inspected, of_others = map(json.loads, printed.splitlines())
+    assert [each["name"] for each in inspected["running"]] == ["etcd-1"]
+    assert of_others["stores"] == []
+
+
 @pytest.mark.slow
 def test_backup_before_an_upgrade_outlasts_the_first_two_voters(nodes, backed_up, connect):
     stack = backed_up

@@ -56,7 +56,8 @@ def members(request: InspectionRequest | None = None) -> list[Found]:
 
 def configured() -> list[Found]:
     """The same without what their API says, so that nothing is waited for."""
-    return [_configured(each) for each in processes.running()]
+    running = [_configured(each) for each in processes.running()]
+    return [found for found in running if not processes.has_ended(found.pid)]
 
 
 def _configured(found: Found) -> Found:
@@ -99,7 +100,7 @@ def _settings(found: Found, directory: str) -> tuple[dict[str, str], str, str]:
     values = settings.of_process(processes.arguments(found.pid), processes.environment(found.pid))
     if "config-file" not in values:
         return values, "", ""
-    file = _behind_relay(found) or Path(directory, values["config-file"])
+    file = _original_of_copy(found) or Path(directory, values["config-file"])
     # Any user can start a process that names any file.
     if not found.unit:
         return {}, str(file), f"{file} was not read"
@@ -112,13 +113,17 @@ def _settings(found: Found, directory: str) -> tuple[dict[str, str], str, str]:
     return settings.of_file(document), str(file), ""
 
 
-def _behind_relay(found: Found) -> Path | None:
-    """The configuration of a member of ours that has just moved, and was given an unnamed copy."""
+def _original_of_copy(found: Found) -> Path | None:
+    """The configuration of a member of ours that runs with a changed copy of it.
+
+    It does so after a move, where the copy has no name, and while root's password is reset.
+    """
     arguments = processes.arguments(found.pid)
-    if not any(word.startswith("--config-file=/proc/self/fd/") for word in arguments):
-        return None
-    own = (each for each in map(Paths, clusters()) if each.unit == found.unit)
-    return next((paths.configuration for paths in own), None)
+    has_moved = any(word.startswith("--config-file=/proc/self/fd/") for word in arguments)
+    for paths in map(Paths, clusters()):
+        if found.unit == paths.reset_unit or (has_moved and found.unit == paths.unit):
+            return paths.configuration
+    return None
 
 
 def _with_version(found: Found) -> Found:

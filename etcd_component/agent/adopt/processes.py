@@ -7,12 +7,16 @@ from dataclasses import replace
 from pathlib import Path
 
 from etcd_component.agent.system import host, process, service_account
+from etcd_component.shared.adoption import settings
 from etcd_component.shared.adoption.found import Found
 from etcd_component.shared.io import files
+from etcd_component.shared.machine import paths
 from etcd_component.shared.values.parsing import as_number, captured
 
 _PROGRAM = re.compile(r"etcd([-_.]?v?\d[\w.-]*)?")
-_PROXIES = {"gateway", "grpc-proxy"}
+_NO_SERVER = {"gateway", "grpc-proxy", "--version", "-version", "--help", "-h"}
+"""With one of these as its first argument, the program serves no data of its own."""
+_SCRATCH_URL = re.compile(r"https?://127\.0\.0\.1:\d+")
 _WRAPPERS = {"sh", "bash", "dash", "su", "sudo", "runuser"}
 _CONTAINERS = (
     ("kubepods", "a Kubernetes pod"),
@@ -25,16 +29,21 @@ _DATABASE = "/member/snap/db"
 
 
 def running() -> list[Found]:
-    """The processes of etcd's server, by ID, with what runs them but without their settings."""
+    """The processes of etcd's members, by ID, with what runs them but without their settings."""
     pids = sorted(int(path.name) for path in host.PROC.iterdir() if path.name.isdigit())
     servers = []
     for pid in pids:
         program = _program(pid)
-        if _PROGRAM.fullmatch(Path(program).name) and _PROXIES.isdisjoint(arguments(pid)[:1]):
+        if _PROGRAM.fullmatch(Path(program).name) and _NO_SERVER.isdisjoint(arguments(pid)[:1]):
             user = service_account.name_of(_status(pid, "Uid"))
             found = Found(pid, program=program, user=user, container=_container(pid))
             servers.append(found if found.container else _with_service(found))
-    return servers
+    return [found for found in servers if not _is_scratch(found)]
+
+
+def has_ended(pid: int) -> bool:
+    """Whether a process has ended, so that what was read about it may be incomplete."""
+    return not _words(pid, "cmdline")
 
 
 def arguments(pid: int) -> tuple[str, ...]:
@@ -64,6 +73,16 @@ def is_from_root(found: Found) -> bool:
         return True
     own, first = (files.link_target(_path(pid, "ns/user")) for pid in (found.pid, 1))
     return bool(found.container) and own == first and "/user.slice/" not in _cgroup(found.pid)
+
+
+def _is_scratch(found: Found) -> bool:
+    """Whether it is the temporary etcd with which a backup or a restore opens a copy of data."""
+    words = _words(found.pid, "cmdline")
+    if found.unit or not words or paths.SOFTWARE not in Path(words[0]).parents:
+        return False
+    flags = settings.of_process(words[1:], {})
+    urls = (flags.get(f"listen-{port}-urls", "") for port in ("client", "peer"))
+    return all(map(_SCRATCH_URL.fullmatch, urls))
 
 
 def _path(pid: int, name: str) -> Path:

@@ -72,6 +72,11 @@ class Paths:
         return "etcd.service" if self.cluster == "etcd" else f"etcd-{self.cluster}.service"
 
     @property
+    def reset_unit(self) -> str:
+        """The name of the unit that runs the member while root's password is reset."""
+        return f"{self.unit.removesuffix('.service')}_reset.service"
+
+    @property
     def unit_file(self) -> Path:
         """The path of etcd's unit file."""
         return UNITS / self.unit

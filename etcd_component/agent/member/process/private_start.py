@@ -82,7 +82,7 @@ def serving(instance: Instance, seconds: float) -> Iterator[PrivateMember]:
     """
     paths, key, (port,) = instance.paths, secrets.token_hex(32), free_ports(1)
     directory, url = _RUN / f"etcd-reset-{paths.cluster}", f"https://{LOOPBACK}:{port}"
-    unit = f"{paths.unit.removesuffix('.service')}_reset.service"
+    unit = paths.reset_unit
     file = _RUN / "systemd" / "system" / unit
     context = client_context(*(paths.pki / name for name in ("ca.crt", "server.crt", "server.key")))
     # A certificate that an adoption has kept may lack the loopback address.

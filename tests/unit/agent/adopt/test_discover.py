@@ -5,12 +5,14 @@ from __future__ import annotations
 import json
 from dataclasses import replace
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 
-from etcd_component.agent.adopt import discover, installed
+from etcd_component.agent.adopt import discover, installed, processes
+from etcd_component.agent.member.process import scratch_etcd
 from etcd_component.agent.preflight import ownership
 from etcd_component.agent.runtime.options import PreflightOptions
 from etcd_component.inventory.schema.backup_fields import TARGET_FIELDS
@@ -183,6 +185,56 @@ def install(machine, proc):
     paths = machine.paths
     machine.write(paths.claim, "owner=abc\nname=etcd-2\n")
     proc.add(70, "/opt/etcd/bin/etcd", proc.config(file=paths.configuration))
+
+
+@pytest.fixture
+def scratch(machine, monkeypatch):
+    """The command line of the etcd that verifies a backup, or edits restored data."""
+    start = Mock()
+    monkeypatch.setattr(scratch_etcd.subprocess, "Popen", start)
+    monkeypatch.setattr(scratch_etcd, "user", Mock())
+    program, work = machine.paths.current / "bin/etcd", machine.root
+    with scratch_etcd.serving(program, work / "data", "etcd-2", work):
+        return start.call_args.args[0]
+
+
+@pytest.mark.parametrize("cgroup", ["/system.slice/etcd_backup.service", "/user.slice/s-1.scope"])
+def test_our_scratch_etcd_is_no_member(machine, proc, scratch, cgroup):
+    install(machine, proc)
+    proc.add(79, "/usr/bin/python3", cgroup=cgroup)
+    proc.add(80, *scratch, cgroup=cgroup, parent=79)
+    assert [each.pid for each in discover.configured()] == [70]
+
+
+def test_an_etcd_that_only_resembles_our_scratch_etcd_is_a_member(proc, scratch):
+    program, *words = scratch
+    proc.add(70, program, *words)
+    proc.add(71, "/usr/bin/etcd", *words, cgroup="/user.slice")
+    proc.add(72, program, *proc.words(), cgroup="/user.slice")
+    public = ("--listen-client-urls", "http://127.0.0.1:2379,http://10.0.0.1:2379")
+    proc.add(73, program, *words, *public, cgroup="/user.slice")
+    assert [each.pid for each in discover.configured()] == [70, 71, 72, 73]
+
+
+@pytest.mark.parametrize("word", ["--version", "-version", "--help", "-h"])
+def test_an_etcd_that_only_prints_a_text_is_no_member(proc, word):
+    proc.add(70, "/usr/bin/etcd", word, cgroup="/user.slice")
+    assert discover.configured() == []
+
+
+def test_an_etcd_that_ends_while_it_is_read_does_not_get_the_default_settings(proc, monkeypatch):
+    proc.add(70, "/usr/bin/etcd", *proc.words())
+    listed = processes.running()
+    monkeypatch.setattr(processes, "running", lambda: listed)
+    (proc.root / "proc/70/cmdline").write_text("")
+    assert discover.configured() == []
+
+
+def test_a_member_stays_ours_while_roots_password_is_reset(machine, proc):
+    machine.write(machine.paths.claim, "owner=abc\nname=etcd-2\n")
+    proc.config(file=machine.paths.configuration)
+    proc.add(70, "/opt/etcd/bin/etcd", proc.config(), cgroup="/system.slice/etcd_reset.service")
+    assert [each.origin for each in discover.configured()] == ["ours"]
 
 
 def test_our_own_member_has_its_claim_and_its_backups_without_secrets(machine, proc):
