@@ -77,7 +77,7 @@ def test_restored_backup_gets_the_current_passwords(
     stack.edit(etcd_restore={"from": backup, "number": 1})
     previewed = stack.save_plan().text
     assert f"brings back {backup} in target local (directory" in previewed
-    assert "found by etcd-1: revision" in previewed
+    assert re.search(r"found by etcd-1: \d+ \w+ old", previewed)
     assert "users and passwords become those of the inventory" in previewed
     restored = stack.up()
 

@@ -45,10 +45,11 @@ class FoundBackup:
         age = how_old(self.found_at - entry.taken)
         keys = "" if entry.keys is None else f", {entry.keys:,} keys"
         version = f", written by etcd {entry.version}" if entry.version else ""
-        return (
-            f"{entry.name} in {entry.where}, found by {self.instance}: revision"
-            f" {entry.revision:,} of {utc(entry.taken)}, {age}{keys}{version}"
-        )
+        # The name of a backup has its revision and its time, and the summary spells them out.
+        is_backup = BackupName.parse(entry.name) is not None
+        state = "" if is_backup else f"revision {entry.revision:,} of {utc(entry.taken)}, "
+        place = f"{entry.name} in {entry.where}, found by {self.instance}"
+        return f"{place}: {state}{age}{keys}{version}"
 
 
 @dataclass(frozen=True, slots=True)

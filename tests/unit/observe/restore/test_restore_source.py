@@ -9,7 +9,7 @@ import pytest
 
 from etcd_component.model import AgeKey, Backup, BackupTarget, Restore
 from etcd_component.model.errors import InvalidInventory
-from etcd_component.observe.restore.restore_source import locate
+from etcd_component.observe.restore.restore_source import FoundBackup, locate
 from etcd_component.preview.changes.restore import replacement
 from etcd_component.shared.backups.backup_names import BackupName, stack_of
 from etcd_component.shared.restore.sources import Entry
@@ -204,3 +204,10 @@ def test_latest_does_not_follow_a_workstation_whose_clock_is_behind(find, monkey
     previous, newest = formed(), backup(9, revision)
     monkeypatch.setattr(time, "time", lambda: NOW - 9 * HOUR)
     assert find([backup(DAY), newest], previous=previous).backup == newest.name
+
+
+def test_only_kept_data_is_described_by_its_revision_which_its_name_lacks():
+    entries = backup(9), kept(1, 50, taken=NOW - 9)
+    of_backup, of_kept = (str(FoundBackup("etcd-1", each, NOW)) for each in entries)
+    assert of_backup.endswith("found by etcd-1: 9 s old")
+    assert "found by etcd-1: revision 50 of 2026-12-18" in of_kept
