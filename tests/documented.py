@@ -27,8 +27,8 @@ TASKS: Final = (
     "operations/destroy.md",
 )
 """The pages and sections whose marked blocks run on the quickstart's cluster, in this order."""
-WITH_SCREENS: Final = ("operations/change-a-setting.md", "emergencies/restore.md")
-"""The test of the screens does the tasks of these pages too."""
+SLOW_TASKS: Final = ("operations/change-a-setting.md", "emergencies/restore.md")
+"""Only the slow variant of the test follows these pages."""
 
 
 _CHECK: Final = re.compile(

@@ -29,7 +29,7 @@ class _Typed:
 
 
 @contextlib.contextmanager
-def like(stack: str, *, asks_sudo: bool) -> Iterator[None]:
+def with_arguments(stack: str, *, asks_sudo: bool) -> Iterator[None]:
     """Meanwhile, advice repeats these arguments. `stack` is empty for the selected one."""
     _Typed.stack, _Typed.asks_sudo = stack, asks_sudo
     try:

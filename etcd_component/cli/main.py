@@ -27,7 +27,7 @@ def main() -> int:
         return UNREADABLE if end.code else 0
     # `init` selects its stack, so the commands after it need no name.
     stack = "" if arguments["command"] == "init" else arguments.get("stack") or ""
-    with advised_commands.like(stack, asks_sudo=arguments.get("asks_sudo", False)):
+    with advised_commands.with_arguments(stack, asks_sudo=arguments.get("asks_sudo", False)):
         return _run(arguments)
 
 

@@ -3,14 +3,13 @@
 import os
 import re
 import sys
-import textwrap
 import threading
 from typing import Final, TextIO
 
 from etcd_component.cli import advised_commands
+from etcd_component.model.line_breaks import CODE, wrap
 from etcd_component.shared.io.printable import printable, printable_message
 
-_CODE: Final = re.compile(r"`[^`]*`")
 _TO_COPY: Final = re.compile(r" --\w| && |: \{|\$\(|\betcd-(cluster|node) |\bpulumi ")
 """Signs of a command or a line of YAML, which a line break would spoil."""
 
@@ -51,13 +50,9 @@ def paragraphs(*messages: str, stream: TextIO | None = None) -> None:
 
 def wrapped(line: str, width: int) -> str:
     """A filtered line with a hanging indent. What the reader may copy stays in one piece."""
-    if len(line) <= width or _TO_COPY.search(_CODE.sub("", line)):
+    if len(line) <= width or _TO_COPY.search(CODE.sub("", line)):
         return line
-    indent = " " * (len(line) - len(line.lstrip()) + 2)
-    glued = _CODE.sub(lambda code: code[0].replace(" ", "\N{NO-BREAK SPACE}"), line)
-    return textwrap.fill(
-        glued, width, subsequent_indent=indent, break_long_words=False, break_on_hyphens=False
-    ).replace("\N{NO-BREAK SPACE}", " ")
+    return "\n".join(wrap(line, width, indent=len(line) - len(line.lstrip()) + 2))
 
 
 def agrees(question: str) -> bool:

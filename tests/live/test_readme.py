@@ -34,7 +34,7 @@ def test_the_first_screen_and_the_preview_print_the_documented_output(lab, tmp_p
 @pytest.mark.parametrize(
     "without",
     [
-        pytest.param(documented.WITH_SCREENS, id="most", marks=pytest.mark.core),
+        pytest.param(documented.SLOW_TASKS, id="most", marks=pytest.mark.core),
         pytest.param((), id="all", marks=pytest.mark.slow),
     ],
 )

@@ -38,7 +38,8 @@ def steps_without_repeats(steps: Sequence[Step], report: Report) -> Iterator[Ste
     """Merge the steps that mend the same failed login on several machines."""
     of_logins = [s for row in report.rows if row.ssh_failure for s in row.ssh_failure.remedy.steps]
     alike = [each for each in steps if isinstance(each, Manual) and each in of_logins]
-    shared = merged(MachineFailure("", host_in(e.words, hosts_of(report)), e.words) for e in alike)
+    hosts = hosts_of(report)
+    shared = merged(MachineFailure("", host_in(e.words, hosts), e.words) for e in alike)
     likewise = {each.words: each.likewise for each in shared}
     for step in steps:
         if not (isinstance(step, Manual) and step in alike):

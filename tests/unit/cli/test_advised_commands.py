@@ -24,7 +24,7 @@ __all__ = ["plain_certificates"]
 
 
 def reworded(text):
-    with advised_commands.like("acme/test", asks_sudo=True):
+    with advised_commands.with_arguments("acme/test", asks_sudo=True):
         once = advised_commands.reworded(text)
         assert advised_commands.reworded(once) == once
     return once
