@@ -78,7 +78,8 @@ def is_from_root(found: Found) -> bool:
 def _is_scratch(found: Found) -> bool:
     """Whether it is the temporary etcd with which a backup or a restore opens a copy of data."""
     words = _words(found.pid, "cmdline")
-    if found.unit or not words or paths.SOFTWARE not in Path(words[0]).parents:
+    own = (paths.Paths(cluster).current / "bin" / "etcd" for cluster in paths.clusters())
+    if found.unit or not words or Path(words[0]) not in own:
         return False
     flags = settings.of_process(words[1:], {})
     urls = (flags.get(f"listen-{port}-urls", "") for port in ("client", "peer"))

@@ -190,6 +190,7 @@ def install(machine, proc):
 @pytest.fixture
 def scratch(machine, monkeypatch):
     """The command line of the etcd that verifies a backup, or edits restored data."""
+    machine.write(machine.paths.claim, "owner=abc\nname=etcd-2\n")
     start = Mock()
     monkeypatch.setattr(scratch_etcd.subprocess, "Popen", start)
     monkeypatch.setattr(scratch_etcd, "user", Mock())
@@ -214,6 +215,12 @@ def test_an_etcd_that_only_resembles_our_scratch_etcd_is_a_member(proc, scratch)
     public = ("--listen-client-urls", "http://127.0.0.1:2379,http://10.0.0.1:2379")
     proc.add(73, program, *words, *public, cgroup="/user.slice")
     assert [each.pid for each in discover.configured()] == [70, 71, 72, 73]
+
+
+@pytest.mark.parametrize("program", ["etcd", "bin/etcd", "versions/3.6.14/bin/etcd"])
+def test_a_local_etcd_of_others_beside_our_programs_is_a_member(proc, scratch, program):
+    proc.add(70, str(processes.paths.SOFTWARE / program), *scratch[1:], cgroup="/user.slice")
+    assert [each.pid for each in discover.configured()] == [70]
 
 
 @pytest.mark.parametrize("word", ["--version", "-version", "--help", "-h"])
