@@ -37,13 +37,14 @@ class DirectoryStore:
     def files(self) -> dict[str, int]:
         """All complete files; none where there is no directory yet."""
         self._require_disk()
+        sizes = {}
         with failing(self.directory, "cannot be read"), contextlib.suppress(FileNotFoundError):
-            return {
-                entry.name: entry.stat(follow_symlinks=False).st_size
-                for entry in os.scandir(self.directory)
-                if entry.is_file(follow_symlinks=False) and not entry.name.endswith(_PART)
-            }
-        return {}
+            for entry in os.scandir(self.directory):
+                # A timer may prune the file meanwhile.
+                with contextlib.suppress(FileNotFoundError):
+                    if entry.is_file(follow_symlinks=False) and not entry.name.endswith(_PART):
+                        sizes[entry.name] = entry.stat(follow_symlinks=False).st_size
+        return sizes
 
     def put(self, name: str, source: Path) -> None:
         """By way of a temporary file, so that an interrupted copy is not taken for a backup."""

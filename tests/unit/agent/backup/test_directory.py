@@ -6,6 +6,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from etcd_component.agent.backup import directory_store
 from etcd_component.agent.backup.targets import open_store
 from etcd_component.shared.backups.stores import AlreadyThere, StoreError
 from etcd_component.shared.backups.storing import Target
@@ -43,6 +44,18 @@ def test_a_disk_that_fails_keeps_no_backup(store, source, monkeypatch):
     with pytest.raises(StoreError, match="does not take the backup: I/O error"):
         store.put("one", source)
     assert not any(store.directory.iterdir())
+
+
+@pytest.mark.parametrize("pruned", ["one", "two"])
+def test_a_file_that_is_pruned_during_a_listing_hides_no_other(store, source, monkeypatch, pruned):
+    sizes = {"one": 5, "two": 5}
+    for name in sizes:
+        store.put(name, source)
+    entries = list(os.scandir(store.directory))
+    store.remove(pruned)
+    del sizes[pruned]
+    monkeypatch.setattr(directory_store, "os", Mock(scandir=lambda _: entries))
+    assert store.files() == sizes
 
 
 def test_a_missing_file_gives_no_copy(store, tmp_path):
