@@ -355,6 +355,9 @@ class BackupJob:
         instance, settings = self._instance, self._settings
         snapshot, stored = self._snapshot, self._stored
         doing("taking a snapshot")
+        # Names count seconds, and this run may have waited for the timer's backup.
+        if any(known.newest == int(time.time()) for known in self._record.targets.values()):
+            local_copy.await_new_name()
         taken = int(time.time())
         origin = self._save(snapshot)
         programs = instance.paths.current / "bin"

@@ -679,6 +679,14 @@ def test_a_further_voter_without_a_target_on_its_disks_says_so(member, capsys):
     assert not member.machine.paths.backup_record.exists()
 
 
+def test_a_backup_in_the_same_second_as_the_timers_gets_another_name(member, monkeypatch):
+    monkeypatch.setattr("time.sleep", lambda seconds: setattr(member, "now", member.now + seconds))
+    member.run()
+    member.now += 0.5
+    member.run(scheduled=False)
+    assert [each.name.taken for each in member.stores["one"].listing.backups] == [NOW, NOW + 1]
+
+
 def test_a_further_backup_gets_another_name_than_the_first(member, local, tmp_path, monkeypatch):
     def sleep(seconds):
         member.now += seconds
