@@ -14,9 +14,12 @@ _WIDTH = 118
 _ON_A_BUSY_MACHINE = (
     r"\[\d+ s\] ",
     r"etcd(-\d)?: (waiting|waits for|has \d+ of \d+ MiB|received \d+ of|\d+ entries behind)",
+    r"waiting for another etcd-node",  # `backup` has met a run of the timer.
+    r"etcd-\d: fetched [\d.]+ ",
     r"etcd-\d: +- etcd-\d at ",
     r"etcd(-\d)?: .*; trying again in",
     r"warning: .*(for a synchronous write|a round trip takes)",
+    r"warning: etcd-\d: (the probe \w+ has no result|etcd's quota is \d+ MiB, but only)",
 )
 _LEFT_OUT = re.compile("|".join(_ON_A_BUSY_MACHINE))
 _VARYING = {

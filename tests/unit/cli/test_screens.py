@@ -74,6 +74,19 @@ def test_the_first_clause_is_the_edit_and_no_side_effect(name, action):
     assert action in re.split("[.;] ", messages(SCREENS[name])[1])[0]
 
 
+@pytest.mark.parametrize(
+    "line",
+    [
+        "waiting for another etcd-node that runs on this machine",
+        "etcd-2: fetched 11.5 of 23.0 MB",
+        "warning: etcd-2: the probe clock has no result (see above).",
+        "warning: etcd-2: etcd's quota is 8192 MiB, but only 7000 MiB are free for /data/etcd",
+    ],
+)
+def test_what_depends_on_a_timer_or_on_the_host_is_left_out(line):
+    assert golden.masked(f"{line}\nDone.\n", "10.1.1", "/a") == "Done.\n"
+
+
 def test_a_busy_machine_in_another_lab_gives_the_same_screen():
     calm = "etcd-1: at 10.1.1.10 in 3 s\netcd-2: runs\n\nDone.\n"
     busy = (
