@@ -72,7 +72,7 @@ def test_two_machines_get_each_others_address(nodes, project, tmp_path):
         for outcome in stack.status(), stack.preflight(), stack.preview(check=False), relogin:
             assert f"{second} port 22 answers with the host key of etcd-3" in words(outcome)
             assert outcome.status != 0
-            assert "relogin --host-key" not in outcome.text
+            assert not re.search(r"relogin (\S+ )?--host-key", outcome.text)
 
         config = stack.config
         del config["inventory"]["etcd"]["vars"]["etcd_snapshot_count"]
