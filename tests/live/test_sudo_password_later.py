@@ -73,8 +73,11 @@ def test_a_stack_with_the_builtin_transport_is_switched(nodes, project, person):
     stack.edit(etcd_rm_pkg=True, etcd_safeguard=True)
     said = words(up(stack))
     assert all(each in said for each in ADVICE), said
+    named = f"etcd-cluster switch-transport {stack.name} -K"
+    checked = words(stack.preflight())
+    assert named in checked
     for said in (
-        words(stack.preflight()),
+        checked.replace(named, SWITCH),
         typed(stack, "etcd-cluster up -K --yes", status=1),
     ):
         advice, last, _ = said.partition("NOPASSWD")
