@@ -306,6 +306,11 @@ class ClusterPlan:
         """Return the place of a problem that concerns the whole cluster."""
         return f"cluster {self.cluster.name}"
 
+    @property
+    def has_operation(self) -> bool:
+        """Tell whether the update begins an operation, or meets one that is half done."""
+        return bool(self.operations or self.previous.under_way or self.delivery.hold)
+
     def members_to(self, *actions: MemberAction) -> list[MemberPlan]:
         """Return the members that have one of these actions."""
         return [each for each in self.members.values() if each.action in actions]

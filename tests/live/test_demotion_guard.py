@@ -52,7 +52,7 @@ def test_a_program_cannot_drop_a_cluster_with_a_live_scope(own_program, connect)
         assert deleted in words(refused)
         assert "Traceback" not in refused.text
         stack.environment["DECLARED"] = "late"
-        assert "has the same primary" in words(stack.up())
+        assert "has a primary, according to" in words(stack.up())
 
 
 def test_only_new_edits_are_refused(nodes, project, connect):

@@ -95,10 +95,10 @@ def test_an_update_of_a_yaml_program_compares_the_primaries(nodes, project, stac
     subprocess.run(["pulumi", "install"], cwd=directory, env=project.environment, check=True)
     stack.pulumi("stack", "init", stack.name)
     stack.pulumi("config", "set", "address", nodes.address(0))
-    assert "the same primary" not in stack.up().text
+    assert "PostgreSQL cluster" not in stack.up().text
     access = EtcdctlClient(stack.client_environment(), etcdctl).access()
     with live_scopes(access, 100):
-        assert "100 PostgreSQL clusters have the same primary and timeline" in stack.up().text
+        assert "100 PostgreSQL clusters have a primary, according to" in stack.up().text
 
 
 def add_a_cluster_with_outputs_as_inputs(stack, address):

@@ -183,6 +183,8 @@ class Deliveries:
         def run_and_report() -> None:
             with self._warning_of_crash():
                 procedure.run()
+            if procedure.deployer.has_acted:
+                run.current().has_acted = True
             self._report(procedure)
 
         pool = ThreadPoolExecutor(1)
@@ -205,6 +207,7 @@ class Deliveries:
         try:
             yield
         except Exception as error:  # noqa: BLE001 - a client's server must not fail an update
+            run.current().has_acted = True
             self._warn_undelivered(f"the delivery has met an {crashes.described(error)}")
 
     def _warn_undelivered(self, reason: str) -> None:

@@ -12,6 +12,7 @@ from etcd_component.plan.delivery.verification import Successor
 from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.delivery.deployer import ClientOnServer, Deployer, Payload
+from etcd_component.resources.engine import run
 from etcd_component.resources.messages import display
 from etcd_component.shared.protocol.delivery import DeliveryReport
 from etcd_component.status.collect import visit
@@ -35,6 +36,7 @@ def mend(
         accepted = tuple(each.scope.prefix for each in patronis)
     deployer = Deployer(visit.visit, lambda: seen.reading, accepted, payloads)
     display.progress(f"Mending the login of Patroni on {_addresses(places)}")
+    run.current().has_acted = True
     deployer.deliver(_only_to(places, each) for each in payloads)
     done = {"delivered the files of the last update to": deployer.written}
     done["reloaded Patroni on"] = deployer.reloaded

@@ -61,6 +61,8 @@ class EngineRun:
     """Each says at the end what has become of one cluster's scopes, and whether it warns."""
     commands: set[str] = field(default_factory=set)
     """The names of the steps with scripts that were registered."""
+    has_acted: bool = False
+    """Whether a step, a leader transfer or a delivery may have changed a machine so far."""
     will_run: dict[Login, list[Callable[[], pulumi.Output[bool]]]] = field(default_factory=dict)
     """For each Command of a login, a function that says whether the update runs it."""
     has_prerequisites: bool = False
@@ -95,6 +97,15 @@ class EngineRun:
         with tempfile.TemporaryDirectory(prefix=prefix) as directory:
             self.clean_ups.append(partial(shutil.rmtree, directory, ignore_errors=True))
             yield Path(directory)
+
+    def has_touched(self, plan: ClusterPlan) -> bool:
+        """Return whether this update may concern a cluster's clients. Ask after its delivery.
+
+        Pulumi tells a program of no deletion, so each one that is due counts.
+        """
+        deletable = {e.name for e in self.previous.deletions if e.cluster == plan.cluster.name}
+        deletes = deletable - self.commands or plan.deletes_instances or self.invoked.line.replaced
+        return bool(self.has_acted or self.failed or deletes or plan.has_operation)
 
     def declare(self, name: str) -> None:
         """Note a cluster. Raises RunError for a second one of that name, whatever its parent."""

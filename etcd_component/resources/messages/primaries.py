@@ -1,6 +1,7 @@
 """The closing lines of an update on what has happened to PostgreSQL.
 
 It compares after the deletions, because those remove users and members. No resource waits for it.
+An update that has touched nothing reads the keys once, and waits for no renewal.
 """
 
 import asyncio
@@ -56,7 +57,8 @@ def report(
         is_package = pulumi.runtime.get_root_resource() is None
 
         def compare() -> tuple[str, bool]:
-            text, is_warning = _compare(before, updated)
+            waits = bool(known[0]) or current.has_touched(plan)
+            text, is_warning = _compare(before, updated, waits=waits)
             if is_package and not is_warning and _deletes_later(plan):
                 text = unproven(updated.name, "users and members are removed after its last look")
             lines = text, protection(plan, before, joined, time.time())
@@ -101,12 +103,11 @@ def _comparing_afterwards(current: run.EngineRun) -> Iterator[None]:
             display.summary(text, is_warning=is_warning)
 
 
-def _compare(before: ScopesReading, cluster: DesiredCluster) -> tuple[str, bool]:
+def _compare(before: ScopesReading, cluster: DesiredCluster, *, waits: bool) -> tuple[str, bool]:
     try:
         with scopes.ScopeReader(cluster, {}) as reader:
-            after, stopped = renewals.awaited(
-                partial(reader.read, [each.prefix for each in before.scopes]), before
-            )
+            read = partial(reader.read, [each.prefix for each in before.scopes])
+            after, stopped = renewals.awaited(read, before) if waits else (read(), None)
     except Exception as error:  # noqa: BLE001 - a report must not fail a finished update
         after, stopped = ScopesReading(error=crashes.described(error)), set()
     return compared(cluster.name, before, after, stopped)

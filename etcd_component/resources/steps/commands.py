@@ -158,14 +158,15 @@ class Machine:
             self._require_proof(
                 command, name, shown=isinstance(stdin, str), deferred=bool(deferred)
             )
-            if self._is_held:
-                command.stdout.apply(partial(self._hold_after, name))
+            command.stdout.apply(partial(self._note_run, name))
         return command
 
-    def _hold_after(self, name: str, stdout: str | None) -> None:
-        """Keep the connection that a step has opened, because the machine was booting at first."""
+    def _note_run(self, name: str, stdout: str | None) -> None:
         if stdout and rerun_triggers.is_new_output(name, stdout):
-            self._hold(None)
+            run.current().has_acted = True
+            if self._is_held:
+                # The step has opened the connection if the machine was booting at first.
+                self._hold(None)
 
     def _require_proof(
         self, command: StepCommand, name: str, *, shown: bool, deferred: bool

@@ -85,6 +85,7 @@ async def _place_and_report(
     try:
         leader = await asyncio.to_thread(_place, cluster, voters, owner, logins)
     except (InspectionError, OSError) as error:
+        run.current().has_acted = True
         warning = Text(
             "cluster {name}: the leadership was not handed to zone {zone} ({reason}). {fix}",
             name=cluster.name,
@@ -95,6 +96,7 @@ async def _place_and_report(
         display.warn(render(warning, cluster.terms))
     else:
         if leader:
+            run.current().has_acted = True
             display.summary(f"Cluster {cluster.name}: {leader} in zone {zone} took over as leader.")
 
 

@@ -15,23 +15,25 @@ _MOST = 8
 """A message names so many scopes, and counts the others."""
 _ADVICE = "Run `etcd-cluster status`."
 _SAME, _SAME_PRIMARY = "the same primary and timeline as before", "the same primary as before"
+_BY_KEYS = "a primary, according to Patroni's keys"
 
 
 def compared(
-    cluster: str, before: ScopesReading, after: ScopesReading, stopped: Collection[str]
+    cluster: str, before: ScopesReading, after: ScopesReading, stopped: Collection[str] | None
 ) -> tuple[str, bool]:
     """Return the closing words of an update, and whether they are a warning.
 
-    `stopped` are the prefixes of the scopes whose leader no longer renews its key.
+    `stopped` are the prefixes of the scopes whose leader no longer renews its key. It is None if
+    the update has not waited for renewals, so that only the age of a lease can show that.
     """
     if after.error or after.is_stale:
         return unproven(cluster, after.error or "etcd has no quorum"), True
-    troubles, changes, news, same = [], [], [], dict.fromkeys((_SAME, _SAME_PRIMARY), 0)
+    troubles, changes, news, same = [], [], [], dict.fromkeys((_SAME, _SAME_PRIMARY, _BY_KEYS), 0)
     for old in (each for each in before.scopes if each.servers):
         new = after.scope(old.prefix) or Scope(old.prefix)
         if before.is_stale and not new.leading:
             troubles.append(f"PostgreSQL cluster {old.name} has no leader.")
-        elif trouble := _trouble(old, new, has_stopped=old.prefix in stopped):
+        elif trouble := _trouble(old, new, stopped):
             troubles.append(f"PostgreSQL cluster {old.name} {trouble}.")
         elif before.is_stale:
             unknown = "which one it had before is unknown"
@@ -40,6 +42,8 @@ def compared(
             news.append(f"PostgreSQL cluster {old.name} has a primary again, {new.leader}.")
         elif change := _change(old, new):
             changes.append(f"PostgreSQL cluster {old.name} {change}.")
+        elif stopped is None:
+            same[_BY_KEYS] += 1
         else:
             same[_SAME if _timeline(old) and _timeline(new) else _SAME_PRIMARY] += 1
     # The keys do not tell a switchover by hand from a failover that the update has caused.
@@ -99,7 +103,12 @@ def _has_primary(scope: Scope) -> bool:
     return leader.is_running and (leader.is_primary or leader.role == "standby_leader")
 
 
-def _trouble(old: Scope, new: Scope, *, has_stopped: bool) -> str:
+def _trouble(old: Scope, new: Scope, stopped: Collection[str] | None) -> str:
+    if stopped is None:
+        has_stopped, when = bool(new.leading and new.is_silent(new.leading)), "in time"
+    else:
+        has_stopped = old.prefix in stopped
+        when = "since the last change, so the update could not tell"
     # Only a member that has seen the pause keeps its PostgreSQL as it is.
     leader = new.leading or old.leading
     if new.is_paused and leader and leader.is_paused and (has_stopped or not new.leading):
@@ -111,10 +120,7 @@ def _trouble(old: Scope, new: Scope, *, has_stopped: bool) -> str:
     if not new.leading:
         return f"has lost its leader {old.leader}" if old.leading else "still has no leader"
     if has_stopped:
-        return (
-            f"may have lost its primary: {new.leader} has not renewed the leader's key since the"
-            " last change, so the update could not tell"
-        )
+        return f"may have lost its primary: {new.leader} has not renewed the leader's key {when}"
     return "" if _has_primary(new) else f"has the leader {new.leader}, which is no running primary"
 
 

@@ -45,6 +45,25 @@ def test_each_outcome_has_its_sentence(old, new, words, warns):
 
 
 @pytest.mark.parametrize(
+    ("old", "new", "words", "warns"),
+    [
+        (scope(), scope(lease_age=13), "has a primary, according to Patroni's keys.", False),
+        (scope(), scope(lease_age=14), "a has not renewed the leader's key in time.", True),
+        (scope(), scope(lease_age=14, is_paused=True), "`patronictl resume` only when", True),
+        (scope(""), scope(""), "still has no leader", True),
+        (scope(), scope(""), "has lost its leader a", True),
+        (scope(), scope(is_running=False), "no running primary", True),
+        (scope(), scope("b"), "has changed its primary from a to b", True),
+    ],
+)
+def test_without_the_wait_only_the_keys_are_reported(old, new, words, warns):
+    text, is_warning = compared("etcd", ScopesReading((old,)), ScopesReading((new,)), None)
+    assert words in text
+    assert "same primary" not in text
+    assert is_warning == warns
+
+
+@pytest.mark.parametrize(
     "after", [ScopesReading(error="no answer"), ScopesReading((scope(),), is_stale=True)]
 )
 def test_unconfirmed_keys_are_not_compared(after):

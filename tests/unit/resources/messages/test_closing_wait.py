@@ -1,0 +1,122 @@
+"""An update waits for the renewal of leader keys unless it has touched nothing."""
+
+from concurrent.futures import Future
+from contextlib import nullcontext
+from dataclasses import replace
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+
+from etcd_component.resources.delivery import after_steps
+from etcd_component.resources.engine import run
+from etcd_component.resources.messages import primaries
+from etcd_component.resources.steps import leader_zone
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.ssh.errors import InspectionError
+from etcd_component.state.last_update import parse
+from tests.unit.helpers.clients.simulated_servers import MAIN, PRIMARY, REPLICA, World
+from tests.unit.helpers.program.recording import cluster, record, recorded
+from tests.unit.helpers.state.exported import export
+
+MODEL = cluster(1, clients=(replace(MAIN, password="old"),))
+
+
+@pytest.fixture
+def world():
+    world = World()
+    for machine in world.machines.values():
+        machine.certificate = recorded(MODEL).outputs["etcd"]["clients"]["main"]["cert"]
+    world.read = Mock(wraps=world.read)
+    return world
+
+
+@pytest.fixture
+def waits(world, monkeypatch):
+    def update(model=MODEL, former=MODEL, *, ran="", prepare=lambda _: None):
+        before = parse(export(recorded(former), revealed=True))
+        state = {name: {"stdout": each.stdout} for name, each in before.commands.items()}
+        if ran:
+            state[ran]["stdout"] = f"again\n{state[ran]['stdout']}"
+        managers, reading = [], Future()
+        reading.set_result(World().read())
+        sdk = SimpleNamespace(is_mocked=lambda: False, around_deletions=managers.append)
+        for module in (after_steps, leader_zone, primaries):
+            monkeypatch.setattr(module, "sdk", sdk)
+        monkeypatch.setattr(after_steps, "Site", lambda *_: world.site)
+        monkeypatch.setattr(primaries.scopes, "ScopeReader", lambda *_: nullcontext(reader))
+        reader = SimpleNamespace(read=lambda _: world.read())
+        awaited = Mock(return_value=(reading.result(), set()))
+        monkeypatch.setattr(primaries.renewals, "awaited", awaited)
+
+        def program():
+            run.current().scopes["etcd"] = reading
+            prepare(run.current())
+
+        record(model, before=before, state=state, program=program)
+        with managers[-1]():
+            pass
+        return awaited.called
+
+    return update
+
+
+def test_an_untouched_update_visits_each_server_and_reads_the_keys_once(world, waits):
+    assert not waits()
+    assert sorted(world.visits) == [PRIMARY, REPLICA]
+    assert world.read.call_count == 1
+
+
+@pytest.mark.parametrize("step", ["etcd-1-node", "etcd-1-rollout", "etcd-access"])
+def test_it_waits_after_a_step_that_no_edit_explains(waits, step):
+    assert waits(ran=step)
+
+
+@pytest.mark.parametrize(
+    "fault", [{"certificate": "former"}, {"loaded": ("main", "former")}, {"is_down": True}]
+)
+def test_it_waits_after_a_visit_that_may_have_changed_a_server(world, waits, fault):
+    vars(world.machines[REPLICA]).update(fault)
+    assert waits()
+
+
+def test_it_waits_after_a_crash_of_the_delivery(world, waits):
+    world.visit = lambda *_: 1 / 0
+    assert waits()
+
+
+def test_it_waits_after_a_repair(waits):
+    assert waits(replace(MODEL, instances=(replace(MODEL.instances[0], repair=1),)))
+
+
+def test_it_waits_after_a_deletion(waits):
+    def add(current):
+        deletion = replace(current.previous.deletions[0], name="etcd-1-former")
+        current.previous = replace(current.previous, deletions=(deletion,))
+
+    assert waits(prepare=add)
+
+
+def test_it_waits_while_an_operation_is_half_done(waits):
+    def interrupt(current):
+        clusters = current.previous.clusters
+        clusters["etcd"] = replace(clusters["etcd"], under_way=frozenset({Operation.RESTART}))
+
+    assert waits(prepare=interrupt)
+
+
+def test_it_waits_after_a_failed_step(waits):
+    assert waits(prepare=lambda current: current.failed.append("etcd-1-rollout"))
+
+
+def test_it_waits_after_a_replacement(waits, monkeypatch):
+    monkeypatch.setenv("PULUMI_OPTION_REPLACE", "urn")
+    assert waits()
+
+
+@pytest.mark.parametrize("outcome", ["", "etcd-1", InspectionError("no answer")])
+def test_it_waits_if_the_leader_of_etcd_may_have_moved(waits, monkeypatch, outcome):
+    (instance,), settings = MODEL.instances, replace(MODEL.settings, leader_zone="a")
+    zoned = replace(MODEL, settings=settings, instances=(replace(instance, zone="a"),))
+    monkeypatch.setattr(leader_zone, "_place", Mock(side_effect=[outcome]))
+    assert waits(zoned, zoned) == bool(outcome)
