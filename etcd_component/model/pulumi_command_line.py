@@ -88,6 +88,12 @@ class PulumiCommandLine:
         return self.is_update and not self.values("target", "target-replace", "exclude")
 
     @property
+    def is_confirmed_update(self) -> bool:
+        """Whether an update follows its preview without a question, and may change things."""
+        is_confirmed = self.is_on("yes") or self.is_on("y")
+        return self.command in {"up", "update"} and is_confirmed and not self.limits_changes
+
+    @property
     def limits_changes(self) -> bool:
         """Whether Pulumi promises that the update changes only what a plan shows, or nothing."""
         has_plan = self.value("plan") or self.value("save-plan") or self.is_on("strict")

@@ -5,6 +5,7 @@ import time
 from contextlib import ExitStack
 
 from dev.clients.bystander import without_resets
+from dev.nodes.inspection import logins
 from etcd_component.advice.database_servers import (
     FIND_CONFIGURATION,
     show,
@@ -12,7 +13,7 @@ from etcd_component.advice.database_servers import (
     show_trusted,
 )
 from tests.live.certificates import with_copied_files
-from tests.live.patroni_operator import Operator
+from tests.live.patroni_operator import UNTOUCHED, WITHOUT_WAIT, Operator
 from tests.live.patroni_pair import KEY
 from tests.live.status import read_status
 
@@ -21,6 +22,7 @@ HAND_WORK = re.compile(
     re.IGNORECASE,
 )
 _FILES = "find -L /etc/patroni /pg/cert -type f -printf '%p %i %T@\\n' | sort"
+_CACHE = "stat -c '%i %y' /run/etcd-client/bytecode"
 _OUTDATE = (
     "sed -i --follow-symlinks 's/^  password: .*/  password: outdated/' /etc/patroni/*.yml"
     " && systemctl reload patroni"
@@ -89,6 +91,7 @@ class Story(Operator):
         self._raise("cert_generation")
         self.update()
         assert self.read(show_certificate("serial")) != serial
+        assert UNTOUCHED in self.output
 
     def load_outdated_password(self, *members):
         """Do what a playbook with an old variable does. Patroni goes on with its token."""
@@ -124,6 +127,18 @@ class Story(Operator):
         files = self.pair.run_on_both(_FILES)
         self.update()
         assert self.pair.run_on_both(_FILES) == files
+
+    def assert_idle(self, update):
+        """Run an update that must wait for nothing, log in once, and compile no guest."""
+
+        def counts():
+            return [len(logins(self.pair.lab, number)) for number in self.pair.numbers]
+
+        before, caches = counts(), self.pair.run_on_both(_CACHE)
+        output = update()
+        assert WITHOUT_WAIT in output, output
+        assert counts() == [each + 1 for each in before]
+        assert self.pair.run_on_both(_CACHE) == caches
 
     def findings(self):
         """Return what the status says of the clients' servers."""

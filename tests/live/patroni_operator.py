@@ -17,6 +17,7 @@ from tests.live.runs import assert_refused
 
 DEMOTES = "Patroni demotes its primary in scope main"
 UNTOUCHED = "1 PostgreSQL cluster has the same primary and timeline as before"
+WITHOUT_WAIT = "1 PostgreSQL cluster has a primary, according to Patroni's keys"
 
 
 class Operator:

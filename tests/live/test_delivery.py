@@ -44,6 +44,7 @@ def change_everything(story):
     story.replace_member(2)
     story.replace_member(3)
     story.change_nothing()
+    story.assert_idle(lambda: story.stack.action("up", "--yes"))
     assert story.findings() == []
     story.pair.restart_in_a_pause()
 

@@ -34,10 +34,11 @@ def test_a_rotation_waits_for_an_overwritten_server(pair, project, connect, tmp_
         story.update(etcd_ca_trusted=[1, 2], etcd_ca_signing=1)
         overwrite(ca)
         assert f"Patroni on {second} lacks the new CA" in refusal(story, etcd_ca_signing=2)
-        output = stack.action("up", "--yes")
+        output = stack.preview().text
         print(output)
         assert f"{second} gets the files of pg-main again" in " ".join(output.split())
         assert f"{first} gets" not in output
+        assert f"delivered its files to {second}." in " ".join(stack.action("up", "--yes").split())
         assert story.read(show_trusted()).count("Subject:") == 2
         story.update(etcd_ca_signing=2)
 

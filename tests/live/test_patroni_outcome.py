@@ -8,7 +8,16 @@ from dev.clients.patroni import SHORT_TIMES
 from dev.nodes.inspection import FIRST
 from dev.nodes.login_faults import no_forwarding
 from dev.nodes.network_faults import DROP, PROHIBIT, REJECT
-from tests.live.patroni_pair import CLIENTS, pair, start_cluster_and_pair
+from etcd_component.advice.database_servers import show
+from tests.live.delivery_story import Story
+from tests.live.patroni_pair import (
+    CLIENTS,
+    KEY,
+    pair,
+    same_primary,
+    start_cluster_and_pair,
+    start_with_hosts,
+)
 
 __all__ = ["pair"]
 
@@ -41,6 +50,28 @@ def test_the_closing_words_tell_a_kept_primary_from_one_that_was_cut_off(project
     said = words(stack.up())
     assert f"main may have lost its primary: {leader} has not renewed" in said
     assert SAME not in said
+
+
+def test_only_an_update_that_has_touched_something_waits(project, pair, connect, tmp_path):
+    stack = start_with_hosts(project, pair)
+    story = Story(stack, pair, connect, tmp_path)
+    with same_primary(pair):
+        pair.run_on_both(f"echo edited >>{story.read(show('cacert'))}")
+        assert SAME in story.up()
+        story.assert_idle(lambda: stack.action("up", "--yes"))
+        story.assert_idle(lambda: stack.pulumi("up", "--yes", "--refresh").text)
+        assert SAME in story.up(etcd_repair=1)
+        stack.write(stack.config | {"sshTransport": "openssh"})
+        stack.action("switch-transport")
+        story.up()
+        sessions = "ss -Ht state established sport = :22"
+        pair.wait_until(lambda: not any(pair.run_on_both(sessions)), "logout", 120)
+        story.assert_idle(story.up)
+
+    pair.patronictl("pause", "--wait")
+    pair.run_on(pair.leader, "systemctl stop patroni")
+    connect(stack)("del", KEY)
+    assert "PostgreSQL cluster main still has no leader" in words(stack.up())
 
 
 def test_a_confirmed_destroy_ends_with_the_loss_of_the_primary(project, pair, tmp_path):

@@ -28,7 +28,7 @@ def in_terminal(words: Sequence[str], read_error: Reader | None = None) -> Pulum
 
 
 def with_events(
-    words: Sequence[str], read_event: Reader, read_error: Reader, *, update_follows: bool = False
+    words: Sequence[str], read_event: Reader, read_error: Reader, *, update_follows: str = ""
 ) -> PulumiExit:
     """Run `pulumi`, and pass on each line of its events and errors. Raises ReportedError.
 
@@ -41,7 +41,7 @@ def with_events(
         "PULUMI_SKIP_CONFIRMATIONS": "false",
         summary_mark.VARIABLE: summary_mark.ALL_MARKS,
         summary_mark.STEPS_VARIABLE: "1",
-        summary_mark.UPDATE_FOLLOWS: "1" if update_follows else "",
+        summary_mark.UPDATE_FOLLOWS: update_follows,
     }
     return _run(words, read_event, read_error, **variables)
 

@@ -13,6 +13,7 @@ from etcd_component.cli.engine.report import ProgressReport
 from etcd_component.cli.engine.screen import Screen
 from etcd_component.cli.prompts import dialog, passphrase
 from etcd_component.inventory import stack_file
+from etcd_component.model import summary_mark
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.pulumi_command_line import PulumiCommandLine
 from etcd_component.state import backend
@@ -99,6 +100,9 @@ def _reported(
     command: str, stack: str, options: Sequence[str], question: str, **flags: bool
 ) -> int:
     screen = Screen()
+    skips = os.environ.get("PULUMI_SKIP_CONFIRMATIONS", "").lower() in {"1", "true"}
+    is_confirmed = flags.get("yes") or skips
+    follows = summary_mark.CONFIRMED if is_confirmed else "1"
 
     def run(*words: str, is_preview: bool) -> process.PulumiExit:
         activity = f"{'Previewing' if is_preview else _ACTIVITIES[command]} the stack {stack}"
@@ -110,7 +114,7 @@ def _reported(
                 [*words, "--stack", stack],
                 report.read_event,
                 report.read_error,
-                update_follows=is_preview and command == "up",
+                update_follows=follows if is_preview and command == "up" else "",
             )
         with contextlib.suppress(OSError):  # Nobody reads any more; the exit status counts.
             with_diff = bool(flags.get("diff") and (is_preview or flags.get("skip_preview")))
@@ -120,8 +124,6 @@ def _reported(
     if command == "preview":
         return run(command, *options, is_preview=True).status
     if not flags.get("skip_preview"):
-        skips = os.environ.get("PULUMI_SKIP_CONFIRMATIONS", "").lower() in {"1", "true"}
-        is_confirmed = flags.get("yes") or skips
         if not (is_confirmed or _is_interactive()):
             # Pulumi refuses this, with an exit status that depends on its version.
             return run(command, *options, is_preview=False).status

@@ -30,6 +30,7 @@ from etcd_component.resources.messages import display, primaries
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.held_access import HeldAccess
 from etcd_component.shared.io import crashes
+from etcd_component.shared.io.parallel import MOST_AT_ONCE
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.status.collect import scopes, visit
 
@@ -68,6 +69,9 @@ class Deliveries:
             if plan.hold:
                 self.left = self.left.apply(lambda _: cast("Any", pulumi.UNKNOWN))
         elif (plan.clients or plan.hold) and not sdk.is_mocked():
+            # A silent server could delay the logins of an operation through the same bastion.
+            if run.keeps_connections() and not context.plan.has_operation:
+                self._later.append(asyncio.ensure_future(self._log_in()))
             left: pulumi.Output[CredentialRotations] = pulumi.Output.from_input(self._deliver())
             self.done = left.apply(lambda _: asyncio.gather(*self._later))
             if plan.hold:
@@ -83,6 +87,14 @@ class Deliveries:
             return str(rotation.passwords[0] if rotation and rotation.passwords else known[0])
 
         return pulumi.Output.all(declared, self.left).apply(choose)
+
+    async def _log_in(self) -> None:
+        """Open the first shared connections while Pulumi compares the steps with its state."""
+        deliveries = await self._servers()
+        logins = dict.fromkeys(each.login for d in deliveries.values() for each in d.servers)
+        for login in [*logins][:MOST_AT_ONCE]:
+            if login.uses_openssh and not (login.obstacle or login.lacks_host_key):
+                run.current().connections.hold(login)
 
     async def _deliver(self) -> CredentialRotations:
         line = run.current().invoked.line

@@ -1,6 +1,7 @@
 """A review plans an update, asks the machines, runs the checks and shows what changes."""
 
 import asyncio
+import os
 from collections.abc import Callable, Iterator, Sequence, Set
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -11,7 +12,7 @@ from typing import Any, Protocol, Self
 import pulumi
 
 from etcd_component.inventory import Configuration
-from etcd_component.model import Cluster
+from etcd_component.model import Cluster, summary_mark
 from etcd_component.observe import edit
 from etcd_component.observe.clients import known_members, scopes
 from etcd_component.observe.clients.client_servers import PreviewLook
@@ -132,8 +133,13 @@ class UpdateReview:
         if self._may_connect and self._plan.clusters:
             self._drift = DriftObserver(self.configuration.clusters, self._plan.previous)
             self._run.clean_ups.append(self._drift.clean_up)
-            if self._run.invoked.line.is_whole_update:
+            # An update that follows without a question visits the servers, and reports on them.
+            if self._run.invoked.line.is_whole_update and not self._is_confirmed():
                 self._servers = PreviewLook(self._plan)
+
+    def _is_confirmed(self) -> bool:
+        follows = os.environ.get(summary_mark.UPDATE_FOLLOWS)
+        return follows == summary_mark.CONFIRMED or self._run.invoked.line.is_confirmed_update
 
     def _start_reading_scopes(self) -> None:
         """Read Patroni's scopes for guards and closing words, while resources are registered."""

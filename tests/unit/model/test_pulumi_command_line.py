@@ -64,6 +64,12 @@ def test_flags_that_limit_the_changes(flag):
     assert not parse(f"up -m {flag}").limits_changes
 
 
+def test_which_updates_follow_their_preview_without_a_question():
+    assert all(parse(line).is_confirmed_update for line in ("up --yes", "update -ry"))
+    assert not any(parse(e).is_confirmed_update for e in ("up", "up -y --expect-no-changes"))
+    assert not parse("preview", YES="true").is_confirmed_update
+
+
 def test_a_flag_can_be_switched_off():
     assert parse("up", EXPECT_NO_CHANGES="TRUE").limits_changes
     assert not parse("up --expect-no-changes=false", EXPECT_NO_CHANGES="1").limits_changes
