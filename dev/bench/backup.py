@@ -1,39 +1,36 @@
 """A backup and a restore of a large database, under clients that write."""
 
-import time
+import os
+from functools import partial
 
-from dev.bench.site import Site
-from dev.bench.table import spread, table
+from dev.bench.site import SIZE, Site
+from dev.bench.table import figures_table
+from dev.bench.turns import noted
+from dev.bench.writing import rows_of, under_writes
 from dev.clients.gateway import fill
-from dev.clients.writer import Writer
+from dev.driver.run import Run
 
-_QUIET_SECONDS = 3
+_ROWS = (
+    *rows_of("backup, verified by a restore", "backup"),
+    ("  longest gap before it", "backup idle gap", "ms"),
+    *rows_of("`pulumi up` with a restore", "restore"),
+)
 
 
 def measure_backup(site: Site, mib: int) -> str:
     """Back up and restore a cluster of three with a database of that size; returns a table."""
-    site.fresh(3)
-    site.configure(3, None, etcd_backup=True)
-    site.up()
+    site.fresh(SIZE)
+    # By default, only the timer's first backup of the day would be verified.
+    site.configure(SIZE, etcd_backup={"verify_every": "1s"})
+    site.prepare()
     access = site.access()
+    site.settle()  # The timer's first backup is quicker while the database is empty.
     fill(access, mib)
-    with Writer(access) as writer:
-        time.sleep(_QUIET_SECONDS)
-        start = time.monotonic()
-        site.lab.exec(site.lab.nodes()[0].number, "etcd-node", "backup")
-        end = time.monotonic()
-    figures = {
-        ("backup, verified by a restore", "s"): end - start,
-        ("  longest gap between writes before it", "ms"): 1000 * writer.longest_gap(end=start),
-        ("  longest gap between writes during it", "ms"): 1000 * writer.longest_gap(start, end),
-    }
-    restore = {"etcd_restore": {"from": "latest", "number": 1}}
-    site.configure(3, None, etcd_backup=True, **restore)
-    with Writer(access) as writer:
-        start = time.monotonic()
-        run = site.up()
-        end = time.monotonic()
-    figures["`pulumi up` with a restore", "s"] = run.seconds
-    figures["  longest gap between writes during it", "s"] = writer.longest_gap(start, end)
-    rows = [(name, [spread([value], unit)]) for (name, unit), value in figures.items()]
-    return table([f"three members, {mib} MiB", ""], rows)
+    command = site.lab.exec_command(site.lab.address(0), ["etcd-node", "backup"])
+    start = partial(Run, command, site.directory, os.environ, "")
+    backup = noted(under_writes("backup", site, access, start))
+    site.configure(SIZE)
+    site.prepare()
+    site.configure(SIZE, etcd_restore={"from": "latest", "number": 1})
+    restore = under_writes("restore", site, access, site.start_up, may_lose=True)
+    return figures_table(f"three members, {mib} MiB", _ROWS, {"": [{**backup, **restore}]})

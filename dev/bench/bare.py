@@ -10,10 +10,8 @@ import ipaddress
 import secrets
 import subprocess
 import time
-from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Any
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
@@ -68,12 +66,14 @@ $etcdctl auth enable
 """
 
 
-def put_cluster(site: Site, inventory: Mapping[str, Any]) -> float:
-    """Create all clusters on new machines; return the seconds until RBAC was enabled."""
-    settings = {"inventory": inventory}
-    clusters = load(settings.get, site.stack.project.environment).clusters
+def put_cluster(site: Site, size: int) -> float:
+    """Create a cluster on new machines; return the seconds until RBAC was enabled."""
+    site.fresh(size)
+    settings = {"inventory": site.configure(size)}
+    (cluster,) = load(settings.get, site.stack.project.environment).clusters
+    site.settle()
     start = time.monotonic()
-    scripts = dict(item for cluster in clusters for item in _scripts(cluster).items())
+    scripts = _scripts(cluster)
     with ThreadPoolExecutor(len(scripts)) as pool:
         for result in pool.map(lambda item: _run(site.directory, *item), scripts.items()):
             if result.returncode != 0:

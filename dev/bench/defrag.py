@@ -1,42 +1,26 @@
 """A defragmentation under clients that write; of a large database also under Patroni."""
 
-import sys
-import time
+from functools import partial
 
-from dev.bench.process import Failed, measure
+from dev.bench.process import Failed
 from dev.bench.site import Site
-from dev.bench.table import spread, table
+from dev.bench.table import Figures, figures_table
+from dev.bench.turns import noted
+from dev.bench.writing import rows_of, under_writes
 from dev.clients.gateway import Access, fill
 from dev.clients.patroni import CERTIFICATES, NUMBERS, VIP_CERTIFICATES, LeaderWatch, Pair
-from dev.clients.writer import Writer
 
-ROWS = (
-    ("defragmentation", "defrag", "s"),
-    ("  longest gap between writes", "defrag_gap_ms", "ms"),
-    ("  the same before it", "defrag_quiet_gap_ms", "ms"),
-)
-_QUIET_SECONDS = 1.5
+ROWS = (*rows_of("defragmentation", "defrag"), ("  longest gap before it", "defrag idle gap", "ms"))
 _CLIENTS = {
     "pg-main": {"kind": "patroni", "prefix": "/pg/main/"},
     "vip-main": {"kind": "vip-manager", "prefix": "/pg/main/"},
 }
 
 
-def defragment(site: Site, access: Access) -> dict[str, float]:
+def defragment(site: Site, access: Access) -> Figures:
     """Compact and defragment the running cluster. Raises Failed if a write is lost."""
-    with Writer(access) as writer:
-        time.sleep(_QUIET_SECONDS)
-        start = time.monotonic()
-        run = measure(site.stack.started_action("defrag", "--compact"))
-        end = time.monotonic()
-    print(run.output, file=sys.stderr)
-    if missing := writer.lost():
-        raise Failed(f"the defragmentation lost {len(missing)} acknowledged writes")
-    return {
-        "defrag": run.seconds,
-        "defrag_gap_ms": 1000 * writer.longest_gap(start, end),
-        "defrag_quiet_gap_ms": 1000 * writer.longest_gap(end=start),
-    }
+    start = partial(site.stack.started_action, "defrag", "--compact")
+    return under_writes("defrag", site, access, start)
 
 
 def measure_defrag(site: Site, mib: int) -> str:
@@ -46,7 +30,7 @@ def measure_defrag(site: Site, mib: int) -> str:
     """
     site.fresh(3)
     site.configure(3, None, etcd_clients=_CLIENTS, etcd_backup=False, etcd_defrag=False)
-    site.up()
+    site.prepare()
     access = site.access()
     fill(access, mib)
     fill(access, mib // 4)
@@ -54,7 +38,7 @@ def measure_defrag(site: Site, mib: int) -> str:
     watch = LeaderWatch(pair)
     before = watch.start()
     try:
-        figures = defragment(site, access)
+        figures = noted(defragment(site, access))
     finally:
         watch.stop()
     # PostgreSQL shares the disk, so a poll may get no answer. A demotion restarts it.
@@ -67,12 +51,9 @@ def measure_defrag(site: Site, mib: int) -> str:
     }
     if seen != {(before.name, before.started, before.timeline)}:
         raise Failed(f"Patroni's primary has changed: {seen}\n{pair.journals(100)}")
-    rows = [
-        *((title, [spread([figures[name]], unit)]) for title, name, unit in ROWS),
-        ("Patroni's longest time without etcd", [spread([watch.longest_silence], "s")]),
-        ("failovers", [str(len(seen) - 1)]),
-    ]
-    return table([f"three members, {mib} MiB", ""], rows)
+    rows = (*ROWS, ("Patroni's longest time without etcd", "silence", "s"))
+    run = {**figures, "silence": watch.longest_silence}
+    return figures_table(f"three members, {mib} MiB", rows, {"": [run]})
 
 
 def _start_patroni(site: Site) -> Pair:

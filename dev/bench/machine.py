@@ -1,12 +1,18 @@
-"""Hardware, load and versions, without which the results mean little."""
+"""The machine of a benchmark: its hardware, its versions, and the use of its processors."""
 
 import os
 import platform
 import subprocess
 from pathlib import Path
 
+from dev.lab import Lab
+from dev.lab.releases import RECOMMENDED
 
-def facts(etcd_version: str) -> dict[str, str]:
+# A node sees its own control group as the root. The second path is that of a hybrid hierarchy.
+_USAGE = "cd /sys/fs/cgroup; cat cpu.stat unified/cpu.stat | sed -n 's/^usage_usec //p'"
+
+
+def facts() -> dict[str, str]:
     """Names and values, in the order in which they are printed."""
     last_minute, last_5_minutes, _ = os.getloadavg()
     return {
@@ -15,8 +21,21 @@ def facts(etcd_version: str) -> dict[str, str]:
         "load": f"{last_minute:.1f} (1 min), {last_5_minutes:.1f} (5 min) before",
         "pulumi": _first_line("pulumi", "version"),
         "python": platform.python_version(),
-        "etcd": etcd_version,
+        "etcd": RECOMMENDED,
     }
+
+
+def busy_seconds() -> float:
+    """Return the processor time of the whole machine since its boot."""
+    ticks = map(int, Path("/proc/stat").read_text().split()[1:8])
+    user, nice, system, _idle, _iowait, irq, softirq = ticks
+    return (user + nice + system + irq + softirq) / os.sysconf("SC_CLK_TCK")
+
+
+def nodes_seconds(lab: Lab) -> float:
+    """Return the processor time of all running nodes since their boot."""
+    running = (node.number for node in lab.nodes() if node.running)
+    return sum(int(lab.exec(number, "sh", "-c", _USAGE).stdout) for number in running) / 1e6
 
 
 def _processor() -> str:

@@ -1,13 +1,13 @@
 """The benchmark of what the reading of Patroni's scopes costs the status and a rollout."""
 
 import itertools
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
 
-from dev.bench.members import SIZE
 from dev.bench.process import Failed, measure
-from dev.bench.site import Site
+from dev.bench.site import SIZE, Site
 from dev.bench.table import spread, table
+from dev.bench.turns import say
 from dev.clients.gateway import Member
 from dev.clients.scopes import live_scopes, put_all
 
@@ -21,41 +21,42 @@ _STATUS_RUNS = 3
 class _Cluster:
     """A cluster with its own stack and nodes, and the seconds that its operations took."""
 
-    def __init__(self, site: Site, number: int, release: str) -> None:
-        self._site, self._number = site.another(f"stack{number}", release), number
+    def __init__(self, site: Site, number: int) -> None:
+        self._site, self._number = site.another(f"stack{number}"), number
         self._site.configure_fleet([number], SIZE)
-        self._site.up()
+        self._site.prepare()
         self.access = self._site.access()
         self.seconds: dict[str, list[float]] = {"status": [], "rolling restart": []}
 
     def time_status(self) -> None:
+        self._site.settle()
         self.seconds["status"].append(measure(self._site.stack.started_action("status")).seconds)
 
     def time_rollout(self, closing_words: str) -> None:
         site, seconds = self._site, self.seconds["rolling restart"]
-        before = site.started()
         changed = {self._number: {"etcd_snapshot_count": 20000 + len(seconds)}}
         site.configure_fleet([self._number], SIZE, changed)
-        run = site.up()
-        if len({*site.started()} - {*before}) != SIZE:
-            raise Failed("the changed setting did not restart every member")
+        with site.restarting(SIZE):
+            run = site.up()
         if closing_words not in run.output:
             raise Failed(f"the update did not say `{closing_words}`:\n{run.output[-4000:]}")
         seconds.append(run.seconds)
 
 
-def measure_scopes(site: Site, runs: int, say: Callable[[str], None], release: str = "") -> str:
-    """Measure this checkout, and `release` if there is one, and return a table.
+def measure_scopes(programs: Mapping[str, Site], runs: int) -> str:
+    """Return a table of the last program, which is compared with the other, if there is one.
 
     The differences are smaller than the drift of a machine's speed. So all clusters exist at once,
     and take turns.
     """
-    programs = ["", release] if release else [""]
-    site.fresh(SIZE * len(_LOADS) * len(programs))
+    *_, checkout = programs
+    programs[checkout].fresh(SIZE * len(_LOADS) * len(programs))
     numbers = itertools.count(1)
-    clusters = {each: [_Cluster(site, next(numbers), each) for _ in _LOADS] for each in programs}
+    clusters = {
+        name: [_Cluster(site, next(numbers)) for _ in _LOADS] for name, site in programs.items()
+    }
     turns = [each for of_load in zip(*clusters.values(), strict=True) for each in of_load]
-    _, reports_primaries, _ = clusters[""]
+    _, reports_primaries, _ = clusters[checkout]
     with ExitStack() as renewing:
         for _, patroni, kubernetes in clusters.values():
             _become_kubernetes(Member(kubernetes.access.urls[0], kubernetes.access))
@@ -67,7 +68,7 @@ def measure_scopes(site: Site, runs: int, say: Callable[[str], None], release: s
             for each in turns:
                 each.time_rollout(_COMPARED if each is reports_primaries else "")
             turns.reverse()
-    ours = clusters.pop("")
+    ours = clusters.pop(checkout)
     return _table(ours, {_LOADS[0]: [ours[0]] * len(ours), **clusters})
 
 

@@ -2,21 +2,27 @@
 
 import compileall
 import json
+import os
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
-from types import MappingProxyType
 from typing import Any
 
 import yaml
 
+from dev.bench import leftovers
 from dev.bench.process import Failed, Measured, measure
 from dev.clients.gateway import Access
 from dev.driver.release import with_release
+from dev.driver.run import Run
 from dev.driver.stack import Project, lab_stack_text
 from dev.lab import Lab, LabError, check, disk, postgres
-from etcd_component import load
+from dev.lab.releases import RECOMMENDED
+from etcd_component.model.login import Transport
+
+SIZE = 3
+"""Members of the usual cluster."""
 
 SIZES: Mapping[int, str] = {1: "one", 3: "three", 5: "five"}
 """Sizes that are measured, and the stack files of the project that have them."""
@@ -34,8 +40,9 @@ class Site:
 
     omitted: Sequence[str] = ()
     """Variables of the project's stacks that `configure` leaves out."""
-    settings: Mapping[str, str] = MappingProxyType({})
-    """Settings that `configure` writes beside the inventory."""
+    transport = Transport.OPENSSH
+    first_node = 0
+    """The position in the lab of the node on which `configure` puts the first member."""
 
     def __init__(self, lab: Lab, directory: Path, release: str = "") -> None:
         """`directory` is empty, and removed after the measurement.
@@ -44,10 +51,14 @@ class Site:
         """
         self.lab = lab
         self.directory = directory
+        self._release = release
         stack = Project.plain(directory / "project", lab).stack({}, name=_STACK)
         self.stack = with_release(stack, release) if release else stack
+        package = self.stack.project.program / "etcd_component"
+        self.has_openssh = (package / "ssh/launcher.sh").exists()
+        self.has_defrag = (package / "agent/defrag").exists()
         # Otherwise the first measured run would compile the copy of the program.
-        compileall.compile_dir(self.stack.project.program / "etcd_component", quiet=1)
+        compileall.compile_dir(package, quiet=1)
         self._ca: dict[str, str] = {}
 
     def forget(self) -> None:
@@ -56,10 +67,27 @@ class Site:
         self.stack = self.stack.project.stack({}, name=_STACK)
 
     def another(self, name: str, release: str = "") -> "Site":
-        """A second stack on this lab, with a state of its own."""
+        """A second stack on this lab, with a state of its own; by default of the same program."""
         directory = self.directory / name
         directory.mkdir()
-        return Site(self.lab, directory, release)
+        site = Site(self.lab, directory, release or self._release)
+        site.transport, site.omitted = self.transport, self.omitted
+        return site
+
+    def beside(self, release: str) -> dict[str, "Site"]:
+        """Return by name a site of the release, if one is given, and then this one.
+
+        Both must do the same work, so neither uses what the release lacks.
+        """
+        sites = {release: self.another("released", release)} if release else {}
+        sites["this checkout"] = self
+        oldest, *_ = sites.values()
+        for site in sites.values():
+            site.transport = Transport.OPENSSH if oldest.has_openssh else Transport.BUILTIN
+            site.omitted = () if oldest.has_defrag else ("etcd_defrag",)
+            site.configure(1)
+            site.pulumi("preview")  # warms up the caches
+        return sites
 
     @contextmanager
     def with_ca(self, certificate: str, key: str) -> Iterator[None]:
@@ -77,19 +105,19 @@ class Site:
     ) -> dict[str, Any]:
         """Write the project's stack of that size for this lab; return its inventory.
 
-        `hosts` adds hosts by number, or variables of existing ones. Each host is on the node of its
-        number.
+        `hosts` adds hosts by number, or variables of existing ones.
         """
         stack = yaml.safe_load(lab_stack_text(SIZES[size], self.lab.naming.subnet))
         inventory: dict[str, Any] = stack["config"]["etcd:inventory"]
+        more = hosts or {}
         for group in inventory.values():
-            # The measurements begin with the default release, so that there is one to upgrade to.
-            omitted = {"etcd_version", *self.omitted}
-            kept = {key: value for key, value in group["vars"].items() if key not in omitted}
+            kept = {key: value for key, value in group["vars"].items() if key not in self.omitted}
             group["vars"] = kept | changed
-            for seq, variables in (hosts or {}).items():
-                group["hosts"][self.lab.address(seq - 1)] = {"etcd_seq": seq, **variables}
-        self.stack.write({"inventory": inventory, **self.settings, **self._ca})
+            group["hosts"] = {
+                self.lab.address(self.first_node + seq - 1): {"etcd_seq": seq, **more.get(seq, {})}
+                for seq in (*range(1, size + 1), *more)
+            }
+        self._write(inventory)
         return inventory
 
     def configure_fleet(
@@ -97,10 +125,10 @@ class Site:
         numbers: Sequence[int],
         size: int,
         changed: Mapping[int, Mapping[str, Any]] | None = None,
-    ) -> dict[str, Any]:
+    ) -> None:
         """Write a stack with the clusters of these numbers, counted from 1, all of one size.
 
-        `changed` has settings by the number of the cluster that has them. Returns the inventory.
+        `changed` has settings by the number of the cluster that has them.
         """
         inventory = {
             f"etcd{number}": {
@@ -108,55 +136,79 @@ class Site:
                     self.lab.address((number - 1) * size + seq - 1): {"etcd_seq": seq}
                     for seq in range(1, size + 1)
                 },
-                "vars": {"etcd_cluster": f"etcd{number}", **(changed or {}).get(number, {})},
+                "vars": {
+                    "etcd_cluster": f"etcd{number}",
+                    "etcd_version": RECOMMENDED,
+                    **(changed or {}).get(number, {}),
+                },
             }
             for number in numbers
         }
-        self.stack.write({"inventory": inventory})
-        return inventory
+        self._write(inventory)
+
+    def _write(self, inventory: Mapping[str, Any]) -> None:
+        # A release without the setting would refuse it.
+        transport = {"sshTransport": self.transport.value} if self.has_openssh else {}
+        self.stack.write({"inventory": inventory, **transport, **self._ca})
 
     def state_kib(self) -> float:
         """The stack's state, its secrets encrypted, before a backend compresses it."""
         exported = self.stack.pulumi("stack", "export", keep=False).text
         return len(json.dumps(json.loads(exported), separators=(",", ":"))) / 1024
 
+    def settle(self) -> None:
+        """End or await what earlier commands have left, as if the next one came much later."""
+        leftovers.close_shared_connections(self.lab)
+        for number in self._etcd_nodes():
+            leftovers.await_timers(self.lab, number)
+        os.sync()
+
     def pulumi(self, *argv: str) -> Measured:
-        """Run and measure `pulumi` on the stack, as a person would run it in the project."""
+        """Settle, and measure `pulumi` on the stack, as a person would run it in the project."""
+        self.settle()
         return measure(self.stack.started(*argv))
 
-    def up(self) -> Measured:
-        """`pulumi up`, as `make up` runs it."""
-        return self.pulumi("up", "--yes", "--skip-preview")
+    def start_up(self) -> Run:
+        """Start `pulumi up`, as `make up` runs it."""
+        return self.stack.started("up", "--yes", "--skip-preview")
 
-    def up_without_change(self) -> Measured:
-        """`up` with the same settings as before. Raises Failed if it restarts a member."""
-        before = self.started()
-        run = self.up()
-        if self.started() != before:
-            raise Failed("an update without a change restarted a member")
-        return run
+    def up(self) -> Measured:
+        """Settle, and measure an update."""
+        self.settle()
+        return measure(self.start_up())
+
+    def prepare(self) -> None:
+        """Run an update whose time does not count. Raises Failed."""
+        measure(self.start_up())
+
+    @contextmanager
+    def restarting(self, count: int) -> Iterator[None]:
+        """Raise Failed unless exactly so many members of the lab are restarted meanwhile."""
+        before = self._members()
+        yield
+        if (restarted := len(self._members() - before)) != count:
+            raise Failed(f"the update restarted {restarted} members instead of {count}")
 
     def access(self) -> Access:
         """Root's access to the stack's only cluster."""
         return Access.of(self.directory, self.stack.state().outputs)
 
-    def etcd_version(self) -> str:
-        """The release that the configured stack runs."""
-        settings = {"inventory": self.configure(1)}
-        return load(settings.get, self.stack.project.environment).clusters[0].settings.version
-
-    def started(self) -> list[str]:
-        """The process IDs of the members on all nodes: others after a restart."""
+    def _members(self) -> set[tuple[int, str]]:
+        """The node and the process ID of each member."""
         # Only systemd's children: a backup is verified with an etcd of its own.
         members = ("pgrep", "--parent", "1", "--exact", "etcd")
+        return {(number, self.lab.exec(number, *members).stdout) for number in self._etcd_nodes()}
+
+    def _etcd_nodes(self) -> list[int]:
         return [
-            f"{node.number}: {self.lab.exec(node.number, *members).stdout.strip()}"
+            node.number
             for node in self.lab.nodes()
             if node.running and disk.selected_system(self.lab.naming, node.number) != postgres.NAME
         ]
 
     def fresh(self, size: int) -> None:
         """Give `size` nodes an empty disk, and wait until they have booted to the end."""
+        leftovers.close_shared_connections(self.lab)
         for node in self.lab.nodes():
             self.lab.kill(node.number)
             self.lab.wipe(node.number)

@@ -1,8 +1,29 @@
 """Format repeated measurements: medians with minimum and maximum."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from decimal import Decimal
 from statistics import median
+
+Figures = Mapping[str, float]
+"""The results of one run, by name."""
+Columns = Mapping[str, Sequence[Figures]]
+"""The runs of each column, by its title."""
+Row = tuple[str, str, str]
+"""A title, the name of a figure or a ratio such as `create / bare`, and a unit."""
+
+
+def figures_table(head: str, rows: Sequence[Row], columns: Columns) -> str:
+    """Return a table of medians. A ratio is taken within each run."""
+    lines = [
+        (title, [spread(_values(name, runs), unit) for runs in columns.values()])
+        for title, name, unit in rows
+    ]
+    return table([head, *columns], lines)
+
+
+def _values(name: str, runs: Sequence[Figures]) -> list[float]:
+    name, _, base = name.partition(" / ")
+    return [run[name] / (run[base] if base else 1) for run in runs if name in run]
 
 
 def spread(values: Sequence[float], unit: str) -> str:

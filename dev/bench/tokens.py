@@ -9,12 +9,13 @@ import threading
 import time
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from statistics import median
 from typing import Any, Self
 
-from dev.bench.process import Failed
 from dev.bench.site import Site
-from dev.bench.table import spread, table
+from dev.bench.table import figures_table
+from dev.bench.turns import in_turns
 from dev.clients.gateway import Access, Member, encoded
 from dev.clients.writes import longest_gap
 from etcd_component.etcd_api.errors import ApiError, TokenInvalid
@@ -148,41 +149,32 @@ def _login(access: Access) -> float:
 
 
 def _measure(site: Site, kind: str) -> Figures:
+    site.forget()
     site.fresh(3)
     site.configure(3, None, etcd_auth_token=kind)
-    site.up()
+    site.prepare()
+    site.settle()
     access = site.access()
     figures = {"a login, ms": 1000 * _login(access)}
     site.configure(3, None, etcd_auth_token=kind, etcd_snapshot_count=20000)
-    before = site.started()
-    with _Clients(access) as clients:
+    with site.restarting(3), _Clients(access) as clients:
         figures["a request, ms"] = 1000 * clients.request()
-        site.up()
+        site.prepare()
         figures |= clients.figures("rolling restart")
-    if set(site.started()) & set(before):
-        raise Failed("the changed setting did not restart every member")
     with _Clients(access) as clients:
         changer = Member(access.urls[0], access)
         access.renew(access.token, changer)
         changer.call("auth/role/add", {"name": f"another-{kind}"})
         time.sleep(1)
         figures |= clients.figures("a role is added")
-    site.pulumi("destroy", "--yes", "--skip-preview")
     return figures
 
 
-def _cell(name: str, measured: list[Figures]) -> str:
-    return spread([run[name] for run in measured], "ms" if name.endswith(", ms") else "")
-
-
-def compare(site: Site, runs: int) -> str:
+def measure_tokens(site: Site, runs: int) -> str:
     """Measure each kind of token `runs` times, alternating; return a table."""
-    figures: dict[str, list[Figures]] = {kind: [] for kind in KINDS}
-    for _ in range(runs):
-        for kind, measured in figures.items():
-            measured.append(_measure(site, kind))
+    columns = in_turns({kind: partial(_measure, site, kind) for kind in KINDS}, runs)
     rows = [
-        (name.removesuffix(", ms"), [_cell(name, measured) for measured in figures.values()])
-        for name in figures[KINDS[0]][0]
+        (name.removesuffix(", ms"), name, "ms" if name.endswith(", ms") else "")
+        for name in columns[KINDS[0]][0]
     ]
-    return table([f"{CLIENTS} clients, three members", *KINDS], rows)
+    return figures_table(f"{CLIENTS} clients, three members", rows, columns)

@@ -1,55 +1,75 @@
-"""A create of three members with each SSH transport, from nearby and from a distance."""
+"""A create and a rolling change of three members, with each SSH transport and without clients."""
 
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import nullcontext
+from collections.abc import Mapping
+from functools import partial
 
-from dev.bench.distance import MILLISECONDS
-from dev.bench.members import SIZE
-from dev.bench.site import Site
-from dev.bench.table import spread, table
+from dev.bench import bare, machine
+from dev.bench.process import measure
+from dev.bench.site import CHANGE, SIZE, Site
+from dev.bench.table import Columns, Figures, figures_table
+from dev.bench.turns import in_turns
 from etcd_component.model.login import Transport
 
-Figures = Mapping[tuple[int, Transport], float]
-"""The seconds of one run, by round trip and transport."""
+_BASELINE = "plain ssh"
+_ROWS = (
+    ("create with plain ssh", "bare", "s"),
+    ("create", "create", "s"),
+    ("  create / plain ssh", "create / bare", "x"),
+    ("  processor time on the nodes", "create nodes", "s"),
+    ("  on the control machine", "create control", "s"),
+    ("rolling change", "change", "s"),
+    ("  processor time on the nodes", "change nodes", "s"),
+    ("  on the control machine", "change control", "s"),
+    ("state", "state", "KiB"),
+)
 
-_ROWS = {0: "create", MILLISECONDS: f"create, {MILLISECONDS} ms away"}
 
-
-def compare(site: Site, runs: int, say: Callable[[str], None]) -> str:
-    """Return a table. The transports alternate, and so does the one that begins."""
+def measure_transports(programs: Mapping[str, Site], runs: int) -> str:
+    """Return a table with a column for each program and each transport that it has."""
+    *_, checkout = programs.values()
+    measurements = {}
     for transport in Transport:
-        _configure(site, transport, 1)
-        site.pulumi("preview")  # warms up the caches
-    order, figures = [*Transport], list[Figures]()
-    for run in range(1, runs + 1):
-        seconds = {}
-        for delay, title in _ROWS.items():
-            for transport in order:
-                say(f"run {run} of {runs}, {title}, {transport}")
-                seconds[delay, transport] = _create(site, transport, delay)
-        figures.append(seconds)
-        order.reverse()
-    return as_text(figures)
+        measurements[f"{_BASELINE}, {transport}"] = partial(_baseline, checkout)
+        for name, site in programs.items():
+            if site.has_openssh or transport is Transport.BUILTIN:
+                measurements[f"{name}, {transport}"] = partial(_measure, site, transport)
+    return as_text(in_turns(measurements, runs))
 
 
-def _configure(site: Site, transport: Transport, size: int) -> None:
+def as_text(columns: Columns) -> str:
+    """Return the table. All columns share the mean baseline of a run, and so its noise."""
+    baselines = {title: runs for title, runs in columns.items() if title.startswith(_BASELINE)}
+    means = [
+        sum(each["bare"] for each in run) / len(run)
+        for run in zip(*baselines.values(), strict=True)
+    ]
+    compared = {
+        title: [{**run, "bare": mean} for run, mean in zip(runs, means, strict=True)]
+        for title, runs in columns.items()
+        if title not in baselines
+    }
+    return figures_table("three members", _ROWS, compared)
+
+
+def _baseline(site: Site) -> Figures:
+    return {"bare": bare.put_cluster(site, SIZE)}
+
+
+def _measure(site: Site, transport: Transport) -> Figures:
+    site.transport = transport
     site.forget()
-    site.settings = {"sshTransport": transport.value}
-    site.configure(size)
+    site.fresh(SIZE)
+    site.configure(SIZE)
+    create, state = _update("create", site), site.state_kib()
+    site.configure(SIZE, None, **CHANGE)
+    with site.restarting(SIZE):
+        return {**create, "state": state, **_update("change", site)}
 
 
-def _create(site: Site, transport: Transport, delay: int) -> float:
-    _configure(site, transport, SIZE)
-    with site.lab.delayed_ssh(delay) if delay else nullcontext():
-        site.fresh(SIZE)
-        return site.up().seconds
-
-
-def as_text(figures: Sequence[Figures]) -> str:
-    """Return a column for each transport, and one for their ratio within each run."""
-    rows = []
-    for delay, title in _ROWS.items():
-        times = [spread([run[delay, each] for run in figures], "s") for each in Transport]
-        ratios = [run[delay, Transport.OPENSSH] / run[delay, Transport.BUILTIN] for run in figures]
-        rows.append((title, [*times, spread(ratios, "x")]))
-    return table(["three members", *Transport, "openssh / builtin"], rows)
+def _update(name: str, site: Site) -> Figures:
+    """Whatever runs outside the nodes counts for the control machine, which must be idle."""
+    site.settle()
+    nodes, total = machine.nodes_seconds(site.lab), machine.busy_seconds()
+    seconds = measure(site.start_up()).seconds
+    total, nodes = machine.busy_seconds() - total, machine.nodes_seconds(site.lab) - nodes
+    return {name: seconds, f"{name} nodes": nodes, f"{name} control": total - nodes}

@@ -1,16 +1,19 @@
 """The calculations and the tables of the benchmarks."""
 
-from collections import defaultdict
+from functools import partial
 
 import pytest
 
 from dev import released
-from dev.bench import fleet, paired, ratios, transports
+from dev.bench import fleet, leftovers, life, servers, transports
 from dev.bench.fleet import Plan
-from dev.bench.report import as_text
-from dev.bench.table import spread, table
+from dev.bench.table import figures_table, spread, table
+from dev.bench.turns import in_turns
 from dev.clients.writes import longest_gap, lost
-from etcd_component.model.login import Transport
+
+
+def words(text):
+    return " ".join(text.split())
 
 
 def test_the_longest_gap_is_found_in_unsorted_acknowledgements() -> None:
@@ -60,17 +63,11 @@ def test_columns_are_as_wide_as_their_widest_cell() -> None:
     ]
 
 
-def test_the_report_names_the_machine_and_has_a_column_for_each_size() -> None:
-    text = as_text(
-        {"machine": "2 cores"}, {1: {"create": [2.5]}, 3: {"create": [5.0], "lost": [0]}}
-    )
-    lines = text.splitlines()
-    assert lines[0].split() == ["machine", "2", "cores"]
-    assert lines[2].split() == ["one", "node", "three", "nodes"]
-    (create,) = [line for line in lines if line.startswith("create, until")]
-    assert create.endswith("2.5 s     5.0 s")
-    gone = next(line for line in lines if "lost" in line)
-    assert gone.split()[-2:] == ["-", "0"]
+def test_the_report_has_a_column_for_each_size() -> None:
+    text = words(life.as_text({"one": [{"upgrade": 2.5}], "three": [{"upgrade": 5, "grow": 9}]}))
+    assert text.startswith("members one three")
+    assert "minor upgrade, 3.6 to 3.7 2.5 s 5.0 s" in text
+    assert "three grow to five - 9.0 s" in text
 
 
 def test_a_fleet_is_measured_in_multiples_of_three_nodes() -> None:
@@ -85,30 +82,24 @@ def test_a_fleet_is_measured_in_multiples_of_three_nodes() -> None:
 
 
 def test_a_ratio_beside_a_release_is_taken_within_each_run() -> None:
-    names = ("no change", "change", "gap_ms", "quiet_gap_ms", "lost", "grow", "shrink", "state")
-    rest = dict.fromkeys((*names, "far_create", "far_bare"), 1.0)
-    busy, quiet = {**rest, "bare": 4.0, "create": 12.0}, {**rest, "bare": 2.0, "create": 6.0}
-    lines = paired.as_text({"0.2": [busy, quiet], "now": [{**quiet, "create": 5.0}]}).splitlines()
-    (ratio,) = [line for line in lines if line.startswith("create / plain ssh")]
-    assert ratio.split()[-4:] == ["3.0", "x", "2.5", "x"]
+    busy, quiet = {"bare": 4.0, "create": 12.0}, {"bare": 2.0, "create": 6.0}
+    columns = {"0.2": [busy, quiet], "now": [{**quiet, "create": 5.0}]}
+    text = figures_table("", [("ratio", "create / bare", "x")], columns)
+    assert words(text) == "0.2 now ratio 3.0 x 2.5 x"
 
 
 def test_the_report_has_the_ratios_of_what_was_measured() -> None:
-    run = ratios.added_to({"create": 9.0, "bare": 3.0, "far_create": 20.0, "far_bare": 4.0})
-    text = " ".join(as_text({}, {3: {name: [value] for name, value in run.items()}}).split())
-    assert "create, 40 ms away 20 s the same with plain ssh 4.0 s" in text
-    assert "create / plain ssh 3.0 x the same 40 ms away 5.0 x" in text
-    assert "grow / create -" in text
+    text = words(life.as_text({"three": [{"far create": 20.0, "far bare": 4.0}]}))
+    assert "40 ms away 20 s the same with plain ssh 4.0 s create / plain ssh 5.0 x" in text
+    assert "adoption / the next rolling restart -" in text
 
 
 def test_the_ratios_of_a_fleet_are_taken_within_each_run() -> None:
-    def runs(nodes, *pairs):
-        return [defaultdict(lambda: 1.0, nodes=nodes, create=a, bare=b) for a, b in pairs]
+    def runs(nodes, *seconds):
+        return [{"nodes": nodes, "create": each} for each in seconds]
 
-    small, large = runs(3, (8, 2), (20, 4), (9, 3)), runs(30, (96, 16), (160, 20), (81, 27))
-    text = " ".join(fleet.as_text({"3 nodes": small, "30 nodes": large}).split())
+    text = words(fleet.as_text({"3 nodes": runs(3, 8, 20, 9), "30 nodes": runs(30, 96, 160, 81)}))
     assert "is on 9.0 (8.0-20) s 96 (81-160) s" in text
-    assert "create / plain ssh 4.0 (3.0-5.0) x 6.0 (3.0-8.0) x" in text
     assert "first column 1.0 x 10 x the same for the create 1.0 x 9.0 (8.0-12) x" in text
 
 
@@ -119,17 +110,46 @@ def test_a_release_or_any_commit_can_be_compared() -> None:
 
 
 def test_transports_are_compared_within_each_run() -> None:
-    def run(near: float, far: float, factor: float) -> transports.Figures:
-        seconds = {0: near, 40: far}
-        return {
-            (delay, each): seconds[delay] * (factor if each is Transport.OPENSSH else 1)
-            for delay in seconds
-            for each in Transport
-        }
+    columns = {
+        "plain ssh, builtin": [{"bare": 1}, {"bare": 5}],
+        "now, builtin": [{"create": 6}, {"create": 12}],
+        "plain ssh, openssh": [{"bare": 3}, {"bare": 3}],
+        "now, openssh": [{"create": 8}, {"create": 24}],
+    }
+    text = words(transports.as_text(columns))
+    assert text.startswith("three members now, builtin now, openssh create with plain ssh 3.0 (")
+    assert "create / plain ssh 3.0 x 5.0 (4.0-6.0) x" in text
 
-    lines = transports.as_text([run(10, 20, 0.5), run(30, 40, 1.5)]).splitlines()
-    assert [" ".join(line.split()) for line in lines] == [
-        "three members builtin openssh openssh / builtin",
-        "create 20 (10-30) s 25 (5.0-45) s 1.0 (0.50-1.5) x",
-        "create, 40 ms away 30 (20-40) s 35 (10-60) s 1.0 (0.50-1.5) x",
-    ]
+
+def test_columns_take_turns_and_report_before_a_failure(capsys) -> None:
+    order = []
+
+    def measure(title):
+        order.append(title)
+        return {"seconds": 6 / (4 - len(order))}
+
+    with pytest.raises(ZeroDivisionError):
+        in_turns({title: partial(measure, title) for title in "ab"}, 2)
+    assert order == [*"abba"]
+    assert "seconds 6.00" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("now", [0, 3.25, 1234.5])
+def test_updates_under_patroni_begin_evenly_spread_over_its_cycle(now) -> None:
+    pauses = [servers.pause_before(run, 4, now) for run in range(4)]
+    assert [(now + pause) % 10 for pause in pauses] == [0, 2.5, 5, 7.5]
+    assert all(0 <= pause < 10 for pause in pauses)
+
+
+@pytest.mark.parametrize(
+    ("state", "last", "is_busy"),
+    [
+        ("waiting", "0", True),
+        ("running", "5s", True),
+        ("waiting", "5s", False),
+        ("dead", "0", False),
+    ],
+)
+def test_a_measurement_waits_for_the_first_run_of_each_timer(state, last, is_busy) -> None:
+    timer = "LastTriggerUSecMonotonic={}\nSubState={}\n".format
+    assert leftovers.has_busy_timer(f"{timer('1h 2s', 'waiting')}\n{timer(last, state)}") is is_busy
