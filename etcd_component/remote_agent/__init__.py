@@ -1,1 +1,1 @@
-"""Pack the agent into one file, and build the commands that run it over SSH."""
+"""Pack the agent into one file, build the commands that run it, and call it over SSH."""

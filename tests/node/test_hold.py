@@ -15,9 +15,9 @@ from etcd_component.model import Role, User
 from etcd_component.render import NODE_PROGRAM
 from etcd_component.resources.steps.held_access import HeldAccess
 from etcd_component.shared.access.hold import Hold
-from etcd_component.status.collect import facts, nodes
 from tests.node.authentication import PKI, serial_number
 from tests.node.members import credentials
+from tests.unit.helpers.agent_calls import answer_calls, facts_in
 
 pytestmark = pytest.mark.feature("users")
 
@@ -38,9 +38,9 @@ def held_access(one, monkeypatch):
     """Return the program's side, for a stack that declares only the user and the role `pg`."""
 
     def run_agent(_login, words, _seconds, stdin):
-        return one.lab.exec(one.node(1), NODE_PROGRAM, *words, stdin=stdin.decode()).stdout
+        return one.lab.exec(one.node(1), NODE_PROGRAM, *words, stdin=stdin).stdout
 
-    monkeypatch.setattr(nodes, "run_agent", run_agent)
+    answer_calls(monkeypatch, run_agent)
     settings = replace(one.model.settings, users=(User("pg", ("pg",)),), roles=(Role("pg", ()),))
     plan = SimpleNamespace(cluster=replace(one.model, settings=settings))
     return HeldAccess(plan, one.owner, credentials())
@@ -76,7 +76,7 @@ def test_what_is_held_works_until_its_release(cluster, version, tmp_path, monkey
         one.put_certificate(1)
         assert is_accepted(held)
     assert not is_accepted(leaked)
-    assert facts.parse(one.run(1, "facts", "--brief").stdout).hold == hold
+    assert facts_in(one.run(1, "facts", "--brief").stdout).hold == hold
 
     # The password is raised again while its first change is half done.
     for number, password in ((1, "second"), (2, "third"), (2, "third")):
@@ -100,6 +100,6 @@ def test_what_is_held_works_until_its_release(cluster, version, tmp_path, monkey
     assert ask("auth/user/list")["users"] == ask("auth/role/list")["roles"] == ["pg", "root"]
     assert logs_in("pg", "third")
     assert not is_accepted(held)
-    assert not facts.parse(one.run(1, "facts", "--brief").stdout).hold
+    assert not facts_in(one.run(1, "facts", "--brief").stdout).hold
     one.shell(1, f"sha256sum -c /etc/etcd/etcd/as-put.tls && test ! -e {PKI}/declared.crl")
     assert one.pids() == pids

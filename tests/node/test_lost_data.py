@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from etcd_component.status.collect.facts import parse
 from tests.node.conftest import Cluster
 from tests.node.members import (
     Done,
@@ -15,6 +14,7 @@ from tests.node.members import (
     killed_at,
     program,
 )
+from tests.unit.helpers.agent_calls import facts_in
 
 pytestmark = pytest.mark.feature("lost-members")
 
@@ -72,7 +72,7 @@ def damage(members: Members, seq: int) -> None:
 
 
 def fact(members: Members, seq: int, name: str) -> str:
-    return str(getattr(parse(members.run(seq, "facts").stdout), name))
+    return str(getattr(facts_in(members.run(seq, "facts").stdout), name))
 
 
 @pytest.fixture
@@ -209,9 +209,9 @@ def test_repair_of_a_wiped_node_suggests_etcd_rejoin(three: Members) -> None:
 def test_facts_of_a_wiped_node_show_whether_data_exists(three: Members) -> None:
     three.send_program(2, path="/root/etcd-node")
     facts = "/root/etcd-node facts --cluster gone --data"
-    existing = parse(three.shell(2, f"{facts} /data/etcd"))
+    existing = facts_in(three.shell(2, f"{facts} /data/etcd"))
     assert (existing.stage, existing.data) == ("none", "whole")
-    missing = parse(three.shell(2, f"{facts} /nowhere; rm /root/etcd-node"))
+    missing = facts_in(three.shell(2, f"{facts} /nowhere; rm /root/etcd-node"))
     assert (missing.owner, missing.stage, missing.data) == ("", "none", "none")
 
 

@@ -4,15 +4,15 @@ import pytest
 
 from dev.nodes import network_faults as faults
 from etcd_component.shared.diagnosis import network
-from etcd_component.status.collect.facts import parse
 from tests.node.members import credentials, eventually, in_parallel
+from tests.unit.helpers.agent_calls import facts_in
 
 pytestmark = [pytest.mark.feature("status"), pytest.mark.slow]
 
 
 def networks(members, *seqs):
     seqs = seqs or members.seqs
-    facts = in_parallel(lambda seq: parse(members.run(seq, "facts").stdout), seqs)
+    facts = in_parallel(lambda seq: facts_in(members.run(seq, "facts").stdout), seqs)
     return {f"etcd-{seq}": each.readings.network for seq, each in zip(seqs, facts, strict=True)}
 
 
@@ -133,7 +133,7 @@ def test_silent_name_server_is_named_and_no_probe_hangs(cluster, nodes):
     in_parallel(lambda seq: three.shell(seq, "cat >>/etc/hosts", stdin=hosts), three.seqs)
     three.bootstrap()
     with faults.silent_name_server(nodes, 12, "lab.test"):
-        assert parse(three.run(3, "facts").stdout).readings.unknown == ()
+        assert facts_in(three.run(3, "facts").stdout).readings.unknown == ()
         (line,) = causes(three).splitlines()
         assert line.startswith("name-server etcd-3: etcd-3 cannot resolve m1.lab.test, m2.lab")
         three.shell(3, "cat >>/etc/hosts", stdin=hosts)

@@ -5,8 +5,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from etcd_component.status.collect.facts import parse
 from tests.node.members import PASSWORD, credentials, eventually, in_parallel
+from tests.unit.helpers.agent_calls import facts_in
 
 pytestmark = pytest.mark.feature("lost-members", "settings")
 
@@ -14,7 +14,7 @@ MEMBER = "/data/etcd/member"
 
 
 def obstacles(members, seq=1):
-    facts = parse(members.run(seq, "facts").stdout)
+    facts = facts_in(members.run(seq, "facts").stdout)
     assert "start" not in [each.probe for each in facts.readings.unknown], facts.readings.unknown
     return "; ".join(each.evidence for each in facts.start_obstacles)
 

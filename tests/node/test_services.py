@@ -5,9 +5,10 @@ import pytest
 from etcd_component.model import BackupTarget
 from etcd_component.shared.machine.node_services import SERVICES
 from etcd_component.shared.machine.paths import UNITS, Paths
-from etcd_component.status.collect import desired, facts
+from etcd_component.status.collect import desired
 from tests.node.installation import find_traces
 from tests.node.members import eventually
+from tests.unit.helpers.agent_calls import facts_in
 from tests.unit.helpers.model.services import call_of, with_all_services
 from tests.unit.helpers.program.recording import cluster as plain
 from tests.unit.helpers.program.recording import recorded
@@ -38,7 +39,7 @@ FOREIGN = [
 
 
 def seen(members):
-    return facts.parse(members.run(1, "facts", "--brief").stdout)
+    return facts_in(members.run(1, "facts", "--brief").stdout)
 
 
 def drift(model, found):

@@ -11,10 +11,10 @@ from etcd_component import render
 from etcd_component.etcd_api.connection import dial
 from etcd_component.remote_agent import agent_file, command_line
 from etcd_component.shared.protocol.facts import Facts
-from etcd_component.status.collect.facts import parse
 from etcd_component.status.collect.members import query_cluster, query_member
 from tests.node.conftest import Cluster
 from tests.node.members import PASSWORD, Members, eventually, in_parallel
+from tests.unit.helpers.agent_calls import facts_in
 
 pytestmark = [pytest.mark.feature("status"), pytest.mark.slow]
 
@@ -79,7 +79,7 @@ def test_status_describes_an_instance_that_has_not_joined(cluster: Cluster) -> N
 
 
 def facts(members: Members, seq: int) -> Facts:
-    return parse(members.run(seq, "facts").stdout)
+    return facts_in(members.run(seq, "facts").stdout)
 
 
 def test_facts_describe_the_installed_files_and_the_members(cluster: Cluster) -> None:
@@ -108,7 +108,7 @@ def loaded_facts(members: Members, *options: str) -> Facts:
     """The facts as `etcd-cluster status` reads them."""
     line, sent = command_line.loaded(["facts", *options])
     stdin = base64.b64encode(sent).decode()
-    return parse(members.shell(1, f"base64 -d | {line}", stdin=stdin))
+    return facts_in(members.shell(1, f"base64 -d | {line}", stdin=stdin))
 
 
 def test_queries_return_the_state_of_each_member_and_the_cluster(cluster: Cluster) -> None:

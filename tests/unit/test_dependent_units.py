@@ -26,7 +26,6 @@ from etcd_component.shared.adoption.adoption_record import CLAIMED, FINISHED, No
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.finding import MachineFinding, Remark
 from etcd_component.status.analysis import analyze
-from etcd_component.status.collect.facts import parse
 from etcd_component.status.output.formats import as_text
 from tests.dependents import patroni
 from tests.unit.agent.adopting import join, switched
@@ -35,6 +34,7 @@ from tests.unit.agent.fake_system import system
 from tests.unit.agent.installed import HAS_JOINED, member, stamp
 from tests.unit.agent.leaving import THREE, leave_without
 from tests.unit.cli.inspections import on
+from tests.unit.helpers.agent_calls import facts_in
 from tests.unit.helpers.etcd.running import found
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.adoption_site import site
@@ -77,7 +77,7 @@ def test_the_facts_include_dependents_of_the_former_unit(machine, monkeypatch):
     markers.note_adoption(machine.paths, NodeAdoption("ab", FINISHED, unit="old.service"))
     machine.add_patroni("RequiredBy")
     machine.add_patroni("ConsistsOf", "old.service")
-    read = parse(json.dumps(facts.collect(machine.paths, ""))).dependents
+    read = facts_in(json.dumps(facts.collect(machine.paths, ""))).dependents
     assert [each.cause for each in read] == [NAMED, "patroni.service has PartOf=old.service"]
 
 

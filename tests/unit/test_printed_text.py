@@ -19,8 +19,8 @@ from etcd_component.shared.io import output
 from etcd_component.shared.io.printable import printable, printable_message
 from etcd_component.shared.protocol.result import Result
 from etcd_component.ssh import Login
+from etcd_component.ssh.command_failures import failure_reason
 from etcd_component.state import results
-from etcd_component.status.collect.nodes import failure_reason
 from tests.unit.helpers.nodes.hostile_text import ESCAPED, HOSTILE, IMITATIONS
 
 PACKAGE = Path(__file__).parents[2] / "etcd_component"

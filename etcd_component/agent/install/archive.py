@@ -20,7 +20,7 @@ from etcd_component.agent.runtime import disks
 from etcd_component.agent.system import download, host, process
 from etcd_component.shared.io import files
 from etcd_component.shared.io.mirror import Address, DownloadFailed, first_bytes
-from etcd_component.shared.io.output import doing, refuse, say, warn
+from etcd_component.shared.io.output import doing, print_json, refuse, say, warn
 from etcd_component.shared.io.proxy import LOGIN_NAME, Proxy
 from etcd_component.shared.machine.paths import SOFTWARE, VERSIONS
 
@@ -97,12 +97,12 @@ def install(run: Run[BinaryOptions]) -> None:
 
 def try_download(run: Run[BinaryOptions]) -> None:
     """Command `archive-check`: begin the download that `install` would make. Raises Refusal."""
-    if _is_installed(run.options.version):
-        return
-    with _fetching(run.options, run.stdin) as address:
-        # A login page or the listing of a directory also comes with the status 200.
-        if first_bytes(address, len(_GZIP_MAGIC), run.waits.download_stall) != _GZIP_MAGIC:
-            raise DownloadFailed("the answer is not a .tar.gz archive")
+    if not _is_installed(run.options.version):
+        with _fetching(run.options, run.stdin) as address:
+            # A login page or the listing of a directory also comes with the status 200.
+            if first_bytes(address, len(_GZIP_MAGIC), run.waits.download_stall) != _GZIP_MAGIC:
+                raise DownloadFailed("the answer is not a .tar.gz archive")
+    print_json({"available": True})
 
 
 def _is_installed(version: str) -> bool:

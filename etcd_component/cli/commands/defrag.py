@@ -17,7 +17,8 @@ from etcd_component.cli.project import require_cluster
 from etcd_component.cli.stack import Stack
 from etcd_component.etcd_api.versions import defragments_unsafely
 from etcd_component.model.errors import ReportedError
-from etcd_component.model.login import Login
+from etcd_component.remote_agent import calls
+from etcd_component.remote_agent.calls import Agent, Answer, CallError
 from etcd_component.render.defrag import needs_restarts
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
@@ -26,14 +27,11 @@ from etcd_component.shared.protocol.facts import Facts
 from etcd_component.shared.protocol.space import decode_member
 from etcd_component.shared.space import defrag as decide
 from etcd_component.shared.values.sizes import described_size
-from etcd_component.ssh import sudoers
-from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import results
 from etcd_component.status.collect import desired, nodes
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
-from etcd_component.status.collect.facts import document_in
 
-_LOOK_SECONDS, _WORK_SECONDS = 60, 3 * 3600
+_TRY_SECONDS = 60
 _WATCHERS = (
     "--compact drops all history. Current values stay. A watcher that has not caught up, or that"
     " resumes at an older revision, is cancelled and must read its keys again; Patroni does so."
@@ -118,18 +116,17 @@ class _Sweep:
 
     def _survey(self) -> _Survey:
         """Raises ReportedError if no node answers, or if the quorum needs all that do."""
-        faults = []
+        errors = []
         for member in list(self._asked):
             try:
-                found = document_in(self._call(member, "space", _LOOK_SECONDS), "space")
-            except InspectionError as error:
-                faults.append(f"{member.name}: " + str(error))
+                found = self._call(member, "space").document
+            except CallError as error:
+                errors.append(error)
                 self._asked.sort(key=member.__eq__)
                 continue
             return self._read_survey(found, member)
         raise ReportedError(
-            sudoers.first_of_password(faults)
-            or f"no member answers ({'; '.join(faults)}); `etcd-cluster status` shows the fix"
+            calls.summary(errors, "no member answers ({}); `etcd-cluster status` shows the fix")
         )
 
     def _read_survey(self, found: dict[str, Any], member: DesiredMember) -> _Survey:
@@ -175,9 +172,8 @@ class _Sweep:
                 f"{member.name} is the only voter: all requests wait until it is defragmented"
             )
         try:
-            output = self._call(declared, "defrag", _WORK_SECONDS, options)
-            found = document_in(output, "space")
-        except InspectionError as error:
+            answer = self._call(declared, "defrag", *options)
+        except CallError as error:
             terminal.show(f"{member.name}: not defragmented")
             self._refuse_if_handed_back(declared)
             self.errors.append(f"{member.name}: {error}")
@@ -187,8 +183,8 @@ class _Sweep:
                 f"stopped, but {member.name} may still be defragmented. Run this again to finish"
             )
             raise
-        self._show(output)
-        return self._read_survey(found, declared)
+        self._show(answer)
+        return self._read_survey(answer.document, declared)
 
     def _refuse_if_handed_back(self, member: DesiredMember) -> None:
         """Raises ReportedError if this member, which serves, is on a node without the agent."""
@@ -216,31 +212,23 @@ class _Sweep:
         behind = [each for each in known if decide.missed_quota(each, highest)]
         best = min(behind or known, key=lambda each: each.size, default=None)
         member = survey.declared[best.id] if best and decide.is_tight(best) else survey.source
-        self._show(self._call(member, "disarm", _WORK_SECONDS))
+        self._show(self._call(member, "disarm"))
 
     def _try_to_disarm(self, member: DesiredMember) -> None:
         """Try to disarm, which stops no member, and suffices if only the one down was full."""
-        with contextlib.suppress(InspectionError):
-            self._show(self._call(member, "disarm", _LOOK_SECONDS))
+        with contextlib.suppress(CallError):
+            self._show(self._call(member, "disarm", seconds=_TRY_SECONDS))
 
-    def _call(
-        self, member: DesiredMember, command: str, seconds: float, options: Sequence[str] = ()
-    ) -> str:
-        """The output of the agent on a member's node. Raises InspectionError."""
-        login, words = self._command(member, command)
-        logins = ({"name": "root", "password": each} for each in self._cluster.root_passwords)
-        stdin = "".join(f"{json.dumps(login)}\n" for login in logins).encode()
-        return nodes.run_agent(login, [*words, *options], seconds, stdin)
-
-    def _command(self, member: DesiredMember, command: str) -> tuple[Login, list[str]]:
-        """The login of a member's node, and the agent's arguments for a command there."""
+    def _call(self, member: DesiredMember, *words: str, seconds: float = 0) -> Answer:
+        """Call the agent on a member's node with root's logins. Raises CallError."""
         assert member.files is not None
-        subject = ["--cluster", self._cluster.name, "--name", member.name]
-        words = [command, *subject, "--owner", member.files.owner]
-        return self._stack.login(member.files.login), words
+        login = self._stack.login(member.files.login)
+        agent = Agent(login, self._cluster.name, member.name, member.files.owner)
+        logins = ({"name": "root", "password": each} for each in self._cluster.root_passwords)
+        stdin = "".join(f"{json.dumps(each)}\n" for each in logins)
+        return agent.call(*words, stdin=stdin, seconds=seconds)
 
     @staticmethod
-    def _show(output: str) -> None:
-        for line in results.messages(output):
-            if not line.startswith('{"space"'):
-                terminal.show(line)
+    def _show(answer: Answer) -> None:
+        for line in results.messages(answer.output):
+            terminal.show(line)

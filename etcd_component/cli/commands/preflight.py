@@ -23,7 +23,8 @@ from etcd_component.plan import checks
 from etcd_component.plan.build import plan_cluster, plan_stack
 from etcd_component.plan.machines import connections
 from etcd_component.plan.types import ClusterPlan, MemberPlan, StackPlan
-from etcd_component.remote_agent import command_line
+from etcd_component.remote_agent import calls, command_line
+from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.render.services import preflight_flags
 from etcd_component.shared.io.parallel import for_each
@@ -33,10 +34,9 @@ from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Failure
 from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.status.collect import nodes
-from etcd_component.status.collect.facts import document_in
 
 SECONDS = 130
-"""Limit for a node; a slow disk takes 20 of them, and slow package repositories 40."""
+"""Limit for `sudo -l`, which may ask a directory service."""
 _NO_OWNER = "none"
 """The owner before the first update: no node is claimed by it."""
 
@@ -130,14 +130,13 @@ def _server_result(stack: Stack, login: Login) -> tuple[bool, str]:
 
 
 def _server_problem(login: Login) -> str:
-    command, guest = command_line.guest(sudo=login.sudo)
     try:
         if problem := nodes.login_failure(login):
             return problem
-        status, printed, complaint = client.run_once(login, command, guest + b"[]", nodes.SECONDS)
+        calls.guest(login)
     except InspectionError as error:
         return str(error)
-    return nodes.failure_reason(login, status, complaint, printed) if status else ""
+    return ""
 
 
 def _review(plan: StackPlan) -> None:
@@ -169,16 +168,11 @@ def _firewall_warnings(stack: Stack, plan: ClusterPlan, record: InstanceRecord) 
     """Ask a leaving member whether it admits the new ones. Their own probes report its silence."""
     if record.login is None:
         return []
-    login = stack.login(record.login)
-    arguments = [
-        *("preflight", "--only-firewall", "--json"),
-        *("--cluster", record.cluster, "--name", record.name),
-        *("--peers", ",".join(f"{each.name}={each.instance.peer_url}" for each in plan.joining)),
-    ]
-    command, stdin = command_line.loaded(arguments, sudo=login.sudo)
-    with suppress(InspectionError):
-        _, printed, _ = client.run_once(login, command, stdin, SECONDS)
-        return list(document_in(printed, "passed")["warnings"])
+    agent = Agent(stack.login(record.login), record.cluster, record.name)
+    peers = ",".join(f"{each.name}={each.instance.peer_url}" for each in plan.joining)
+    with suppress(CallError):
+        answer = agent.call("preflight", "--only-firewall", "--json", "--peers", peers)
+        return list(answer.document["warnings"])
     return []
 
 
@@ -197,8 +191,8 @@ def _check_with_uploads(
 
 def _check(stack: Stack, plan: ClusterPlan, member: MemberPlan, monitor: str) -> tuple[bool, str]:
     cluster, previous, instance = plan.cluster, plan.previous, member.instance
-    login = instance.node.login
-    arguments = ["preflight", *_options(plan, instance, stack.owner(cluster.name) or _NO_OWNER)]
+    agent = Agent.of(instance, stack.owner(cluster.name) or _NO_OWNER)
+    arguments = [*_options(plan, instance)]
     if member.node.needs_age:
         arguments.append("--needs-age")
     if monitor:
@@ -208,42 +202,34 @@ def _check(stack: Stack, plan: ClusterPlan, member: MemberPlan, monitor: str) ->
         arguments += ["--moved-from", previous.instances[instance.name].address]
     elif instance.name in previous.members:
         advice = f"; {render(NEW_ADDRESS, cluster.terms)}"
-    command, stdin = command_line.loaded([*arguments, "--json"], sudo=login.sudo)
     try:
-        status, printed, complaint = client.run_once(login, command, stdin, SECONDS)
-    except InspectionError as error:
-        return False, f"not checked: {error}{advice}"
-    with suppress(InspectionError):
-        result = document_in(printed, "passed")
-        warnings = "".join(
-            f"\n  {line}" for line in (*result["warnings"], *_sudo_warnings(stack, login))
-        )
-        if not result["passed"]:
-            return False, f"preflight failed:{result['details']}{warnings}"
-        if status == 0 and command_line.proves(printed):
-            return True, f"preflight passed ({result['details']}){warnings}"
-    reason = nodes.failure_reason(login, status, complaint, printed)
+        result = agent.call("preflight", *arguments, "--json").document
+    except CallError as error:
+        return False, render(_without_result(error, advice), cluster.terms)
+    lines = *result["warnings"], *_sudo_warnings(stack, agent.login)
+    warnings = "".join(f"\n  {line}" for line in lines)
+    if result["passed"]:
+        return True, f"preflight passed ({result['details']}){warnings}"
+    return False, f"preflight failed:{result['details']}{warnings}"
+
+
+def _without_result(error: CallError, if_unreachable: str) -> str:
+    """Return what to print about a node on which the checks have not run."""
+    login, reason = error.agent.login, error.reason
     is_explained = isinstance(reason, Failure) and reason.remedy
-    if status == 1 and not is_explained and route.effective(login).user != DEFAULT_USER:
+    if error.status == 1 and not is_explained and route.effective(login).user != DEFAULT_USER:
         reason = logins.problem(login) or reason
-    if status and isinstance(reason, Failure) and reason.remedy:
-        fault = "preflight failed:\n  - " + reason.problem + ". Fix: " + reason.remedy + "."
-        return False, render(fault, cluster.terms)
-    why = render(reason, cluster.terms)
-    if status == 0:
-        first = printed.strip().partition("\n")[0][:100]
-        why = f"unexpected output from the node: `{first}`"
-    return False, f"not checked: {why}{advice if status == client.UNREACHABLE else ''}"
+    if error.status and isinstance(reason, Failure) and reason.remedy:
+        return "preflight failed:\n  - " + reason.problem + ". Fix: " + reason.remedy + "."
+    is_unreachable = error.status in {None, client.UNREACHABLE}
+    return "not checked: " + reason + (if_unreachable if is_unreachable else "")
 
 
-def _options(plan: ClusterPlan, instance: Instance, owner: str) -> Iterator[str]:
+def _options(plan: ClusterPlan, instance: Instance) -> Iterator[str]:
     cluster, settings = plan.cluster, plan.cluster.settings
     is_joining = any(each.name == instance.name for each in plan.joining)
     former = [f"{each.name}={each.declared_peer_url}" for each in _replaced(plan) if is_joining]
     for option, value in {
-        "cluster": cluster.name,
-        "owner": owner,
-        "name": instance.name,
         "address": instance.node.address,
         "listen-address": instance.listen_address or "",
         "client-port": instance.client_port,

@@ -4,20 +4,15 @@ from collections.abc import Mapping, Sequence
 from concurrent.futures import Future
 
 from etcd_component.model import Node
-from etcd_component.model.decoding import from_json
 from etcd_component.observe.clients import scopes
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import known_members
 from etcd_component.plan.patroni.types import Departure, Wait
 from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.endpoint import Endpoint
-from etcd_component.ssh.errors import InspectionError
-from etcd_component.status.collect import nodes
-from etcd_component.status.collect.facts import document_in
-
-_SECONDS = 40
 
 
 def for_preview(
@@ -55,11 +50,10 @@ def _ask(plan: ClusterPlan, members: Mapping[str, Node | None]) -> dict[str, End
     def answer(name: str) -> Endpoint | None:
         if (node := members[name]) is None:
             return None
-        words = ["endpoint", "--cluster", plan.cluster.name, "--name", name]
+        agent = Agent(node.login, plan.cluster.name, name, plan.previous.owner)
         try:
-            output = nodes.run_agent(node.login, [*words, "--owner", plan.previous.owner], _SECONDS)
-            return from_json(Endpoint, document_in(output, "serving"))
-        except (InspectionError, OSError):
+            return agent.call("endpoint").decoded(Endpoint)
+        except CallError:
             return None
 
     answers = zip(members, for_each(answer, [*members]), strict=True)

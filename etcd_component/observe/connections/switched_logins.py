@@ -7,8 +7,8 @@ from typing import Final
 from etcd_component.observe.connections.logins import SECONDS
 from etcd_component.remote_agent.command_line import with_sudo
 from etcd_component.ssh import Login, client, route, sudo_password, sudoers
+from etcd_component.ssh.command_failures import failure_reason
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.status.collect import nodes
 
 # Containers share the boot ID of their host, but not its network namespace.
 _SCRIPT: Final = (
@@ -50,7 +50,7 @@ def _machine(login: Login, *, as_root: bool) -> tuple[str, str]:
         return "", str(error)
     found = re.search(r"^machine: (\d+) (.*)", printed, re.MULTILINE)
     if status:
-        return "", nodes.failure_reason(login, status, log, printed)
+        return "", failure_reason(login, status, log, printed)
     if not found:
         return "", "the login runs no commands"
     if as_root and int(found[1]):

@@ -15,14 +15,13 @@ from etcd_component.model import resource_names
 from etcd_component.observe.connections import logins
 from etcd_component.plan.observations import UploadTrial
 from etcd_component.plan.types import ClusterPlan, MemberPlan, StackPlan
-from etcd_component.remote_agent import agent_file, command_line
+from etcd_component.remote_agent import agent_file, calls
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import Login, client
 from etcd_component.ssh.client import SshClient
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Kind, kind_of
 from etcd_component.state.records.machine import MachineRecord
-from etcd_component.status.collect.facts import document_in
 
 _SECONDS: Final = 15
 _DIAL_SECONDS: Final = 2
@@ -115,7 +114,5 @@ def _trial(node: SshClient, upload: Upload) -> UploadTrial:
 
 def _look(node: SshClient, upload: Upload, printed: str = "") -> tuple[str, dict[str, str]]:
     """What the login's start files print, and the answer of `first_contact/uploads.py`."""
-    sizes = [str(upload.private), str(upload.archive)]
-    command, script = command_line.script("uploads", sizes, sudo=node.login.sudo)
-    done = client.session(node, command, script + json.dumps(printed).encode(), _SECONDS)
-    return done.greeting, document_in(done.stdout, "home")
+    greeting, answer = calls.uploads(node, [upload.private, upload.archive], json.dumps(printed))
+    return greeting, answer.document

@@ -8,16 +8,15 @@ from etcd_component.model import Cluster, Instance
 from etcd_component.plan import operations
 from etcd_component.plan.machines import unreachable
 from etcd_component.plan.types import ClusterPlan
+from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.protocol.space import decode_member
 from etcd_component.ssh import sudoers
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.collect import nodes
-from etcd_component.status.collect.facts import document_in
 
-_LOOK_SECONDS = 60
-_NO_PASSWORD = b'{"name": "root"}\n'
+_NO_LOGIN = '{"name": "root"}\n'
 """The command `space` does not log in."""
 
 
@@ -86,8 +85,7 @@ def _is_up(instance: Instance) -> bool:
 def _members(owner: str, instances: Sequence[Instance]) -> list[ObservedMember]:
     """All members, as the first of these instances that runs sees them; none if none does."""
     for instance in instances:
-        words = ["space", "--cluster", instance.cluster, "--name", instance.name, "--owner", owner]
-        with contextlib.suppress(InspectionError):
-            output = nodes.run_agent(instance.node.login, words, _LOOK_SECONDS, _NO_PASSWORD)
-            return [decode_member(each) for each in document_in(output, "space")["space"]]
+        with contextlib.suppress(CallError):
+            answer = Agent.of(instance, owner).call("space", stdin=_NO_LOGIN)
+            return [decode_member(each) for each in answer.document["space"]]
     return []

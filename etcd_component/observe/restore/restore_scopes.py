@@ -7,15 +7,12 @@ from pathlib import Path
 from etcd_component.model import Cluster, Instance, Restore
 from etcd_component.observe.restore.restore_source import FoundBackup
 from etcd_component.plan.types import ClusterPlan
+from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.render.backup import stores
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.restore import patroni_keys
 from etcd_component.shared.values.sizes import MIB
-from etcd_component.ssh.errors import InspectionError
-from etcd_component.status.collect import nodes
-from etcd_component.status.collect.facts import document_in
 
-_SECONDS = 30
 _LARGEST = 64 * MIB
 """A node fetches the backup into its memory."""
 
@@ -38,16 +35,16 @@ def with_scopes(plan: ClusterPlan, backup: FoundBackup | None) -> Cluster:
 def _ask(
     cluster: Cluster, wanted: Restore, instance: Instance, backup: FoundBackup | None
 ) -> list[str]:
-    words = ["restore-scopes", "--cluster", cluster.name, "--data", instance.data_dir]
+    options = ["--data", instance.data_dir]
     settings = cluster.settings
     known: dict[str, object] = {}
     is_seed = backup is not None and backup.instance == instance.name
     if backup and is_seed and (wanted.kept or backup.entry.size <= _LARGEST):
-        words += ["--source", backup.entry.name]
+        options += ["--source", backup.entry.name]
         known["targets"] = stores(settings.backup, settings) if settings.backup else {}
         known["identities"] = [key.identity for key in wanted.keys]
     try:
-        printed = nodes.run_agent(instance.node.login, words, _SECONDS, json.dumps(known).encode())
-        return [*map(str, document_in(printed, "scopes")["scopes"])]
-    except InspectionError:
+        answer = Agent.of(instance).call("restore-scopes", *options, stdin=json.dumps(known))
+        return [*map(str, answer.document["scopes"])]
+    except CallError:
         return []

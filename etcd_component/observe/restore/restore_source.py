@@ -16,6 +16,7 @@ from etcd_component.model import Cluster, Instance, Restore
 from etcd_component.model.errors import InvalidInventory, InvalidValue
 from etcd_component.plan.restore import latest_backup
 from etcd_component.plan.types import ClusterPlan
+from etcd_component.remote_agent.calls import Agent
 from etcd_component.render.backup import stack_id, stores
 from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.shared.io.parallel import for_each
@@ -27,8 +28,6 @@ from etcd_component.ssh import client, sudoers
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Failure
 from etcd_component.state.records.cluster import ClusterRecord
-from etcd_component.status.collect import nodes
-from etcd_component.status.collect.facts import document_in
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,6 +49,15 @@ class FoundBackup:
         state = "" if is_backup else f"revision {entry.revision:,} of {utc(entry.taken)}, "
         place = f"{entry.name} in {entry.where}, found by {self.instance}"
         return f"{place}: {state}{age}{keys}{version}"
+
+
+@dataclass(frozen=True, slots=True)
+class _Catalog:
+    """The document of `restore-source`."""
+
+    entries: tuple[Entry, ...]
+    errors: dict[str, str]
+    now: float
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,19 +108,14 @@ def locate(plan: ClusterPlan, directory: Path) -> tuple[Cluster, FoundBackup] | 
 def _ask(cluster: Cluster, wanted: Restore, voter: Instance, directory: Path) -> _Answer:
     backup = cluster.settings.backup
     targets = stores(backup, cluster.settings) if backup and wanted.backup else {}
-    stdin = json.dumps({"targets": targets}).encode()
-    arguments = ["restore-source", "--cluster", cluster.name, "--data", voter.data_dir]
-    arguments += ["--source", wanted.backup or wanted.kept]
+    stdin = json.dumps({"targets": targets})
+    options = "--data", voter.data_dir, "--source", wanted.backup or wanted.kept
     try:
-        ssh_client = client.prepare(voter.node.login, directory / voter.name)
-        printed = nodes.run_agent(ssh_client, arguments, nodes.LIST_SECONDS, stdin)
-        document = document_in(printed, "entries")
-        entries = [Entry(**entry) for entry in document["entries"]]
-        return _Answer(voter.name, entries, document["errors"], lead=document["now"] - time.time())
+        agent = Agent(client.prepare(voter.node.login, directory / voter.name), cluster.name)
+        found = agent.call("restore-source", *options, stdin=stdin).decoded(_Catalog)
     except InspectionError as error:
         return _Answer(voter.name, failure=str(error))
-    except (TypeError, KeyError):
-        return _Answer(voter.name, failure="unexpected output from the node")
+    return _Answer(voter.name, found.entries, found.errors, lead=found.now - time.time())
 
 
 def _copies(

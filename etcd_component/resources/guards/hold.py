@@ -14,19 +14,13 @@ import pulumi
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text, render
 from etcd_component.model import Login
-from etcd_component.remote_agent.command_line import proves
+from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import ordering
 from etcd_component.resources.engine.rerun_triggers import Scripts
 from etcd_component.resources.messages import display
 from etcd_component.resources.steps.instance.steps import Steps
 from etcd_component.shared.access.hold import Hold
-from etcd_component.ssh import client
-from etcd_component.ssh.errors import InspectionError
-from etcd_component.status.collect import nodes
-
-_SECONDS = 150
-"""A timeout that exceeds the time limit of `hold`."""
 
 
 def before(
@@ -71,13 +65,10 @@ def _place(login: Login, line: str, hold: Hold) -> str:
     fails here.
     """
     try:
-        stdin = json.dumps(asdict(hold)).encode()
-        status, stdout, stderr = client.run_once(login, line, stdin, _SECONDS)
-    except (InspectionError, OSError) as error:
-        return str(error)
-    if status:
-        return nodes.failure_reason(login, status, stderr, stdout)
-    return "" if proves(stdout) else "its login did not run the agent"
+        Agent(login).call_installed("hold", line, json.dumps(asdict(hold)))
+    except CallError as error:
+        return error.reason
+    return ""
 
 
 def _error(steps: Steps, fault: str) -> Exception:

@@ -9,17 +9,13 @@ from dataclasses import asdict
 
 from etcd_component.model import Instance
 from etcd_component.plan.types import ClusterPlan
-from etcd_component.remote_agent.command_line import proves
+from etcd_component.remote_agent import calls
+from etcd_component.remote_agent.calls import Agent, Answer, CallError
 from etcd_component.resources.steps.root_password import login_line
 from etcd_component.shared.access.hold import Hold
 from etcd_component.shared.access.names import besides
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.status.collect import nodes
-from etcd_component.status.collect.facts import document_in
-
-_SECONDS = 150
-"""A timeout that exceeds the time limit of the agent's commands."""
 
 
 class PartlyReleasedError(InspectionError):
@@ -37,15 +33,13 @@ class HeldAccess:
         """Return the users that lack their new password; all while authentication is off."""
         if not passwords:
             return set()
-        return {
-            *document_in(self._on_a_voter("outdated-logins", passwords), "outdated")["outdated"]
-        }
+        return {*self._on_a_voter("outdated-logins", passwords).document["outdated"]}
 
     def admit_interim(self, passwords: Mapping[str, str]) -> dict[str, str]:
         """Return the name of an interim user for each user, with its roles and its new password."""
         if not passwords:
             return {}
-        return {**document_in(self._on_a_voter("interim-users", passwords), "interim")["interim"]}
+        return {**self._on_a_voter("interim-users", passwords).document["interim"]}
 
     def set_passwords(self, passwords: Mapping[str, str]) -> None:
         """End the former passwords. The interim users stay."""
@@ -66,38 +60,25 @@ class HeldAccess:
             due = {name: passwords[name] for name in ended.users if name in passwords}
             self._on_a_voter("retire", due, flags)
 
-        def fault(member: Instance) -> str:
+        def fault(member: Instance) -> CallError | None:
             try:
-                self._run(member, ["release"], json.dumps(asdict(ended)))
-            except InspectionError as error:
-                return str(error)
-            return ""
+                self._call(Agent.of(member, self._owner), ["release"], json.dumps(asdict(ended)))
+            except CallError as error:
+                return error
+            return None
 
-        if ended and (faults := [*filter(None, for_each(fault, cluster.present))]):
-            raise PartlyReleasedError("; ".join(faults))
+        if ended and (errors := [*filter(None, for_each(fault, cluster.present))]):
+            raise PartlyReleasedError(calls.summary(errors))
 
     def _on_a_voter(
         self, command: str, passwords: Mapping[str, str], flags: Sequence[str] = ()
-    ) -> str:
+    ) -> Answer:
         off = [] if self._cluster.settings.requires_login else ["--auth-off"]
         stdin = self._logins + "".join(login_line(*each) for each in passwords.items())
-        faults = []
-        for voter in self._cluster.voters:
-            try:
-                return self._run(voter, [command, *off, *flags], stdin)
-            except InspectionError as error:
-                faults.append(str(error))
-        raise InspectionError("; ".join(faults))
+        voters = (Agent.of(each, self._owner) for each in self._cluster.voters)
+        return calls.first_answer(voters, lambda at: self._call(at, [command, *off, *flags], stdin))
 
-    def _run(self, member: Instance, words: Sequence[str], stdin: str) -> str:
-        if member.is_absent:
-            raise InspectionError(f"{member.name}: this update leaves it out")
-        subject = ["--cluster", member.cluster, "--instance", member.name, "--owner", self._owner]
-        login = member.node.login
-        try:
-            output = nodes.run_agent(login, [*words, *subject], _SECONDS, stdin.encode())
-        except (InspectionError, OSError) as error:
-            raise InspectionError(f"{member.name}: {error}") from error
-        if not proves(output):
-            raise InspectionError(f"{member.name}: its login did not run the agent")
-        return output
+    def _call(self, agent: Agent, words: Sequence[str], stdin: str) -> Answer:
+        if any(each.is_absent and each.name == agent.name for each in self._cluster.instances):
+            raise CallError(agent, "this update leaves it out")
+        return agent.call(*words, stdin=stdin)

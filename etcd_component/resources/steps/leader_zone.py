@@ -15,6 +15,8 @@ from etcd_component.inventory.arguments.assumptions import PLACEHOLDER, has_plac
 from etcd_component.model import Cluster
 from etcd_component.model.zones import Zones
 from etcd_component.plan.types import ClusterPlan
+from etcd_component.remote_agent import calls
+from etcd_component.remote_agent.calls import Agent
 from etcd_component.render.leader_zone import is_due
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import ordering, rerun_triggers, run
@@ -24,10 +26,6 @@ from etcd_component.resources.steps.instance import Instance, services
 from etcd_component.shared.machine.node_services import LEADER_ZONE
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import results
-from etcd_component.status.collect import nodes
-
-_SECONDS = 90
-"""A timeout that exceeds the time limit of `place-leader`."""
 
 
 def configure(plan: ClusterPlan, instances: Iterable[Instance]) -> list[pulumi.Resource]:
@@ -84,7 +82,7 @@ async def _place_and_report(
     zone = cluster.settings.leader_zone
     try:
         leader = await asyncio.to_thread(_place, cluster, voters, owner, logins)
-    except (InspectionError, OSError) as error:
+    except InspectionError as error:
         run.current().has_acted = True
         warning = Text(
             "cluster {name}: the leadership was not handed to zone {zone} ({reason}). {fix}",
@@ -107,18 +105,8 @@ def _place(cluster: Cluster, voters: Sequence[str], owner: str, logins: str) -> 
     InspectionError.
     """
     options = [word for name in voters for word in ("--voter", name)]
-    faults = []
-    for voter in (each for each in cluster.voters if each.name in voters):
-        words = ["place-leader", "--cluster", cluster.name, "--name", voter.name, "--owner", owner]
-        try:
-            output = nodes.run_agent(
-                voter.node.login, [*words, *options], _SECONDS, logins.encode()
-            )
-        except InspectionError as error:
-            faults.append(f"{voter.name}: {error}")
-            continue
-        node_warnings.show(run.current(), f"{voter.name}-place-leader", output)
-        if result := results.decode(output):
-            return result.new_leader
-        faults.append(f"{voter.name}: its login did not run the agent")
-    raise InspectionError("; ".join(faults))
+    agents = (Agent.of(each, owner) for each in cluster.voters if each.name in voters)
+    answer = calls.first_answer(agents, lambda at: at.call("place-leader", *options, stdin=logins))
+    node_warnings.show(run.current(), f"{answer.agent.name}-place-leader", answer.output)
+    result = results.decode(answer.output)
+    return result.new_leader if result else ""

@@ -11,16 +11,12 @@ from collections.abc import Sequence
 import pulumi
 
 from etcd_component.model import Instance
+from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import ordering
 from etcd_component.resources.messages import display
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh.errors import InspectionError
-from etcd_component.status.collect import nodes
-from etcd_component.status.collect.facts import document_in
-
-_SECONDS = 120
 
 
 def passed_on(
@@ -51,22 +47,18 @@ def passed_on(
 def transfer(others: Sequence[Instance], seed: Instance, owner: str, number: int) -> list[str]:
     """Read the others, and give the seed their readings. Returns what has failed."""
     faults: list[str] = []
-
-    def run(instance: Instance, command: str, stdin: str = "") -> str:
-        words = [command, "--cluster", instance.cluster, "--name", instance.name]
-        words += ["--owner", owner, "--number", str(number)]
-        return nodes.run_agent(instance.node.login, words, _SECONDS, stdin.encode())
+    options = "--number", str(number)
 
     def read(instance: Instance) -> object:
         try:
-            return document_in(run(instance, "restore-read"), "reading")["reading"]
-        except (InspectionError, OSError) as error:
-            faults.append(f"{instance.name}: {error}")
+            return Agent.of(instance, owner).call("restore-read", *options).document["reading"]
+        except CallError as error:
+            faults.append(error.named)
             return None
 
     readings = [each for each in for_each(read, others) if each]
     try:
-        run(seed, "restore-receive", json.dumps(readings))
-    except (InspectionError, OSError) as error:
-        faults.append(f"{seed.name}: {error}")
+        Agent.of(seed, owner).call("restore-receive", *options, stdin=json.dumps(readings))
+    except CallError as error:
+        faults.append(error.named)
     return faults

@@ -1,7 +1,5 @@
 """Reading the JSON document that `etcd-node facts` prints about an instance."""
 
-import contextlib
-import json
 from dataclasses import fields, is_dataclass, replace
 from typing import Any, get_args, get_origin
 
@@ -35,22 +33,8 @@ _OPTIONAL = {
 """Fields that the agent of an earlier release omits."""
 
 
-def document_in(output: str, key: str) -> dict[str, Any]:
-    """The last line of a node's output that is a JSON object with this key.
-
-    A login banner and messages of the agent may surround it. Raises InspectionError without one.
-    """
-    for line in reversed(output.splitlines()):
-        with contextlib.suppress(ValueError):
-            document = json.loads(line)
-            if isinstance(document, dict) and key in document:
-                return document
-    raise InspectionError(failure("unexpected output from the node"))
-
-
-def parse(output: str) -> Facts:
-    """The facts in a node's output. Raises InspectionError if it has none of this version."""
-    document = document_in(output, "schema")
+def decode(document: dict[str, Any]) -> Facts:
+    """Return the facts in a document. Raises InspectionError if it is of another version."""
     try:
         if document["schema"] != SCHEMA:
             raise ValueError

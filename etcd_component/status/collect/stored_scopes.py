@@ -5,14 +5,12 @@ from functools import partial
 from typing import Any
 
 from etcd_component.model.decoding import from_json
+from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import Login
-from etcd_component.ssh.errors import InspectionError
-from etcd_component.status.collect import nodes
 from etcd_component.status.collect.desired import DesiredCluster
-from etcd_component.status.collect.facts import document_in
 
 
 def read(cluster: DesiredCluster, inspected: Mapping[str, Facts]) -> ScopesReading | None:
@@ -34,8 +32,7 @@ def read(cluster: DesiredCluster, inspected: Mapping[str, Facts]) -> ScopesReadi
 
 def _ask(cluster: str, place: tuple[Login, str]) -> dict[str, Any]:
     login, data_dir = place
-    arguments = ["stored-scopes", "--cluster", cluster, "--data", data_dir]
     try:
-        return document_in(nodes.run_agent(login, arguments, nodes.SECONDS), "scopes")
-    except InspectionError:
+        return Agent(login, cluster).call("stored-scopes", "--data", data_dir).document
+    except CallError:
         return {}

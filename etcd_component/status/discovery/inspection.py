@@ -6,14 +6,9 @@ from dataclasses import asdict, dataclass
 
 from etcd_component.model import Node
 from etcd_component.model.decoding import from_json
+from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.shared.adoption.found import KEY, Found, InspectionRequest
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh.errors import InspectionError
-from etcd_component.status.collect.facts import document_in
-from etcd_component.status.collect.nodes import run_agent
-
-SECONDS = 90
-"""Limit for a node; each password takes etcd a moment to check."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,26 +26,26 @@ class Inspection:
 
 
 def inspect(
-    nodes: Sequence[Node], request: InspectionRequest, seconds: float = SECONDS
+    nodes: Sequence[Node], request: InspectionRequest, seconds: float = 0
 ) -> list[Inspection]:
     """Inspect all nodes at once; the results are in their order.
 
     The passwords of the request are tried at its `cluster_id`, or at any cluster if that is 0.
-    With `reveal`, `Found.access.root_password` has the one that Pigsty's file holds.
+    With `reveal`, `Found.access.root_password` has the one that Pigsty's file holds. `seconds`
+    replaces the usual timeout.
     """
-    stdin = json.dumps(asdict(request)).encode()
+    stdin = json.dumps(asdict(request))
     return for_each(lambda node: _inspect(node, stdin, seconds), nodes)
 
 
-def _inspect(node: Node, stdin: bytes, seconds: float) -> Inspection:
+def _inspect(node: Node, stdin: str, seconds: float) -> Inspection:
     try:
-        output = run_agent(node.login, ["inspect"], seconds, stdin)
-        document = document_in(output, KEY)
+        document = Agent(node.login).call("inspect", stdin=stdin, seconds=seconds).document
         return Inspection(
             node,
             tuple(from_json(Found, each) for each in document[KEY]),
             clusters=tuple(document["clusters"]) if "clusters" in document else None,
             final_snapshots=tuple(document.get("final_snapshots", ())),
         )
-    except InspectionError as error:
+    except CallError as error:
         return Inspection(node, error=str(error))

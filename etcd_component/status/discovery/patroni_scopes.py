@@ -6,15 +6,11 @@ from dataclasses import asdict, dataclass, field
 
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.model import Node
-from etcd_component.model.decoding import from_json
-from etcd_component.shared.adoption.contents import KEY, ClusterKeys, Contents, Query
+from etcd_component.remote_agent.calls import Agent, CallError
+from etcd_component.shared.adoption.contents import ClusterKeys, Contents, Query
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.patroni.scope import Scope
-from etcd_component.ssh.errors import InspectionError
-from etcd_component.status.collect.facts import document_in
-from etcd_component.status.collect.nodes import run_agent
-from etcd_component.status.discovery.inspection import SECONDS
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,13 +25,13 @@ class MachineAnswer:
 
 def read(nodes: Sequence[Node], query: Query) -> list[MachineAnswer]:
     """Ask all nodes at once; the results are in their order."""
-    stdin = json.dumps(asdict(query)).encode()
+    stdin = json.dumps(asdict(query))
 
     def ask(node: Node) -> MachineAnswer:
         try:
-            output = run_agent(node.login, ["contents"], SECONDS, stdin)
-            return MachineAnswer(node, from_json(Contents, document_in(output, KEY)))
-        except InspectionError as error:
+            answer = Agent(node.login).call("contents", stdin=stdin)
+            return MachineAnswer(node, answer.decoded(Contents))
+        except CallError as error:
             return MachineAnswer(node, error=str(error))
 
     return for_each(ask, nodes)

@@ -3,17 +3,15 @@
 import json
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
+from typing import TypeVar
 
 from etcd_component.model import Cluster
-from etcd_component.model.decoding import from_json
+from etcd_component.remote_agent import calls
+from etcd_component.remote_agent.calls import Agent
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.protocol.clients import LOOK, Handshakes, Renewals
-from etcd_component.ssh.errors import InspectionError
-from etcd_component.status.collect import nodes
-from etcd_component.status.collect.facts import document_in
 
-_SECONDS = 330
-"""A timeout that exceeds the time limits of both commands."""
+_T = TypeVar("_T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,22 +26,16 @@ class Members:
         """Read the scopes at a member, and wait for each prefix at most its seconds."""
         hints = [each.key for role in self.cluster.all_roles for each in role.permissions]
         request = json.dumps({"hints": hints, "seconds": seconds})
-        output = self._run(name, "renewals", f"{request}\n{self.logins}")
-        return from_json(Renewals, document_in(output, "reading"))
+        return self._ask(name, "renewals", f"{request}\n{self.logins}", Renewals)
 
     def handshakes(
         self, names: Sequence[str], hosts: Collection[str], action: str = LOOK
     ) -> dict[str, Handshakes]:
         """Take an action at these members at once, and return what each has seen of the hosts."""
         request = json.dumps({"hosts": sorted(hosts), "action": action})
-        outputs = for_each(lambda name: self._run(name, "handshakes", request), names)
-        seen = (from_json(Handshakes, document_in(each, "rejected")) for each in outputs)
+        seen = for_each(lambda name: self._ask(name, "handshakes", request, Handshakes), names)
         return dict(zip(names, seen, strict=True))
 
-    def _run(self, name: str, command: str, stdin: str) -> str:
-        (login,) = (each.node.login for each in self.cluster.instances if each.name == name)
-        words = [command, "--cluster", self.cluster.name, "--name", name, "--owner", self.owner]
-        try:
-            return nodes.run_agent(login, words, _SECONDS, stdin.encode())
-        except (InspectionError, OSError) as error:
-            raise InspectionError(f"{name}: {error}") from None
+    def _ask(self, name: str, command: str, stdin: str, kind: type[_T]) -> _T:
+        named = (Agent.of(each, self.owner) for each in self.cluster.instances if each.name == name)
+        return calls.first_answer(named, lambda at: at.call(command, stdin=stdin).decoded(kind))

@@ -16,6 +16,7 @@ import pytest
 
 from etcd_component.model.login import Login
 from etcd_component.ssh import LoginSettings, client, denials, plugin_errors, probe, sharing
+from etcd_component.ssh.command_failures import failure_reason
 from etcd_component.ssh.errors import InspectionError, NoLoginError
 from etcd_component.ssh.failures import Kind, kind_of
 from etcd_component.status.collect import nodes
@@ -103,7 +104,7 @@ def test_it_is_a_denial_too_if_ssh_writes_before_it_sees_the_close(login):
         "ssh_dispatch_run_fatal: Connection to UNKNOWN port 65535: Broken pipe\n"
         "etcd-ssh: no login as root@node port 22 through a proxy\n"
     )
-    assert "sshd has denied" in nodes.failure_reason(login, 255, log)
+    assert "sshd has denied" in failure_reason(login, 255, log)
 
 
 def test_a_penalty_is_no_dead_machine(either, tmp_path):

@@ -3,6 +3,7 @@
 import pytest
 
 from etcd_component.advice.text import in_argument_terms
+from etcd_component.remote_agent.calls import Agent
 from etcd_component.ssh import Login, client, probe
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.collect import nodes
@@ -57,7 +58,7 @@ def test_a_cloud_image_that_asks_for_another_user_is_quoted(server, make_key, st
         client.prepared(login_with(server, make_key("key"))) as prepared,
         pytest.raises(InspectionError) as raised,
     ):
-        nodes.run_agent(prepared, ["facts"], 8 if status is None else 60)
+        Agent(prepared).call("facts", seconds=8 if status is None else 60)
     assert CLOUD_INIT.strip(".\n") in str(raised.value)
     assert "set etcd:sshUser to ubuntu" in str(raised.value)
     assert "set `ssh.user` to ubuntu" in in_argument_terms(str(raised.value))

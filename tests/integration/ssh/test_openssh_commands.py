@@ -18,6 +18,7 @@ from etcd_component.model.login import AUTHORITY
 from etcd_component.observe.connections import logins
 from etcd_component.resources.engine.open_connections import OpenConnections
 from etcd_component.ssh import client, forwarding, launcher, route, sharing
+from etcd_component.ssh.command_failures import failure_reason
 from etcd_component.ssh.errors import InspectionError, NoLoginError
 from etcd_component.ssh.failures import Kind, kind_of
 from etcd_component.state.clusters import DeployedMonitor
@@ -173,7 +174,7 @@ def test_a_machine_that_dies_under_a_shared_connection_is_silent(
         monkeypatch.setattr(client, "_START_SECONDS", 0)
         status, _, log = client.run_command(node, "true", b"", NEVER)
         assert not shared.exists()
-    reason = nodes.failure_reason(login, status, log)
+    reason = failure_reason(login, status, log)
     assert (kind_of(reason), "timed out" in reason) == (None, True)
 
 

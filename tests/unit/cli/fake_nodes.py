@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.shared.protocol.space import encode_member
-from etcd_component.status.collect import nodes
+from tests.unit.helpers.agent_calls import answer_calls
 from tests.unit.helpers.etcd.observed import answering
 
 
@@ -38,9 +38,8 @@ class Nodes:
         if command == "defrag":
             self.on_defrag(name)
             self.change(name, size=90)
-        return (
-            f"{name}: ok\n{self.space()}\nresult v1: {{}}\n{name}: ok [etcd-node {command} done]\n"
-        )
+        space = f"{self.space()}\n" if command == "defrag" else ""
+        return f"{name}: ok\n{space}result v1: {{}}\n{name}: ok [etcd-node {command} done]\n"
 
     @property
     def defragmented(self):
@@ -50,5 +49,5 @@ class Nodes:
 @pytest.fixture
 def fake(monkeypatch):
     result = Nodes()
-    monkeypatch.setattr(nodes, "run_agent", result.run_agent)
+    answer_calls(monkeypatch, result.run_agent)
     return result

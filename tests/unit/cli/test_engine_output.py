@@ -18,6 +18,7 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
 from etcd_component.state.steps import REMOTE_COMMAND
 from etcd_component.status.collect import signs_of_life
+from tests.unit.helpers.agent_calls import answer_calls
 
 STEP = f"urn:pulumi:prod::etcd::{resource_types.CLUSTER}${REMOTE_COMMAND}::"
 MACHINE = "urn:pulumi:prod::etcd::cloud:index:Machine::vm"
@@ -366,7 +367,7 @@ def test_events_are_read_to_the_end_after_our_output_was_closed():
 
 def test_a_backup_shows_progress_on_a_terminal_and_its_result_once(cluster, monkeypatch, capsys):
     monkeypatch.setattr(backups, "_with_backups", lambda *_: [cluster(etcd_backup=True)])
-    monkeypatch.setattr(backups.nodes, "run_agent", lambda *_: "\n".join(AGENT))
+    answer_calls(monkeypatch, lambda *_: "\n".join(AGENT))
     backups.take("prod", None)
     assert capsys.readouterr() == ("etcd-1: stored\n", "")
     monkeypatch.setattr(sys.stderr, "isatty", lambda: True)

@@ -8,7 +8,7 @@ import pytest
 from etcd_component.observe.connections import logins
 from etcd_component.resources.messages import lost_connections
 from etcd_component.ssh import client, plugin_errors
-from etcd_component.status.collect import nodes
+from etcd_component.ssh.command_failures import failure_reason
 from tests.unit.helpers.nodes.local_shell import NODE, with_start_file
 from tests.unit.helpers.program.recording import cluster, record
 
@@ -22,7 +22,7 @@ def test_the_output_of_start_files_is_not_that_of_the_command(monkeypatch):
 def test_a_lost_connection_differs_from_a_failed_login(monkeypatch, before, is_lost):
     with_start_file(monkeypatch, before)
     status, _, log = client.run_command(NODE, "exit 255", b"", 60)
-    assert ("the machine went away" in nodes.failure_reason(NODE.login, status, log)) is is_lost
+    assert ("the machine went away" in failure_reason(NODE.login, status, log)) is is_lost
 
 
 @pytest.mark.parametrize(
@@ -96,4 +96,4 @@ def test_a_bastion_that_rejects_the_way_has_answered(reason, words):
 
 def test_every_command_names_the_rate_limit():
     log = "ssh: connect to host node port 22: Connection refused"
-    assert "`ufw limit`" in nodes.failure_reason(NODE.login, 255, log)
+    assert "`ufw limit`" in failure_reason(NODE.login, 255, log)

@@ -15,12 +15,12 @@ from etcd_component.shared.diagnosis.links import ANSWERED, DROPPED, REFUSED, Li
 from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.ssh import dial, plugin_errors, route, tools
+from etcd_component.ssh.command_failures import failure_reason
 from etcd_component.ssh.failures import Kind, kind_of
 from etcd_component.state.editing import Uninstall
 from etcd_component.status import survey
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import members, signs_of_life
-from etcd_component.status.collect.nodes import failure_reason
 from etcd_component.status.triage import fix
 from tests.unit.status.observations import off, plain_certificates, with_facts
 

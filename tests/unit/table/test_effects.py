@@ -34,6 +34,7 @@ from etcd_component.status.results import ClusterView, Finding
 from etcd_component.status.triage.situation import admitted
 from tests.unit.cli.fake_nodes import fake
 from tests.unit.cli.stacks import run, state_of
+from tests.unit.helpers.agent_calls import RefusedError
 from tests.unit.helpers.model.models import host, setting, shrink
 from tests.unit.helpers.pki import cert_logins
 from tests.unit.helpers.pki.external_cas import EXPIRED
@@ -140,7 +141,7 @@ def preview_after_a_hand_back(cell, fixture):
 @SCENES.of([Op.HAND_BACK], Op.DEFRAG, stage=OperationStage.IRREVERSIBLE)
 def defragment_a_node_without_the_agent(_, fixture):
     def fail(_name):
-        raise nodes.AgentError("etcd-node: not found")
+        raise RefusedError("etcd-node: not found")
 
     output = fixture("capsys")
     fixture("fake").on_defrag = fail

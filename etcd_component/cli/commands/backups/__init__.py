@@ -10,7 +10,7 @@ import subprocess
 import time
 from collections.abc import Mapping
 from pathlib import Path
-from tempfile import TemporaryDirectory, TemporaryFile
+from tempfile import TemporaryDirectory
 from typing import Any, BinaryIO
 
 from etcd_component.advice.remedy import UP, Remedy
@@ -23,23 +23,17 @@ from etcd_component.inventory.values.age_keys import from_passphrase
 from etcd_component.model import AgeKey, Cluster, Instance
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.text import decode
-from etcd_component.model.words import join_words
 from etcd_component.plan.settings import backup_first
-from etcd_component.remote_agent import agent_file, transcript
+from etcd_component.remote_agent import calls, transcript
+from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.render.backup import stack_id, stores
 from etcd_component.shared.backups.backup_names import StoredBackup, listing
 from etcd_component.shared.backups.stores import StoreError, open_off_site
 from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.backups.table import table
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh import sudoers
 from etcd_component.ssh.equal_failures import MachineFailure, merged
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.status.collect import nodes
-from etcd_component.status.collect.facts import document_in
-
-_TRANSFER_SECONDS = 3600
-"""Limit for taking a backup, and for sending one to a node and restoring it there."""
 
 
 def show(
@@ -88,7 +82,7 @@ def _take(cluster: Cluster) -> str:
     wanted = 2 if backup_first.further_voters(cluster) else 1
     flags = ["--with-second"] if wanted > 1 else []
     holders: list[str] = []
-    faults, failure, split = [], "", ""
+    errors, failure, split = [], "", ""
     for voter in cluster.voters:
         is_further = bool(holders or failure)
         if len(holders) == wanted or (is_further and wanted == 1):
@@ -96,26 +90,25 @@ def _take(cluster: Cluster) -> str:
         try:
             _take_on(voter, ["--local"] if is_further else flags)
             holders.append(voter.name)
-        except InspectionError as error:
-            faults.append(f"{voter.name}: " + str(error))
-            if isinstance(error, nodes.DeclinedError):
-                split = str(error)
-            elif isinstance(error, nodes.AgentError) and not is_further:
-                failure = str(error)
+        except CallError as error:
+            errors.append(error)
+            if error.is_declined:
+                split = error.reason
+            elif error.has_started and not is_further:
+                failure = error.reason
     if 0 < len(holders) < wanted:
         terminal.say(
             f"warning: {cluster.name}: no second voter could take a backup, so the one on"
-            f" {holders[0]} would be lost with that machine ({'; '.join(faults)})"
+            f" {holders[0]} would be lost with that machine ({calls.summary(errors)})"
         )
-    return failure if holders or failure else split or _unreachable(cluster, faults)
+    return failure if holders or failure else split or _unreachable(cluster, errors)
 
 
 def _take_on(voter: Instance, flags: list[str]) -> None:
-    """Have a voter take a backup, and print what it says. Raises InspectionError."""
-    arguments = ["backup", *flags, "--cluster", voter.cluster]
+    """Have a voter take a backup, and print what it says. Raises CallError."""
     with progress.shown(f"Taking a backup of the cluster {voter.cluster}"):
-        printed = nodes.run_agent(voter.node.login, arguments, _TRANSFER_SECONDS)
-    terminal.paragraphs(*transcript.for_people(printed.split("\n")))
+        answer = Agent.of(voter).call("backup", *flags)
+    terminal.paragraphs(*transcript.for_people(answer.output.split("\n")))
 
 
 def verify(
@@ -234,7 +227,8 @@ def _read(
     try:
         if voter:
             where += f" ({arguments['directory']} on {voter.name})"
-            held = _files_on(voter, ["--directory", arguments["directory"]])
+            answer = Agent.of(voter).call("backup-files", "--directory", arguments["directory"])
+            held = answer.document["files"]
         elif access.needs_node(arguments):
             reader, held = _files_through_a_voter(cluster, arguments)
             where += f" (bucket {arguments['bucket']} at {arguments['url']}, read by {reader})"
@@ -248,48 +242,34 @@ def _read(
     return join("\n", (where, *table(listing(cluster.name, held), time.time())))
 
 
-def _files_on(voter: Instance, options: list[str], stdin: bytes = b"") -> dict[str, int]:
-    """The names and sizes that `backup-files` finds on a node. Raises InspectionError."""
-    printed = nodes.run_agent(
-        voter.node.login, ["backup-files", *options], nodes.LIST_SECONDS, stdin
-    )
-    return dict(document_in(printed, "files")["files"])
-
-
 def _files_through_a_voter(
     cluster: Cluster, arguments: Mapping[str, Any]
 ) -> tuple[str, dict[str, int]]:
     """The first voter whose node, even a new one, can list a target, and the files there."""
-    failed: dict[str, list[str]] = {}
-    for voter in cluster.voters:
-        try:
-            return voter.name, _files_on(voter, [], json.dumps(arguments).encode())
-        except InspectionError as error:
-            failed.setdefault(str(error), []).append(voter.name)
-    faults = "; ".join(f"{join_words(names)}: {fault}" for fault, names in failed.items())
-    raise StoreError(f"no node can read it ({faults}). {OWN_CREDENTIALS}")
-
-
-def _on_a_voter(cluster: Cluster, arguments: list[str], stdin: BinaryIO) -> str:
-    """Run the agent on the first voter's node that can be reached. Raises ReportedError."""
-    arguments = [*arguments, "--cluster", cluster.name]
-    faults = []
-    for voter in cluster.voters:
-        stdin.seek(0)
-        try:
-            return nodes.run_agent(voter.node.login, arguments, _TRANSFER_SECONDS, stdin)
-        except nodes.AgentError:
-            raise
-        except InspectionError as error:
-            faults.append(f"{voter.name}: " + str(error))
-    raise ReportedError(_unreachable(cluster, faults))
-
-
-def _unreachable(cluster: Cluster, faults: list[str]) -> str:
-    return sudoers.first_of_password(faults) or (
-        f"no node of {cluster.name} can be reached ({'; '.join(faults)}); check the machines and"
-        " the login"
+    answer = calls.first_answer(
+        map(Agent.of, cluster.voters),
+        lambda agent: agent.call("backup-files", stdin=json.dumps(arguments)),
+        "no node can read it ({}). " + OWN_CREDENTIALS,
     )
+    return answer.agent.name, answer.document["files"]
+
+
+def _verify_on_a_voter(cluster: Cluster, options: list[str], stdin: BinaryIO) -> dict[str, Any]:
+    """Return the verification by the first voter that can be reached. Raises ReportedError."""
+    errors = []
+    for voter in cluster.voters:
+        try:
+            return Agent.of(voter).call("backup-verify", *options, stdin=stdin).document
+        except CallError as error:
+            if error.has_started:
+                raise
+            errors.append(error)
+    raise ReportedError(_unreachable(cluster, errors))
+
+
+def _unreachable(cluster: Cluster, errors: list[CallError]) -> str:
+    message = f"no node of {cluster.name} can be reached ({{}}); check the machines and the login"
+    return calls.summary(errors, message)
 
 
 # ---- verifying
@@ -303,16 +283,14 @@ def _verify(cluster: Cluster, target: Target, identity: Path | None) -> str:
     newest = max((each for each in held.backups if each.name.revision >= lowest), default=None)
     if newest is None:
         raise StoreError(f"there is no backup in {target.store.where}")
-    with TemporaryDirectory(prefix="etcd-backups-") as name, TemporaryFile() as stdin:
+    with TemporaryDirectory(prefix="etcd-backups-") as name, calls.large_input() as stdin:
         work, key = Path(name), _key(cluster)
         manifest = target.manifest_of(newest, work)
         stored = target.fetch(newest, manifest, work)
-        stdin.write(agent_file.agent())
         if not newest.is_encrypted:
             with stored.open("rb") as stream:
                 shutil.copyfileobj(stream, stdin)
         elif identity or (key and key.recipient in manifest.recipients):
-            stdin.flush()
             _decrypt(newest, stored, stdin, identity, key)
         else:
             raise ReportedError(
@@ -325,7 +303,7 @@ def _verify(cluster: Cluster, target: Target, identity: Path | None) -> str:
                 )
             )
         options = ["--revision", str(manifest.revision), "--size", str(manifest.size)]
-        verification = document_in(_on_a_voter(cluster, ["backup-verify", *options], stdin), "keys")
+        verification = _verify_on_a_voter(cluster, options, stdin)
         target.add_verification(newest, f"{json.dumps(verification)}\n", work)
     keys = verification["keys"]
     return f"{newest.name} was restored: revision {manifest.revision}, {keys} keys"

@@ -12,11 +12,9 @@ from etcd_component.cli.stack import checked
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ReportedError
+from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh.errors import InspectionError
-from etcd_component.status.collect import nodes
 
-_SECONDS = 120
 _ARGUMENTS = ("version", "install", "adopt", "archive_url", "proxy", "proxy_login", "no_proxy")
 """The arguments that decide whether and where a node downloads etcd."""
 
@@ -69,14 +67,13 @@ def require_reachable(clusters: Sequence[Cluster], file: str) -> None:
 def _failure(cluster: Cluster, instance: Instance) -> str:
     """Why a node cannot download the archive; empty if it can."""
     settings = cluster.settings
-    arguments = ["archive-check", "--cluster", cluster.name, "--terms", cluster.terms.value]
-    arguments += ["--version", settings.version, "--url", settings.archive_url]
+    options = ["--terms", cluster.terms.value]
+    options += ["--version", settings.version, "--url", settings.archive_url]
     if settings.proxy:
-        arguments += ["--proxy", settings.proxy]
-        arguments += (word for each in settings.no_proxy for word in ("--no-proxy", each))
-    stdin = (settings.proxy_login or "").encode()
+        options += ["--proxy", settings.proxy]
+        options += (word for each in settings.no_proxy for word in ("--no-proxy", each))
     try:
-        nodes.run_agent(instance.node.login, arguments, _SECONDS, stdin)
-    except InspectionError as error:
+        Agent.of(instance).call("archive-check", *options, stdin=settings.proxy_login or "")
+    except CallError as error:
         return f"{instance.name} ({instance.node.address}): {error}"
     return ""

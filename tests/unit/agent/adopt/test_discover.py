@@ -24,6 +24,7 @@ from etcd_component.shared.pki import certificates
 from etcd_component.status.discovery import inspection
 from tests.unit.agent.adopt.foreign_member import proc
 from tests.unit.agent.fake_machine import machine
+from tests.unit.helpers.agent_calls import answer_calls
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.etcd.running import ACCESS, CA, OTHER_CA, found
 
@@ -281,7 +282,7 @@ def test_the_document_is_read_as_it_was_written(document, monkeypatch):
     roles = {"a": (RangePermission.of("read", b"\xff", b"\0"),)}
     access = replace(ACCESS, users={"a": ("a",)}, roles=roles, root_password="word")
     member = found(access=access, installed=Installed("etcd", "etcd-1", "a", users=("a",)))
-    monkeypatch.setattr(inspection, "run_agent", lambda *_: document(member))
+    answer_calls(monkeypatch, lambda *_: document(member))
     (read,) = inspection.inspect([SimpleNamespace(login=None)], InspectionRequest())
     assert (read.running, read.error) == ((member,), "")
     assert "word'" not in repr(member) + repr(InspectionRequest("word", {"a": "word"}))

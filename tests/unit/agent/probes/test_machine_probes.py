@@ -26,8 +26,8 @@ from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.diagnosis.symptom import Symptom
 from etcd_component.shared.io import files, write_errors
 from etcd_component.shared.io.output import Refusal, refuse
-from etcd_component.status.collect.facts import parse
 from tests.unit.agent.command_lines import ROLLOUT, events, start
+from tests.unit.helpers.agent_calls import facts_in
 
 __all__ = ["events", "start"]
 
@@ -64,7 +64,7 @@ def test_the_facts_keep_what_does_not_need_the_part_that_failed(target, machine,
     machine.have_data()
     survey.PROBES.update(clock=hang, flushes=hang)
     monkeypatch.setattr(facts, "_BRIEF_SECONDS", 0)
-    seen = parse(json.dumps(facts.collect(target.paths, "", is_brief=True)))
+    seen = facts_in(json.dumps(facts.collect(target.paths, "", is_brief=True)))
     assert (seen.unit, seen.data) == ("", "whole")
     unknown = {each.probe for each in seen.readings.unknown}
     assert unknown & {"clock", "unit", "flushes", "data"} == {"clock", "unit"}

@@ -16,7 +16,7 @@ from etcd_component.shared.machine import paths
 from etcd_component.shared.machine.missing_disk import Missing
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.protocol.facts import Facts
-from etcd_component.status.collect.facts import parse
+from tests.unit.helpers.agent_calls import facts_in
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -53,7 +53,7 @@ def test_facts_of_an_instance_are_parsed_by_the_status_command(machine: Path) ->
     (etc / "rejoin").write_text("4\n")
     document = facts.collect(Paths("etcd"), "")
     assert document.keys() - {"schema"} == set(Facts.__annotations__)
-    result = parse(json.dumps(document))
+    result = facts_in(json.dumps(document))
     assert (result.owner, result.program, result.stage, result.data) == (
         "stack",
         "00",
@@ -71,9 +71,9 @@ def test_facts_of_an_instance_are_parsed_by_the_status_command(machine: Path) ->
 def test_facts_of_a_wiped_machine_show_the_remaining_data(machine: Path) -> None:
     (machine / "data" / "member" / "wal").mkdir(parents=True)
     (machine / "data" / "member" / "wal" / "0.wal").write_text("")
-    result = parse(json.dumps(facts.collect(Paths("etcd"), str(machine / "data"))))
+    result = facts_in(json.dumps(facts.collect(Paths("etcd"), str(machine / "data"))))
     assert (result.owner, result.stage, result.data) == ("", "none", "whole")
-    nowhere = parse(json.dumps(facts.collect(Paths("etcd"), "")))
+    nowhere = facts_in(json.dumps(facts.collect(Paths("etcd"), "")))
     assert (nowhere.stage, nowhere.data, nowhere.missing_mount) == ("none", "", "")
 
 
@@ -86,9 +86,9 @@ def test_membership_lines_are_removed_from_the_configuration() -> None:
 
 def test_facts_of_release_0_3_have_no_operations_and_no_disks() -> None:
     document = {"schema": 1, **asdict(Facts("ours", "00", "joined", under_way=("move",)))}
-    assert parse(json.dumps(document)).under_way == ("move",)
+    assert facts_in(json.dumps(document)).under_way == ("move",)
     del document["under_way"], document["disks"]
-    assert parse(json.dumps(document)) == Facts("ours", "00", "joined")
+    assert facts_in(json.dumps(document)) == Facts("ours", "00", "joined")
 
 
 @pytest.mark.parametrize(("is_automount", "data"), [(False, "none"), (True, "")])

@@ -33,8 +33,8 @@ from etcd_component.agent.upgrade import snapshot
 from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.protocol.facts import HiddenData
-from etcd_component.status.collect.facts import parse
 from tests.unit.agent.fake_machine import machine
+from tests.unit.helpers.agent_calls import facts_in
 from tests.unit.helpers.codes import refuses
 
 __all__ = ["machine"]
@@ -239,7 +239,7 @@ def test_the_facts_and_the_preflight_name_the_disk(machine):
     declare("link")
     data = machine.root / "data"
     missing = mounts.missing(data)
-    assert parse(json.dumps(facts.collect(machine.paths, str(data)))).missing_disk == missing
+    assert facts_in(json.dumps(facts.collect(machine.paths, str(data)))).missing_disk == missing
     (finding,) = disk.mounted(Subject.of(PreflightOptions(name="etcd-1", data=str(data))))
     assert finding.problem == missing.problem
     machine.configure()
@@ -287,7 +287,7 @@ def test_a_server_behind_a_link_is_remote(table, tmp_path):
 def test_facts_report_data_under_a_mount(instance, monkeypatch):
     hidden = HiddenData("/data/etcd/member", "/data", 1, is_same_member=True)
     monkeypatch.setattr(hidden_data, "look", lambda _: [hidden])
-    assert parse(json.dumps(facts.collect(instance.paths, ""))).hidden_data == (hidden,)
+    assert facts_in(json.dumps(facts.collect(instance.paths, ""))).hidden_data == (hidden,)
 
 
 def test_monitor_says_that_data_on_a_missing_disk_remains(tmp_path, monkeypatch):

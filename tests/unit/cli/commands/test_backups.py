@@ -27,6 +27,7 @@ from etcd_component.ssh import client, sudoers
 from etcd_component.ssh.errors import InspectionError
 from tests.unit.agent.memory_store import MemoryStore
 from tests.unit.cli import stacks
+from tests.unit.helpers.agent_calls import answer_calls
 from tests.unit.helpers.program.recording import cluster
 
 NOW = 1_797_602_700
@@ -87,7 +88,7 @@ class FakeTargets:
             note = verification("etcd-1", 5)
             waiting = "waiting for another etcd-node, which takes a backup\n"
             return 0, f"{BANNER}{waiting}{note}{note.strip()} [etcd-node backup-verify done]\n", ""
-        return 0, f"{ssh_client}: etcd-x is stored in local\n", ""
+        return 0, f"{ssh_client}: etcd-x is stored in local [etcd-node backup done]\n", ""
 
 
 @pytest.fixture
@@ -308,6 +309,6 @@ def test_a_refused_password_for_sudo_is_shown_once(monkeypatch, command):
         log = "etcd-sudo: it was refused. Fix: repeat it"
         raise InspectionError(sudoers.refusal(dataclasses.replace(login, sudo=True), log))
 
-    monkeypatch.setattr(backups.nodes, "run_agent", run)
+    answer_calls(monkeypatch, run)
     text = printed(command, status=1)
     assert (text.count("it was refused"), "check the machines" in text) == (1, False)

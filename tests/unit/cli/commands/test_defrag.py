@@ -8,11 +8,12 @@ import pytest
 from etcd_component.model import Client, Defrag
 from etcd_component.model.rbac import NO_KEYS
 from etcd_component.shared.protocol.facts import DefragFacts, Facts
-from etcd_component.status.collect import desired, nodes
+from etcd_component.status.collect import desired
 from etcd_component.status.findings.cluster.defrag import defrag_findings
 from etcd_component.status.results import ClusterView, Row
 from tests.unit.cli.fake_nodes import Nodes, fake
 from tests.unit.cli.stacks import run, state_of
+from tests.unit.helpers.agent_calls import RefusedError, answer_calls
 from tests.unit.helpers.etcd.observed import answering
 from tests.unit.helpers.program.recording import cluster, recorded
 from tests.unit.helpers.state.states import after
@@ -58,7 +59,7 @@ def test_an_alarm_that_was_disarmed_is_not_called_not_raised(fake, state, capsys
 def test_a_member_that_cannot_go_does_not_stop_the_others(fake, state, capsys):
     def refuse(name):
         if name == "etcd-2":
-            raise nodes.AgentError("its disk is full")
+            raise RefusedError("its disk is full")
 
     fake.on_defrag = refuse
     assert run("defrag", "test", state=state)[0] == 1
@@ -76,7 +77,7 @@ def test_the_sweep_ends_when_a_voter_goes_down(fake, state, capsys):
 def test_the_sweep_leaves_out_one_of_five_voters(monkeypatch, capsys):
     five = Nodes(5)
     five.change("etcd-3", error="connection refused", size=0)
-    monkeypatch.setattr(nodes, "run_agent", five.run_agent)
+    answer_calls(monkeypatch, five.run_agent)
     assert run("defrag", "test", state=state_of(recorded(cluster(5))))[0] == 0
     assert sorted(five.defragmented) == ["etcd-1", "etcd-2", "etcd-4", "etcd-5"]
     assert five.calls[-1][0] == "disarm"

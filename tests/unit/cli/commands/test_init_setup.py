@@ -21,6 +21,7 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.ssh import Login, LoginSettings, key_format, probe
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import backend
+from tests.unit.helpers.agent_calls import answer_calls
 from tests.unit.helpers.program.recording import cluster
 
 KEY, OTHER = (
@@ -55,9 +56,9 @@ class Desk:
         patch.setattr(Stack, "declared_logins", lambda _: (settings, logins, []))
         patch.setattr(probe, "offered_key", self.offered)
         patch.setattr(preflight, "run", self.preflight)
-        self.agent = mock.Mock(return_value="")
+        self.agent = mock.Mock(return_value='{"available": true}')
         patch.setattr(Stack, "clusters", lambda *_: [cluster(2)])
-        patch.setattr("etcd_component.status.collect.nodes.run_agent", self.agent)
+        answer_calls(patch, self.agent)
 
     def _list(self, stack, _):
         return [{"name": stack, **self.summary}] if self.summary else []
@@ -335,7 +336,7 @@ def test_an_installation_is_repeated_until_it_succeeds_and_after_an_edit(tmp_pat
 
 
 def test_a_project_is_not_ready_while_one_node_cannot_download_etcd(desk, capsys):
-    desk.agent.side_effect = ["", InspectionError("could not fetch it")]
+    desk.agent.side_effect = [mock.DEFAULT, InspectionError("could not fetch it")]
     assert desk.init(*UNTIL_KEYS, "y", "y") == 1
     printed = capsys.readouterr()
     assert "could not fetch it" in printed.out
@@ -364,7 +365,7 @@ def test_the_download_is_tried_as_a_typed_program_declares_it(desk):
         f"archive-check --cluster etcd --terms arguments --version {releases.recommended()}"
         " --url https://mirror.invalid/a.tgz --proxy http://proxy.invalid:3128 --no-proxy b.invalid"
     )
-    assert stdin == b"me:hidden"
+    assert stdin == "me:hidden"
 
 
 @pytest.mark.parametrize(

@@ -140,8 +140,8 @@ def test_each_node_is_checked_for_its_own_instance(stack: Stack) -> None:
     first, second = stack.command("10.0.0.1"), stack.command("10.0.0.2")
     assert first[0] == "sh"
     assert second[:3] == ["sudo", "-n", "sh"]
-    assert first[first.index("preflight") :][:5] == [
-        *("preflight", "--cluster", "etcd", "--owner", "none"),
+    assert first[first.index("preflight") :][:7] == [
+        *("preflight", "--cluster", "etcd", "--name", "etcd-1", "--owner", "none"),
     ]
     for option, value in (
         ("--name", "etcd-2"),
@@ -186,8 +186,8 @@ def test_all_problems_of_a_node_are_reported_and_the_status_is_1(
         ("", "ssh: connect to host 10.0.0.1 port 22: Connection refused\n", 255, "refused"),
         ("", "etcd-node: this machine has Python 3.6\n", 1, "has Python 3.6"),
         # A forced command that always succeeds.
-        ("welcome\n", "", 0, "unexpected output from the node: `welcome`"),
-        (PASSED, "", 0, "unexpected output from the node"),
+        ("welcome\n", "", 0, "did not run the command (it printed `welcome`)"),
+        (PASSED, "", 0, "did not run the command;"),
     ],
 )
 def test_a_node_without_a_result_has_not_passed(
@@ -289,7 +289,7 @@ def test_a_leaving_member_and_its_successor_must_admit_each_other(stack, capsys,
     inventory = {"etcd": {"hosts": hosts, "vars": {"etcd_cluster": "etcd"}}}
     for address in hosts:
         stack.answer(address, PASSED + PROOF)
-    stack.answer(leaving, PASSED.replace("[]", '["warning: ufw closes port 2380"]'))
+    stack.answer(leaving, PASSED.replace("[]", '["warning: ufw closes port 2380"]') + PROOF)
     configure(stack, **{"etcd:inventory": json.dumps(inventory)})
     assert preflight.run("prod") == 0
     assert "have joined\n  warning: ufw closes port 2380" in capsys.readouterr().out
@@ -357,7 +357,7 @@ def test_each_machine_whose_sudo_records_input_gets_a_warning(stack, monkeypatch
         values[f"etcd:{key}"] = {"value": json.dumps(value)}
     file.write_text(json.dumps(values))
     for host in "10.0.0.3", "10.0.0.4":
-        stack.answer(host)
+        stack.answer(host, '{"reports": []}')
     (stack.directory / "sudo").write_text("Matching Defaults entries for a on b:\n    log_input\n")
     status, output = run(monkeypatch, capsys)
     assert (status, output.count("warning: sudo records the input of")) == (0, 3)

@@ -58,7 +58,7 @@ def answers(monkeypatch, tmp_path):
     monkeypatch.delenv("SSH_AUTH_SOCK", raising=False)
     monkeypatch.setattr(config, "SYSTEM_FILE", tmp_path / "none")
     monkeypatch.setattr(client, "run_once", run_once)
-    monkeypatch.setattr(switched_logins.nodes, "failure_reason", lambda *given: given[2])
+    monkeypatch.setattr(switched_logins, "failure_reason", lambda *given: given[2])
     monkeypatch.chdir(tmp_path)
     agent_file.put()  # Shared recordings name this file.
     return found

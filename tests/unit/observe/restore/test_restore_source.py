@@ -16,7 +16,7 @@ from etcd_component.shared.restore.sources import Entry
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import LastUpdate
-from etcd_component.status.collect import nodes
+from tests.unit.helpers.agent_calls import answer_calls
 from tests.unit.helpers.plan.plans import plan_of
 from tests.unit.helpers.program.recording import cluster, record, recorded
 from tests.unit.helpers.state.exported import state_after
@@ -58,7 +58,7 @@ def find(monkeypatch, tmp_path):
                 {"entries": [*map(asdict, entries)], "errors": errors, "now": NOW}
             )
 
-        monkeypatch.setattr(nodes, "run_agent", run_agent)
+        answer_calls(monkeypatch, run_agent)
         model = cluster(3, restore=wanted, **{"backup": Backup(), **settings})
         located = locate(plan_of(previous or formed(), model), tmp_path)
         return located and located[0].settings.restore

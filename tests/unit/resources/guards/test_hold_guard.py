@@ -12,8 +12,10 @@ from etcd_component.model import Client, Delivery, Permission
 from etcd_component.resources.guards import hold
 from etcd_component.resources.steps import held_access
 from etcd_component.shared.access.hold import Hold
+from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import parse
+from tests.unit.helpers.agent_calls import answer_calls
 from tests.unit.helpers.program.recording import Recording, cluster, node, record, recorded
 from tests.unit.helpers.state.exported import export
 
@@ -32,10 +34,9 @@ def update(model, **options):
 @pytest.fixture
 def ssh(monkeypatch):
     recorded(edited())
-    run_once = Mock(return_value=(0, "done", ""))
+    run_once = Mock(return_value=(0, "ok [etcd-node hold done]", ""))
     monkeypatch.setattr(hold, "sdk", Mock(is_mocked=lambda: False))
-    monkeypatch.setattr(hold, "client", SimpleNamespace(run_once=run_once))
-    monkeypatch.setattr(hold, "proves", bool)
+    monkeypatch.setattr(client, "run_once", run_once)
     return run_once
 
 
@@ -87,11 +88,10 @@ def test_a_release_goes_on_without_a_member_and_names_it(monkeypatch):
     def run_agent(login, words, *_):
         if login.host == "10.10.10.10":
             raise InspectionError("no answer")
-        ran.append(" ".join(words).partition(" --cluster")[0])
+        ran.append(" ".join([words[0], *words[7:]]))
         return "done"
 
-    monkeypatch.setattr(held_access.nodes, "run_agent", run_agent)
-    monkeypatch.setattr(held_access, "proves", bool)
+    answer_calls(monkeypatch, run_agent)
     access = held_access.HeldAccess(SimpleNamespace(cluster=edited()), "owner", "")
     with pytest.raises(InspectionError, match=r"^etcd-1: no answer$"):
         access.release(Hold(("pg", "old"), ("pg", "old")), {})

@@ -14,6 +14,7 @@ from etcd_component.observe.clients import known_members as observed
 from etcd_component.resources.guards import known_members
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.ssh.errors import InspectionError
+from tests.unit.helpers.agent_calls import answer_calls
 from tests.unit.helpers.plan.demotions import grown, of_members, scope
 from tests.unit.helpers.plan.plans import plan_of
 from tests.unit.helpers.program.recording import Recording, node, record
@@ -40,7 +41,7 @@ def update(monkeypatch):
         current = SimpleNamespace(waits={"etcd": ask}, failed=failed)
         monkeypatch.setattr(known_members, "run", SimpleNamespace(current=lambda: current))
         monkeypatch.setattr(known_members, "_sit_out", sit_out)
-        monkeypatch.setattr(observed.nodes, "run_agent", agent)
+        answer_calls(monkeypatch, agent)
         record(model, before=before, recording=recording)
         return registered[0] if registered else None, agent.call_count
 

@@ -16,7 +16,7 @@ from etcd_component.resources.engine import ordering
 from etcd_component.resources.steps.restore_readings import passed_on, transfer
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import LastUpdate
-from etcd_component.status.collect import nodes
+from tests.unit.helpers.agent_calls import answer_calls
 from tests.unit.helpers.etcd import databases
 from tests.unit.helpers.plan.plans import plan_of
 from tests.unit.helpers.program.recording import cluster, recorded
@@ -34,7 +34,7 @@ def calls(monkeypatch):
         made.append((words, stdin))
         return json.dumps({"reading": {"config": "secret"}, "scopes": ["/pg/now/"]})
 
-    monkeypatch.setattr(nodes, "run_agent", run_agent)
+    answer_calls(monkeypatch, run_agent)
     return made
 
 

@@ -16,7 +16,8 @@ from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.status.collect.facts import parse
+from etcd_component.status.collect import nodes
+from tests.unit.helpers.agent_calls import answer_calls, facts_in
 from tests.unit.status.observations import (
     BASTION,
     plain_certificates,
@@ -68,10 +69,11 @@ def document(**more: Any) -> dict[str, Any]:
     return {"schema": 1, **fields, **more}
 
 
-def test_the_facts_of_a_node_may_follow_a_login_banner() -> None:
+def test_the_facts_of_a_node_may_follow_a_login_banner(monkeypatch) -> None:
     member = {"ID": "255", "name": "n", "peerURLs": ["p"], "clientURLs": ["c"], "isLearner": True}
     printed = document(drop_ins=["/x", "/y"], members=[member], rejoin=3, is_loaded=False)
-    parsed = parse(f"Welcome!\n{json.dumps(printed)}\n")
+    answer_calls(monkeypatch, lambda *_: f"Welcome!\n{json.dumps(printed)}\n")
+    parsed = nodes.inspect("etcd", "/data", login())
     assert (parsed.owner, parsed.stage, parsed.rejoin, parsed.is_loaded) == (
         "a",
         "joined",
@@ -80,11 +82,11 @@ def test_the_facts_of_a_node_may_follow_a_login_banner() -> None:
     )
     assert parsed.drop_ins == ("/x", "/y")
     assert parsed.members == (ListedMember(255, "n", ("p",), ("c",), is_learner=True),)
-    bare = parse('{"schema": 1, "owner": "", "program": "", "stage": "none"}')
+    bare = facts_in('{"schema": 1, "owner": "", "program": "", "stage": "none"}')
     assert (bare.stage, bare.members) == ("none", ())
 
 
-def test_output_without_facts_is_refused() -> None:
+def test_output_without_facts_is_refused(monkeypatch) -> None:
     for text in (
         "Welcome to this machine\n",
         "",
@@ -92,8 +94,8 @@ def test_output_without_facts_is_refused() -> None:
         '{"owner": "a"}',
         "owner=a\nmembership=joined\n",
     ):
-        with pytest.raises(InspectionError, match="unexpected output from the node"):
-            parse(text)
+        answer_calls(monkeypatch, lambda *_, text=text: text)
+        assert "did not run the command" in nodes.inspect("etcd", "/data", login())
 
 
 @pytest.mark.parametrize(
@@ -110,11 +112,11 @@ def test_output_without_facts_is_refused() -> None:
 )
 def test_facts_of_another_version_are_refused(more: dict[str, Any]) -> None:
     with pytest.raises(InspectionError, match="has another version; run `pulumi up`"):
-        parse(json.dumps(document(**more)))
+        facts_in(json.dumps(document(**more)))
 
 
 def test_incomplete_facts_are_refused() -> None:
     printed = document()
     del printed["unit"]
     with pytest.raises(InspectionError, match="has another version"):
-        parse(json.dumps(printed))
+        facts_in(json.dumps(printed))

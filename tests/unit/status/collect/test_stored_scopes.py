@@ -6,7 +6,8 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.agent.report import stored_scopes as agent
-from etcd_component.status.collect import nodes, stored_scopes
+from etcd_component.status.collect import stored_scopes
+from tests.unit.helpers.agent_calls import answer_calls
 from tests.unit.helpers.clients.moving import keys
 from tests.unit.helpers.etcd.databases import database
 from tests.unit.status.observations import with_facts
@@ -26,7 +27,7 @@ def disks(well, tmp_path, monkeypatch, capsys):
         (tmp_path / "member/snap/db").write_bytes(content)
         agent.run(SimpleNamespace(options=SimpleNamespace(data=tmp_path)))
         outputs[member.login.host] = capsys.readouterr().out
-    monkeypatch.setattr(nodes, "run_agent", lambda login, *_: outputs[login.host])
+    answer_calls(monkeypatch, lambda login, *_: outputs[login.host])
     return outputs
 
 

@@ -7,8 +7,8 @@ import pytest
 from etcd_component.advice.remedy import UP
 from etcd_component.remote_agent import agent_file
 from etcd_component.shared.machine.python import INSTALL_PYTHON
+from etcd_component.ssh.command_failures import failure_reason
 from etcd_component.status.analysis import analyze
-from etcd_component.status.collect import nodes
 from etcd_component.status.triage.fix import steps_of
 from tests.unit.status.observations import plain_certificates, three, with_facts
 from tests.unit.status.reports import REPAIR, edits, finding_of
@@ -47,7 +47,7 @@ def test_member_that_leaves_needs_its_python_back():
 def test_node_without_any_python_needs_one_installed(status, error):
     seen = three()
     login = seen.cluster.members[1].login
-    seen = replace(seen, facts={**seen.facts, "etcd-2": nodes.failure_reason(login, status, error)})
+    seen = replace(seen, facts={**seen.facts, "etcd-2": failure_reason(login, status, error)})
     (step,) = steps_of(analyze(seen))
     assert f"on {login.host}, {INSTALL_PYTHON}" in str(step)
     assert "SSH" not in str(step)

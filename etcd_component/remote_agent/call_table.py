@@ -1,0 +1,61 @@
+"""The commands that are called outside a Command, and what shows that each has run."""
+
+from collections.abc import Callable, Mapping
+from functools import partial
+from typing import Any, Final, NamedTuple
+
+from etcd_component.shared.adoption import contents, found
+
+
+class Call(NamedTuple):
+    """How a command is called, and how it answers."""
+
+    seconds: float
+    """The timeout. `ssh` notices a dead node sooner."""
+    key: str = ""
+    """A key of the JSON document that it must print, if any."""
+    has_proof: bool = True
+    """Whether it must end with the line that `command_line.proves` looks for."""
+    name_flag: str = "--name"
+    """The option that takes the instance's name; empty if the command applies to any."""
+    answers_despite_failure: Callable[[Mapping[str, Any]], bool] = lambda _: False
+    """Whether this document is an answer even with another exit status than 0."""
+
+
+_report = partial(Call, has_proof=False, name_flag="")
+"""A read-only command that needs no claim. Its document is its proof."""
+_rotation = partial(Call, 150, name_flag="--instance")
+
+CALLS: Final = {
+    "archive-check": _report(120, "available"),
+    "backup": Call(3600, name_flag=""),
+    "backup-files": _report(300, "files"),
+    "backup-verify": Call(3600, "keys", name_flag=""),
+    "contents": _report(90, contents.KEY),
+    "defrag": Call(3 * 3600, "space"),
+    "disarm": Call(3 * 3600),
+    "endpoint": Call(40, "serving"),
+    # The agent reports within 12 s of its start, whatever hangs, and the login may take 9 s.
+    "facts": _report(25, "schema"),
+    "handshakes": Call(330, "rejected"),
+    "hold": Call(150),
+    # Each password takes etcd a moment to check.
+    "inspect": _report(90, found.KEY),
+    "interim-users": _rotation("interim"),
+    "outdated-logins": _rotation("outdated"),
+    "place-leader": Call(90),
+    # A slow disk takes 20 s, and slow package repositories 40 s.
+    "preflight": Call(130, "passed", answers_despite_failure=lambda result: not result["passed"]),
+    "release": _rotation(),
+    "renewals": Call(330, "reading"),
+    "restore-read": Call(120, "reading"),
+    "restore-receive": Call(120),
+    "restore-scopes": _report(30, "scopes"),
+    "restore-source": _report(300, "entries"),
+    "retire": _rotation(),
+    "space": Call(60, "space", has_proof=False),
+    "stored-scopes": _report(9, "scopes"),
+}
+GUEST: Final = Call(9, "reports", has_proof=False, answers_despite_failure=bool)
+"""It prints its reports last, so they are true even if the connection then breaks."""
+UPLOADS: Final = _report(15, "home")

@@ -1,0 +1,218 @@
+"""The one way to call the agent or the guest outside a Command.
+
+A call returns an `Answer` only if the program has run to its end, and raises `CallError` otherwise.
+Exit status 0 is no proof of that: a forced command or a login shell may end with it too.
+"""
+
+import contextlib
+import tempfile
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from typing import Any, BinaryIO, TypeVar
+
+from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.model import Instance, Login
+from etcd_component.model.decoding import from_json
+from etcd_component.model.words import join_words
+from etcd_component.remote_agent import agent_file, command_line
+from etcd_component.remote_agent.call_table import CALLS, GUEST, UPLOADS, Call
+from etcd_component.shared.io.output import AskAnother
+from etcd_component.shared.protocol.delivery import NOT_ROOT_STATUS
+from etcd_component.shared.values.json_object import json_object
+from etcd_component.ssh import client, route, sudoers
+from etcd_component.ssh.client import SshClient
+from etcd_component.ssh.command_failures import failure_reason
+from etcd_component.ssh.equal_failures import MachineFailure, merged
+from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.failures import Kind, failure, kind_of
+
+_T = TypeVar("_T")
+_Ended = tuple[int, str, str]
+"""Exit status, stdout and stderr."""
+
+
+class CallError(InspectionError):
+    """A call has no answer. The message is the reason, without the machine's name."""
+
+    def __init__(self, agent: "Agent", reason: str, status: int | None = None) -> None:
+        """Take the exit status, if `ssh` has started and ended in time."""
+        super().__init__(reason)
+        self.agent, self.reason, self.status = agent, reason, status
+
+    @property
+    def named(self) -> str:
+        """The reason after the name of the instance."""
+        return f"{self.agent.name}: " + self.reason
+
+    @property
+    def has_started(self) -> bool:
+        """Whether the login and its sudo have worked, and the command itself has failed."""
+        has_failed = self.status not in {None, 0, client.UNREACHABLE}
+        return has_failed and kind_of(self.reason) is not Kind.SUDO
+
+    @property
+    def is_declined(self) -> bool:
+        """Whether the agent leaves the command to another member."""
+        return self.status == AskAnother.status
+
+
+@dataclass(frozen=True, slots=True)
+class Answer:
+    """What a completed run has printed. It may hold secrets."""
+
+    agent: "Agent"
+    output: str = field(repr=False)
+    """All lines but the document."""
+    document: dict[str, Any] = field(repr=False)
+    """Empty for a command that prints none."""
+
+    def decoded(self, kind: type[_T]) -> _T:
+        """Return the document as a dataclass. Raises CallError."""
+        try:
+            return from_json(kind, self.document)
+        except (AttributeError, TypeError, ValueError):
+            raise CallError(self.agent, failure("unexpected output from the node"), 0) from None
+
+
+@dataclass(frozen=True, slots=True)
+class Agent:
+    """The agent on a machine, and the instance that its commands apply to, if any."""
+
+    node: Login | SshClient
+    """With a login, the files of `ssh` last for one call."""
+    cluster: str = ""
+    name: str = ""
+    owner: str = ""
+    """The stack's ID, which the node compares with its claim."""
+
+    @classmethod
+    def of(cls, instance: Instance, owner: str = "") -> "Agent":
+        """Return the agent on the node of an instance."""
+        return cls(instance.node.login, instance.cluster, instance.name, owner)
+
+    @property
+    def login(self) -> Login:
+        """The login on the machine."""
+        return self.node.login if isinstance(self.node, SshClient) else self.node
+
+    def call(
+        self, command: str, *options: str, stdin: str | BinaryIO = "", seconds: float = 0
+    ) -> Answer:
+        """Run a command of `CALLS`. Raises CallError.
+
+        The agent is sent along, because the installed one may be missing, old or modified. A file
+        as `stdin` must be a `large_input`. `seconds` replaces the command's usual timeout.
+        """
+        call = CALLS[command]
+        subject = {"--cluster": self.cluster, call.name_flag: self.name, "--owner": self.owner}
+        flags = (word for pair in subject.items() if all(pair) for word in pair)
+        with _connecting(self):
+            ended = _send(self, [command, *flags, *options], seconds or call.seconds, stdin)
+        return _answer(self, call, ended)
+
+    def call_installed(self, command: str, line: str, stdin: str) -> Answer:
+        """As `call`, but run the installed agent, with the line that a step would have."""
+        call = CALLS[command]
+        with _connecting(self):
+            ended = client.run_once(self.login, line, stdin.encode(), call.seconds)
+        return _answer(self, call, ended)
+
+
+def guest(login: Login, requests: str = "[]", seconds: float = GUEST.seconds) -> Answer:
+    """Have the guest serve requests, which are JSON. Raises CallError."""
+    server = Agent(login)
+    line, program = command_line.guest(sudo=login.sudo)
+    with _connecting(server):
+        ended = client.run_once(login, line, program + requests.encode(), seconds)
+    if ended[0] == NOT_ROOT_STATUS:
+        raise CallError(server, sudoers.not_root(route.effective(login)), NOT_ROOT_STATUS)
+    return _answer(server, GUEST, ended)
+
+
+def uploads(node: SshClient, sizes: Sequence[int], stdin: str) -> tuple[str, Answer]:
+    """Run `first_contact/uploads.py`; also return what start files print. Raises CallError."""
+    agent = Agent(node)
+    line, script = command_line.script("uploads", [*map(str, sizes)], sudo=node.login.sudo)
+    with _connecting(agent):
+        done = client.session(node, line, script + stdin.encode(), UPLOADS.seconds)
+    return done.greeting, _answer(agent, UPLOADS, (done.status, done.stdout, done.stderr))
+
+
+@contextlib.contextmanager
+def large_input() -> Iterator[BinaryIO]:
+    """Yield a temporary file, to which the caller appends an input that is too large for memory."""
+    with tempfile.TemporaryFile() as file:
+        file.write(agent_file.agent())
+        file.flush()
+        yield file
+
+
+def first_answer(agents: Iterable[Agent], ask: Callable[[Agent], _T], message: str = "{}") -> _T:
+    """Ask the agents in turn until one answers. Raises InspectionError with the `summary`."""
+    errors = []
+    for agent in agents:
+        try:
+            return ask(agent)
+        except CallError as error:
+            errors.append(error)
+    raise InspectionError(summary(errors, message))
+
+
+def summary(errors: Sequence[CallError], message: str = "{}") -> str:
+    """Return the message with each reason once in place of `{}`.
+
+    A refused password for sudo stands alone, because the message's own advice would mislead.
+    """
+    shared = merged(MachineFailure(e.agent.name, e.agent.login.host, e.reason) for e in errors)
+    reasons = "; ".join(f"{join_words(each.names)}: {each.words}{each.likewise}" for each in shared)
+    return sudoers.first_of_password(e.named for e in errors) or message.replace("{}", reasons)
+
+
+def _send(agent: Agent, words: Sequence[str], seconds: float, stdin: str | BinaryIO) -> _Ended:
+    line, program = command_line.loaded(words, sudo=agent.login.sudo)
+    if not isinstance(stdin, str):
+        stdin.seek(0)
+    sent = program + stdin.encode() if isinstance(stdin, str) else stdin
+    if isinstance(agent.node, SshClient):
+        return client.run_command(agent.node, line, sent, seconds)
+    return client.run_once(agent.node, line, sent, seconds)
+
+
+@contextlib.contextmanager
+def _connecting(agent: Agent) -> Iterator[None]:
+    try:
+        yield
+    except InspectionError as error:
+        raise CallError(agent, error.args[0]) from None
+    except OSError as error:
+        reason = failure(f"`ssh` cannot be started here: {error.strerror or error}")
+        raise CallError(agent, reason) from None
+
+
+def _answer(agent: Agent, call: Call, ended: _Ended) -> Answer:
+    status, stdout, stderr = ended
+    document, output = _split(stdout, call.key)
+    has_ended = not call.has_proof or command_line.proves(stdout)
+    if status == 0 and has_ended and (document or not call.key):
+        return Answer(agent, output, document)
+    if status and document and call.answers_despite_failure(document):
+        return Answer(agent, output, document)
+    # A forced command may echo its input. Secrets are in JSON only, or after the program.
+    first = stdout.strip().partition("\n")[0].partition("{")[0].strip()[:200]
+    reason = failure_reason(agent.login, status, stderr, first) if status else _not_run(first)
+    raise CallError(agent, reason, status)
+
+
+def _split(stdout: str, key: str) -> tuple[dict[str, Any], str]:
+    """Return the last line that is a JSON object with this key, and the other lines."""
+    lines = stdout.split("\n")
+    for index in reversed(range(len(lines))) if key else ():
+        if key in (document := json_object(lines[index])):
+            return document, "\n".join(lines[:index] + lines[index + 1 :])
+    return {}, stdout
+
+
+def _not_run(printed: str) -> str:
+    quote = f" (it printed `{printed}`)" if printed and printed.isprintable() else ""
+    fix = "remove the key's forced command, or give the user a login shell that runs commands"
+    return failure(f"its login did not run the command{quote}", by_hand(Action.OTHER, fix))

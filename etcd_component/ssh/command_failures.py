@@ -1,0 +1,51 @@
+"""Why a command on a machine has failed, from its exit status and its output."""
+
+from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.model.login import Login
+from etcd_component.shared.machine.python import INSTALL_PYTHON
+from etcd_component.ssh import client, failures, launcher_log, route, sudoers
+from etcd_component.ssh.failures import failure
+
+_COMMAND_NOT_FOUND = 127
+"""Exit status of a shell."""
+
+
+def failure_reason(login: Login, status: int, stderr: str, stdout: str = "") -> str:
+    """Why a command on a node failed, in one line: a `Failure`, unless the machine may be down."""
+    if advice := client.other_user(stderr):
+        return failure(advice)
+    if status != client.UNREACHABLE:
+        text = _last_words(status, stderr, stdout)
+        refusal = sudoers.refusal(route.effective(login), stderr)
+        return refusal or _no_python(login, status, text) or failure(text)
+    if failed := failures.of_login(login, stderr):
+        return failed
+    ended = launcher_log.read(stderr)
+    if ended.ends_at_last_hop if ended else login.bastion and "stdio forwarding failed" in stderr:
+        hop = f"the bastion {login.bastion.host}" if login.bastion else "the last hop"
+        return (
+            f"{hop} answers, but cannot connect to {login.host} port {(ended or login).port},"
+            " or forbids that (AllowTcpForwarding, PermitOpen)"
+        )
+    log = ended.before if ended and not ended.is_lost else stderr
+    return failures.with_hint(_last_words(status, log, stdout))
+
+
+def _last_words(status: int, stderr: str, stdout: str) -> str:
+    text = stderr.strip().rpartition("\n")[2].strip()
+    if not text:
+        # A forced command or a login shell such as nologin explains itself on standard output.
+        first = stdout.strip().partition("\n")[0].strip()[:200]
+        text = f"ssh ended with status {status}" + (f" after the output `{first}`" if first else "")
+    return text
+
+
+def _no_python(login: Login, status: int, text: str) -> failures.Failure | None:
+    """Return the failure if the shell has found no Python, or only one that is too old."""
+    is_missing = "python3" in text and (status == _COMMAND_NOT_FOUND or "not found" in text)
+    if not (is_missing or text.endswith(INSTALL_PYTHON)):
+        return None
+    return failure(
+        "the node has no Python 3.9 or newer, which updates, backups and the fence need",
+        by_hand(Action.OTHER, f"on {login.host}, {INSTALL_PYTHON}"),
+    )

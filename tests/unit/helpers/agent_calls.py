@@ -1,0 +1,29 @@
+"""Stand-ins for the agent at the other end of a call."""
+
+import json
+
+from etcd_component.remote_agent import calls, command_line
+from etcd_component.status.collect import facts
+
+
+class RefusedError(Exception):
+    """Makes a stand-in end with status 1."""
+
+
+def answer_calls(monkeypatch, agent):
+    """Have `agent(node, words, seconds, stdin)` return what each call prints before its proof."""
+
+    def send(called, words, seconds, stdin):
+        try:
+            printed = agent(called.node, words, seconds, stdin)
+        except RefusedError as refusal:
+            return 1, "", str(refusal)
+        proof = "" if command_line.proves(printed) else f"\nok [etcd-node {words[0]} done]"
+        return 0, printed + proof, ""
+
+    monkeypatch.setattr(calls, "_send", send)
+
+
+def facts_in(printed):
+    """Return the facts that `etcd-node facts` has printed last."""
+    return facts.decode(json.loads(printed.splitlines()[-1]))
