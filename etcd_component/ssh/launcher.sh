@@ -11,10 +11,15 @@
 #   _own       the private directory of this person
 #   _work      the directory of this process in it
 #   _home      the home that has their SSH configuration
-#   _resolved  that configuration for this machine, as `ssh -G` prints it
+#   _limit     the programs that limit the time of `ssh -G`, if any
+#   _resolved  that configuration for this machine, as `ssh -G` prints it; _resolved_user and _resolved_port are from it
 #   _proxy     its ProxyJump or ProxyCommand, if any
+#   _hash      ssh's hash of its host, port and user
 #   _forced    the options that outrank it
+#   _timeout   the ConnectTimeout of the machine
+#   _socket    its ControlPath
 #   _hops      the ControlPath of the hops
+#   _sender    the function that runs ssh for the line
 #
 # The sections on sudo list theirs.
 
@@ -24,6 +29,9 @@ main() {
 	forbid_prompts
 	read_configuration
 	choose_user
+	name_connection
+	# Most runs end here, so all of the above starts as few programs as it can.
+	try_open_connection
 	force_options
 	configure_hops
 	if [ -n "$_learn" ]; then
@@ -32,9 +40,10 @@ main() {
 		log_in
 	fi
 	if [ -n "$_line" ]; then
+		_sender=send_with_configuration
 		run_line
 	else
-		print_sockets
+		printf '%s\n' "$_socket" "$_hops"
 	fi
 }
 
@@ -84,7 +93,7 @@ make_directories() {
 
 clean_up() {
 	[ -z "$_learn" ] || cp "$_work/node.known" "$_work/bastion.known" "$_learn" 2>/dev/null
-	rm -rf "$_work"
+	[ ! -d "$_work" ] || rm -rf "$_work"
 }
 
 # Nothing may prompt, not even a ProxyCommand: a read from the terminal would stop Pulumi's plugin for good.
@@ -112,6 +121,7 @@ read_configuration() {
 	unset PULUMI_CONFIG PULUMI_CONFIG_PASSPHRASE PULUMI_ACCESS_TOKEN
 	export ETCD_SSH_BASTION="$_work/bastion"
 	_forced=''
+	find_limit
 	find_home
 	write_config /etc/ssh/ssh_config
 	resolve
@@ -145,9 +155,9 @@ resolve() {
 
 try_resolve() {
 	# With a pipe in place of the file, this shell would wait for ssh after a signal too.
-	(dial "$(time_limit)" -TG -- "$_host") </dev/null >"$_work/resolved" 2>"$_work/log"
+	(dial "$_limit" -oControlPath=%C -TG -- "$_host") </dev/null >"$_work/resolved" 2>"$_work/log"
 	case $? in
-	0) _resolved=$(cat "$_work/resolved") ;;
+	0) read_resolved ;;
 	# BusyBox's timeout has the second status.
 	124 | 143) fail "a \`Match exec\` or a DNS lookup hangs in the SSH configuration of $_host" ;;
 	*) return 1 ;;
@@ -155,41 +165,83 @@ try_resolve() {
 }
 
 # ssh waits for a `Match exec` without a limit. Under timeout alone, one that reads from the terminal would be stopped.
-time_limit() {
+find_limit() {
+	_limit=''
 	if command -v setsid >/dev/null && command -v timeout >/dev/null; then
-		echo setsid timeout 30
+		_limit='setsid timeout 30'
 	fi
 }
 
-value_of() {
-	printf '%s\n' "$_resolved" | sed -n "s/^$1 //p"
+# `read` would cost more than `cat`, because it makes a system call for each byte.
+read_resolved() {
+	_resolved=$(cat "$_work/resolved") _resolved_user='' _resolved_port='' _proxy='' _hash=''
+	IFS='
+'
+	for _setting in $_resolved; do
+		case $_setting in
+		'user '*) _resolved_user=${_setting#* } ;;
+		'port '*) _resolved_port=${_setting#* } ;;
+		'proxyjump '* | 'proxycommand '*) _proxy=${_setting#* } ;;
+		'controlpath '*) _hash=${_setting#* } ;;
+		esac
+	done
+	unset IFS
 }
 
 # ssh's default is the local name, and ours is root. Only a second pass shows whether the configuration names a user.
 choose_user() {
 	[ -z "$_user" ] || return
 	set -- "$(id -un)"
-	if [ "$1" != root ] && [ "$(value_of user)" = "$1" ]; then
+	if [ "$1" != root ] && [ "$_resolved_user" = "$1" ]; then
 		printf 'Match final all\nUser root\n' >"$_work/last"
 		resolve
-		rm "$_work/last"
-		[ "$(value_of user)" = "$1" ] || _user=root
+		true >"$_work/last"
+		[ "$_resolved_user" = "$1" ] || _user=root
 		resolve
 	fi
-	_user=$(value_of user)
+	_user=$_resolved_user
+}
+
+# ---- A connection that is open ----
+
+name_connection() {
+	checksum "$_name $_pin $_resolved"
+	_socket=$_own/$_sum-$_hash
+	# A hop gets 10 s, so its failure is reported before this limit ends.
+	_timeout=$_seconds
+	[ -z "$_proxy" ] || _timeout=$((_seconds + 15))
+}
+
+# checksum TEXT: sets _sum. A connection is shared only among runs with the same pins, configuration and agent.
+checksum() {
+	_sum=$(printf %s "$1 $_via_user $_via_key $_via_name $_via_pin ${HOME:-} ${SSH_AUTH_SOCK:-}" | cksum)
+	_sum=${_sum%% *}
+}
+
+# Exits with the line's status, and returns only if the line has not started.
+try_open_connection() {
+	[ -S "$_socket" ] && [ -n "$_line" ] && [ -z "$_learn$_options" ] || return
+	_sender=send_through_socket
+	run_line
+	_status=$?
+	[ -e "$_work/unsent" ] || exit $_status
+	rm -f "$_work/unsent" "$_work/line.log" "$_work/problem"
+}
+
+# The login has checked the pins, and without a configuration there is nothing to override.
+# If the socket gives it no session, ssh connects by itself. This ProxyCommand prevents that, and records it.
+send_through_socket() {
+	SHELL=/bin/sh ssh -F /dev/null -T -S "$_socket" "-oProxyCommand=true >$_work/unsent" "-oConnectTimeout=$_timeout" \
+		-oSetEnv=ETCD_SSH=1 -oLogLevel=ERROR "-E$_work/line.log" -- "$_host" "$1"
 }
 
 # ---- The options that a person cannot change ----
 
 force_options() {
-	_proxy=$(value_of 'proxy[jc][a-z]*')
-	# A hop gets 10 s, so its failure is reported before this limit ends.
-	_timeout=$_seconds
-	[ -z "$_proxy" ] || _timeout=$((_seconds + 15))
 	_forced=-T
 	for _option in $(pin_options node "$_name" "$_pin") \
 		ClearAllForwardings=yes ForwardAgent=no ForwardX11=no Tunnel=no PermitLocalCommand=no RemoteCommand=none \
-		SetEnv=ETCD_SSH=1 LogLevel=ERROR "ConnectTimeout=$_timeout" "ControlPath=$(socket "$_name $_pin $_resolved")" \
+		SetEnv=ETCD_SSH=1 LogLevel=ERROR "ConnectTimeout=$_timeout" "ControlPath=$_socket" \
 		$(if_known stdinnull=no sessiontype=default forkafterauthentication=no gssapidelegatecredentials=no channeltimeout=none); do
 		_forced="$_forced -o$_option"
 	done
@@ -238,18 +290,13 @@ host_key_algorithms() {
 allows_sha1() {
 	case $1 in
 	node) printf '%s\n' "$_resolved" ;;
-	*) $(time_limit) ssh -F "$_work/config" -TG -- "$_via" </dev/null 2>/dev/null ;;
+	*) $_limit ssh -F "$_work/config" -TG -- "$_via" </dev/null 2>/dev/null ;;
 	esac | grep -Eq '^hostkeyalgorithms (.*,)?ssh-rsa(,|$)'
 }
 
-# A connection is shared only among runs with the same pins, configuration and agent.
-socket() {
-	_sum=$(echo "$* $_via_user $_via_key $_via_name $_via_pin ${HOME:-} ${SSH_AUTH_SOCK:-}" | cksum)
-	echo "$_own/${_sum%% *}-%C"
-}
-
 configure_hops() {
-	_hops=$(socket "$_proxy")
+	checksum "$_proxy"
+	_hops=$_own/$_sum-%C
 	printf '%s\n' BatchMode=yes LogLevel=INFO FingerprintHash=sha256 ConnectTimeout=10 ConnectionAttempts=1 \
 		ServerAliveInterval=2 ServerAliveCountMax=30 "$(if_known stdinnull=no)" >"$_work/first"
 	printf '%s\n' 'SendEnv -*' "ControlPath $_hops" >"$_work/last"
@@ -276,7 +323,7 @@ share_nothing() {
 
 # The login comes first, so that a retry never repeats the line, and the shared connection holds none of its streams.
 log_in() {
-	dial '' -O check -- "$_host" </dev/null >/dev/null 2>&1 && return
+	[ -S "$_socket" ] && dial '' -O check -- "$_host" </dev/null >/dev/null 2>&1 && return
 	_sharing='-oControlMaster=auto -oControlPersist=30'
 	for _pause in ${_proxy:+0} $_pauses last; do
 		try_login "$_sharing" && return
@@ -329,40 +376,39 @@ filter_log() {
 }
 
 destination() {
-	printf %s "$_user@$_host port $(value_of port)${_proxy:+ through a proxy}"
-}
-
-print_sockets() {
-	dial '' -G -- "$_host" | sed -n 's/^controlpath //p'
-	echo "$_hops"
+	printf %s "$_user@$_host port $_resolved_port${_proxy:+ through a proxy}"
 }
 
 # ---- The line ----
 
 # Ctrl-C kills the first shell alone. This subshell lets the line finish, and still cleans up.
+# The state records a step's stderr, and ssh's warnings name personal files. So its log is shown only after a failure.
 run_line() (
-	trap clean_up EXIT
+	trap '[ -e "$_work/unsent" ] || clean_up' EXIT
 	[ -z "$_upload" ] || exec <"$_own/$_upload"
-	rm -f "$_work/share"
-	# The state records a step's stderr, and ssh's warnings name personal files. So its log is shown only after a failure.
-	# A caller that chooses the level reads the log itself.
-	case $_options in
-	*LogLevel*) _forced="$_options $_forced" ;;
-	*) _forced="-E$_work/line.log $_options $_forced" ;;
-	esac
 	case $_line in
 	'sudo -n '*) send_as_root "${_line#sudo -n }" ;;
 	*) send "$_line" ;;
 	esac
 	_status=$?
-	[ $_status = 255 ] || exit $_status
+	[ $_status = 255 ] && [ ! -e "$_work/unsent" ] || exit $_status
 	filter_log "$_work/line.log" >&2
 	[ -z "$_learn" ] || fail "no login as $(destination)"
 	fail "the connection as $(destination) was lost"
 )
 
 send() {
-	dial '' -oControlMaster=no -oControlPersist=no -- "$_host" "$_before$1"
+	"$_sender" "$_before$1"
+}
+
+send_with_configuration() {
+	true >"$_work/share"
+	# A caller that chooses the level reads the log itself.
+	case $_options in
+	*LogLevel*) _forced="$_options $_forced" ;;
+	*) _forced="-E$_work/line.log $_options $_forced" ;;
+	esac
+	dial '' -oControlMaster=no -oControlPersist=no -- "$_host" "$1"
 }
 
 # Root's line runs as in root's own login, so that no path on the machine depends on the person.
@@ -394,11 +440,11 @@ send_as_root() {
 #   _timer     the process of the running timer
 
 send_with_password() {
-	mkfifo "$_work/stderr" "$_work/askpass" || exit 255
+	[ -p "$_work/stderr" ] || mkfifo "$_work/stderr" "$_work/askpass" || exit 255
 	# shellcheck disable=SC2094 # a named pipe
 	talk_to_sudo 3<"$_work/stderr" | send "sh -s -- $1" 2>"$_work/stderr"
 	_status=$?
-	[ -s "$_work/problem" ] || return $_status
+	[ -s "$_work/problem" ] && [ ! -e "$_work/unsent" ] || return $_status
 	cat "$_work/problem" >&2
 	return 1
 }
@@ -646,7 +692,7 @@ end_unconfirmed() {
 
 # end_attempts PROBLEM FIX
 end_attempts() {
-	give_up_for_run "$_run.refused" "$1, so this run makes no further attempt" "$2; see \`etcd-cluster help openssh/sudo-passwords\`"
+	give_up_for_run "$_run.refused" "$1, so this run makes no further attempt" "$2; see \`etcd-cluster help nodes/sudo-passwords\`"
 }
 
 # A run is a process: the one that our own code names, else Pulumi's engine, whose plugin has started this step.
@@ -656,13 +702,18 @@ find_run() {
 	_started=$(process_field "$_process" lstart 20)
 	[ -n "$_started" ] || give_up 'etcd-ssh: this run has ended'
 	_run=$_own/sudo-$_process-$_started-$_attempt
-	_machine=$_run.$(echo "$_user@$_host:$_port" | cksum | tr ' ' -)
+	_machine=$_run.$(echo "$_user@$_host:$_port" | cksum)
+	_machine=${_machine%% *}
 }
 
 # process_field PID NAME NUMBER: by its name for ps, or its number after the program's name in /proc. Containers lack ps.
 process_field() {
 	if [ -d /proc/self ]; then
-		sed 's/.*) //' "/proc/${1:-0}/stat" | cut -d ' ' -f "$3"
+		read -r _fields <"/proc/${1:-0}/stat" || return
+		# shellcheck disable=SC2086 # a list of words
+		set -- "$3" ${_fields##*) }
+		shift "$1"
+		echo "$1"
 	else
 		TZ=UTC LC_ALL=C ps -o "$2=" -p "$1" | tr -d ' '
 	fi

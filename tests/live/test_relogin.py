@@ -40,3 +40,15 @@ def test_no_step_runs_for_the_new_launcher_and_a_destroy_works(nodes, project, p
     assert (process(nodes, FIRST), launchers(stack)) == (before, {launcher.script()})
     stack.destroy()
     assert traces(nodes, FIRST) == []
+
+
+def test_without_a_relogin_both_launchers_delete_their_steps(nodes, project, person):
+    declared = inventory(nodes, 1, etcd_rm_pkg=True, etcd_backup=True)
+    stack = project.stack({"sshTransport": "openssh", "sshUser": "admin"} | declared)
+    stack.environment |= REAL_EXPORT | person
+    with_release(stack, "0.7").up()
+    before, (former,) = process(nodes, FIRST), launchers(stack)
+    stack.up()
+    assert (process(nodes, FIRST), launchers(stack)) == (before, {former, launcher.script()})
+    stack.destroy()
+    assert traces(nodes, FIRST) == []

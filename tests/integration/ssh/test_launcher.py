@@ -295,7 +295,10 @@ def test_a_proxy_that_prompts_fails_without_the_terminal(configure, login):
     assert "no terminal" in done.stderr
 
 
-def test_a_line_finishes_when_the_plugin_kills_the_launcher(configure, login):
+@pytest.mark.parametrize("is_open", [False, True])
+def test_a_line_finishes_when_the_plugin_kills_the_launcher(configure, login, is_open):
+    if is_open:
+        sharing.log_in(login, NEVER, NEVER)
     argv = [*launcher.interpreter(login), "echo started; cat"]
     with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         assert process.stdout.readline() == b"started\n"

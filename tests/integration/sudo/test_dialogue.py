@@ -51,7 +51,7 @@ def test_any_line_ending_will_do(site, ending):
 
 
 def test_the_manuals_program_takes_the_first_line_of_an_entry(site, monkeypatch):
-    section = topics.find("openssh/sudo-passwords").text
+    section = topics.find("nodes/sudo-passwords").text
     monkeypatch.setenv(ASKPASS, site.program("example", re.search("#!/bin/sh[^`]*", section)[0]))
     site.program("pass", f'#!/bin/sh\n[ "$*" = "show sudo/admin@node" ] && {RIGHT} && echo a note')
     assert step().stdout == "input\n"
@@ -208,3 +208,8 @@ def test_a_shell_whose_printf_is_a_program_gets_no_password(site):
 def test_the_state_gets_neither_comments_nor_indentation():
     lines = launcher.script().split("\n")
     assert [each for each in lines if each[:1] in "#\t " or " # " in each] == []
+
+
+def test_a_refusal_names_a_present_topic_of_the_manual(site):
+    site.askpass(WRONG)
+    assert "`etcd-cluster help nodes/sudo-passwords`" in step().stderr
