@@ -4,14 +4,17 @@ from concurrent.futures import Future
 from contextlib import nullcontext
 from dataclasses import replace
 from types import SimpleNamespace
-from unittest.mock import Mock
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
+from etcd_component.model import Delivery
+from etcd_component.model.login import Transport
 from etcd_component.resources.delivery import after_steps
 from etcd_component.resources.engine import run
 from etcd_component.resources.messages import primaries
 from etcd_component.resources.steps import leader_zone
+from etcd_component.resources.steps.servers import Servers
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import parse
@@ -65,6 +68,18 @@ def test_an_untouched_update_visits_each_server_and_reads_the_keys_once(world, w
     assert not waits()
     assert sorted(world.visits) == [PRIMARY, REPLICA]
     assert world.read.call_count == 1
+
+
+@pytest.mark.parametrize(("repair", "hosts"), [(0, [PRIMARY]), (1, [])])
+def test_pinned_logins_begin_early_unless_an_operation_runs(waits, monkeypatch, repair, hosts):
+    pinned, builtin = MAIN.delivery.servers
+    login = replace(pinned.login, transport=Transport.OPENSSH, host_key="ssh-ed25519 AAAA")
+    servers = {"main": Delivery((replace(pinned, login=login), builtin))}
+    monkeypatch.setattr(Servers, "resolved", AsyncMock(return_value=servers))
+    monkeypatch.setattr(run, "keeps_connections", lambda: True)
+    monkeypatch.setattr(run.OpenConnections, "hold", hold := Mock())
+    waits(replace(MODEL, instances=(replace(MODEL.instances[0], repair=repair),)))
+    assert [each.args[0].host for each in hold.call_args_list] == hosts
 
 
 @pytest.mark.parametrize("step", ["etcd-1-node", "etcd-1-rollout", "etcd-access"])
