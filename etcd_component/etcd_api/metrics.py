@@ -9,7 +9,8 @@ _NUMBER = r"([-+]?\d[-+.e\d]*)"
 
 def metric_in(metrics: str, name: str) -> float | None:
     """The value of a metric without labels; None if it is missing."""
-    match = re.search(rf"^{name} {_NUMBER}$", metrics, re.MULTILINE)
+    # With `^`, the search would try the pattern at each character of a long text.
+    match = re.search(rf"\n{name} {_NUMBER}$", f"\n{metrics}", re.MULTILINE)
     return float(match[1]) if match else None
 
 

@@ -7,6 +7,7 @@ import os
 import re
 import shutil
 from dataclasses import dataclass
+from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -165,17 +166,15 @@ def open_files(process: int) -> list[str]:
 
 def mounts(process: str = "self") -> list[Mount]:
     """All mounts that a process sees, in mount order."""
-    return [
-        Mount(
-            unescaped(before[4]),
-            after[0],
-            frozenset(f"{before[5]},{after[-1]}".split(",")),
-            before[2],
-            unescaped(before[3]),
-        )
-        for line in files.read_text(PROC / process / "mountinfo").splitlines()
-        for before, after in [[part.split() for part in line.split(" - ", 1)]]
-    ]
+    return [*map(_mount, files.read_text(PROC / process / "mountinfo").splitlines())]
+
+
+@lru_cache(maxsize=4096)
+def _mount(line: str) -> Mount:
+    """Parse a line of mountinfo. A command reads the same ones dozens of times."""
+    before, after = (part.split() for part in line.split(" - ", 1))
+    options = frozenset(f"{before[5]},{after[-1]}".split(","))
+    return Mount(unescaped(before[4]), after[0], options, before[2], unescaped(before[3]))
 
 
 def mount_of(path: Path, process: str = "") -> Mount | None:

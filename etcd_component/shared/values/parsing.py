@@ -28,4 +28,5 @@ def captured(pattern: str, text: str) -> str:
 
 def value_in(text: str, key: str) -> str:
     """The value of a top-level YAML key with a scalar on the same line; empty if it is missing."""
-    return re.sub("[\"']", "", captured(rf"^{re.escape(key)}: *(.*)$", text)).strip()
+    rest = f"\n{text}".partition(f"\n{key}:")[2]
+    return re.sub("[\"']", "", rest.partition("\n")[0]).strip()
