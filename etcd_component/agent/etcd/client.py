@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import re
-import ssl
 import time
 from functools import cached_property, partial
 from typing import TYPE_CHECKING
@@ -21,7 +20,7 @@ from etcd_component.agent.decide.peer_reports import (
 )
 from etcd_component.agent.etcd import own_address
 from etcd_component.agent.system import tcp
-from etcd_component.etcd_api.connection import ANSWER_SECONDS, Connection, client_context, shortened
+from etcd_component.etcd_api import connection
 from etcd_component.etcd_api.errors import (
     ApiError,
     ConnectionLost,
@@ -44,8 +43,11 @@ from etcd_component.shared.members.divergence import DataHistory
 from etcd_component.shared.values.parsing import value_in
 
 if TYPE_CHECKING:
+    import ssl
     from collections.abc import Iterable
     from pathlib import Path
+
+    from etcd_component.etcd_api.connection import Connection
 
 SHORT = 3.0
 """Timeout in seconds for members that may be down."""
@@ -54,10 +56,10 @@ SHORT = 3.0
 class EtcdClient:
     """Connections to members, reused during the run."""
 
-    def __init__(self, pki: Path, seconds: float = ANSWER_SECONDS) -> None:
+    def __init__(self, pki: Path, seconds: float | None = None) -> None:
         """`pki` contains ca.crt, server.crt and server.key; `seconds` is the default timeout."""
         self._pki = pki
-        self._seconds = seconds
+        self._seconds = seconds or connection.ANSWER_SECONDS
         self._configuration = pki.parent / "etcd.yaml"
         self._dial = partial(own_address.dial, self._configuration)
         self._connections: dict[str, Connection] = {}
@@ -65,7 +67,7 @@ class EtcdClient:
     def connection(self, url: str) -> Connection:
         """The connection to a URL. Raises HandshakeFailed if the member's certificate is broken."""
         if url not in self._connections:
-            self._connections[url] = Connection(url, self.tls, self._dial)
+            self._connections[url] = connection.Connection(url, self.tls, self._dial)
         return self._connections[url]
 
     def is_forwarded(self, url: str) -> bool:
@@ -88,8 +90,8 @@ class EtcdClient:
         """The context with the member's certificate. Raises HandshakeFailed."""
         names = ("ca.crt", "server.crt", "server.key")
         try:
-            return client_context(*(self._pki / name for name in names))
-        except (OSError, ssl.SSLError) as error:
+            return connection.client_context(*(self._pki / name for name in names))
+        except OSError as error:
             # Callers may be running before the step that restores the certificate.
             raise HandshakeFailed(
                 Text(
@@ -115,8 +117,8 @@ class EtcdClient:
 
     def membership(self, peer_url: str, seconds: float = SHORT) -> Membership:
         """The cluster ID and the member list from a peer port. Raises ApiError."""
-        connection = self.connection(peer_url)
-        answer, cluster_id = connection.get_with_header("/members", "X-Etcd-Cluster-ID", seconds)
+        peer = self.connection(peer_url)
+        answer, cluster_id = peer.get_with_header("/members", "X-Etcd-Cluster-ID", seconds)
         if not re.fullmatch("[0-9a-f]{1,16}", cluster_id):
             raise UnexpectedAnswer("a member list without a cluster ID")
         return Membership(int(cluster_id, 16), parse_members(answer))
@@ -137,8 +139,8 @@ class EtcdClient:
         Source: `hashKVHandler` in `server/etcdserver/corrupt.go`, of 3.5 and newer.
         """
         try:
-            connection, body = self.connection(peer_url), {"revision": revision}
-            answer = connection.get_json("/members/hashkv", seconds or self._seconds, body)
+            peer, body = self.connection(peer_url), {"revision": revision}
+            answer = peer.get_json("/members/hashkv", seconds or self._seconds, body)
             newest, checksum = int(answer["header"]["revision"]), int(answer.get("hash", 0))
             return DataHistory(None, newest, int(answer.get("compact_revision", 0)), checksum)
         except (ApiError, KeyError, TypeError, ValueError):
@@ -236,4 +238,4 @@ def _state_of(content: bytes) -> PeerState:
         return PeerState(FORMING)
     if match and match[1][:1].isdigit():
         return PeerState(FORMED)
-    return PeerState(UNREACHABLE, f"it answered: {shortened(content)}")
+    return PeerState(UNREACHABLE, f"it answered: {connection.shortened(content)}")

@@ -8,7 +8,7 @@ from etcd_component.agent.etcd import observe
 from etcd_component.agent.etcd.client import SHORT
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import UnexpectedAnswer, Unreachable
-from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.io import parallel
 from etcd_component.shared.members.version import Survey, survey_fault
 from etcd_component.shared.observation.member import ObservedMember
 
@@ -35,7 +35,9 @@ def survey_members(instance: Instance, client: EtcdClient, peers: str = "") -> S
             continue
         except UnexpectedAnswer as error:
             return Survey(error=str(error))
-        return Survey(tuple(for_each(lambda member: observe.health(client, member), members)))
+        return Survey(
+            tuple(parallel.for_each(lambda member: observe.health(client, member), members))
+        )
     return Survey(error="no member answers")
 
 
@@ -59,4 +61,4 @@ def ask_voters(
 ) -> list[ObservedMember]:
     """The versions of the voters, except those with one of the peer URLs in `besides`."""
     voters = [member for member in members if member.is_voter and not member.is_at(besides)]
-    return for_each(lambda voter: observe.version(client, voter), voters)
+    return parallel.for_each(lambda voter: observe.version(client, voter), voters)

@@ -21,7 +21,7 @@ from etcd_component.agent.member.installation.config_file import (
     require_peer_names,
 )
 from etcd_component.agent.member.process import readiness, start
-from etcd_component.agent.member.turns.gate import await_reconnection, pass_gate
+from etcd_component.agent.member.turns import gate
 from etcd_component.agent.member.turns.restart_lock import Turn
 from etcd_component.agent.pki import expired_ca
 from etcd_component.agent.runtime import markers, node_state
@@ -210,7 +210,7 @@ class Rollout:
             state = node_state.read(paths)
             version_switch.switch(self.run, self.instance, state, self.client, mine, self.version)
         self._use_new_peer_url()
-        own = await_reconnection(self.run, self.instance, self.client)
+        own = gate.await_reconnection(self.run, self.instance, self.client)
         if not node_state.started_with(paths):
             refuse(
                 f"{name} was restarted, but {RUN} has no record of it, so every update would"
@@ -225,7 +225,9 @@ class Rollout:
         return systemd.is_active(self.paths.unit)
 
     def _pass_gate(self) -> Pass | None:
-        return pass_gate(self.run, self.instance, self.session(), self._turn, version=self.version)
+        return gate.pass_gate(
+            self.run, self.instance, self.session(), self._turn, version=self.version
+        )
 
     def _prepare(self, mine: str) -> Pass | None:
         """Wait at the gate, and prepare a change of the minor version."""

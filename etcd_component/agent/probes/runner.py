@@ -7,7 +7,7 @@ import threading
 import time
 from typing import TYPE_CHECKING, TypeVar
 
-from etcd_component.shared.diagnosis.readings import Unknown
+from etcd_component.shared.diagnosis import readings
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -19,20 +19,20 @@ def gather(
     probes: Mapping[str, Callable[[], _T]],
     seconds: float,
     shorter: Mapping[str, float] | None = None,
-) -> tuple[dict[str, _T], tuple[Unknown, ...]]:
+) -> tuple[dict[str, _T], tuple[readings.Unknown, ...]]:
     """The results that are ready within `seconds`, by name, and why each other one is missing.
 
     A probe that is late keeps running until the program ends, so it must change nothing.
     `shorter` has the limits of probes that are not worth the whole wait.
     """
     results: dict[str, _T] = {}
-    errors: dict[str, Unknown] = {}
+    errors: dict[str, readings.Unknown] = {}
 
     def attempt(name: str) -> None:
         try:
             results[name] = probes[name]()
         except Exception as error:  # noqa: BLE001 - not even a bug may cost the other results
-            errors[name] = Unknown(name, f"{type(error).__name__}: {error}"[:200])
+            errors[name] = readings.Unknown(name, f"{type(error).__name__}: {error}"[:200])
 
     # Python waits for the threads of a pool when it exits, but not for daemons.
     threads = [threading.Thread(target=attempt, args=(name,), daemon=True) for name in probes]
@@ -44,7 +44,8 @@ def gather(
     ready = {name: results[name] for name in probes if name in results}
     missing = (name for name in probes if name not in ready)
     return ready, tuple(
-        errors.get(name) or Unknown(name, f"no answer within {limits[name]:g} s", timed_out=True)
+        errors.get(name)
+        or readings.Unknown(name, f"no answer within {limits[name]:g} s", timed_out=True)
         for name in missing
     )
 

@@ -26,7 +26,7 @@ from etcd_component.etcd_api.errors import (
 from etcd_component.shared.access.hold import Hold, interim_users, lasting_user
 from etcd_component.shared.access.names import Names
 from etcd_component.shared.access.permissions import desired, parse_permissions
-from etcd_component.shared.adoption.found import PIGSTY
+from etcd_component.shared.adoption import found
 from etcd_component.shared.io.files import atomic_write
 from etcd_component.shared.io.output import Refusal, doing, refuse, refusing, say, warn
 from etcd_component.shared.protocol.sections import join_sections
@@ -119,7 +119,9 @@ def _find_unmanaged(
         say(f"removed unmanaged {more}")
     else:
         adoption = state.adoption
-        advice = unmanaged_advice(serves_pigsty=adoption is not None and adoption.origin == PIGSTY)
+        advice = unmanaged_advice(
+            serves_pigsty=adoption is not None and adoption.origin == found.PIGSTY
+        )
         warn(Text("unmanaged: {more}; {advice}", more=more, advice=advice))
     parts = {"users": "\n".join(declared.users) + "\n", "roles": "\n".join(declared.roles) + "\n"}
     atomic_write(paths.desired_access, join_sections(parts))

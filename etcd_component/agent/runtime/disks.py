@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import host
-from etcd_component.shared.backups.backup_names import split
+from etcd_component.shared.backups import backup_names
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS, Paths, clusters
 from etcd_component.shared.members.configuration import quota_in
@@ -104,7 +104,7 @@ def _local_backups(instance: Instance, disk: Path, settings: BackupSettings) -> 
         file
         for directory in set(here.values())
         for file in _backups(directory)
-        if (name := split(file.name)[0])
+        if (name := backup_names.split(file.name)[0])
         and (name.cluster, name.stack) == (instance.cluster, settings.stack)
     )
     return LocalBackups(
@@ -138,7 +138,7 @@ def _uses(disk: Path) -> Iterator[DiskUse]:
 
 def _backups(directory: Path) -> list[Path]:
     try:
-        return [file for file in directory.iterdir() if split(file.name)[0]]
+        return [file for file in directory.iterdir() if backup_names.split(file.name)[0]]
     except OSError:
         return []
 

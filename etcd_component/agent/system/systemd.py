@@ -13,8 +13,7 @@ from etcd_component.agent.system import dependents
 from etcd_component.agent.system.process import run
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
-from etcd_component.shared.machine import paths
-from etcd_component.shared.machine.dependent_units import BINDS_TO, CONFLICTS
+from etcd_component.shared.machine import dependent_units, paths
 from etcd_component.shared.machine.service import ALONE
 from etcd_component.shared.values.parsing import as_number
 
@@ -154,7 +153,7 @@ def stop_without_waiting(unit: str) -> bool:
 
 
 def _stop(unit: str, *flags: str) -> bool:
-    dependents.announce(unit, BINDS_TO)
+    dependents.announce(unit, dependent_units.BINDS_TO)
     return systemctl("stop", *flags, ALONE, unit)
 
 
@@ -211,7 +210,7 @@ def enable(unit: str) -> None:
 def restart_without_waiting(unit: str) -> None:
     """Restart a unit without waiting for the result; see `await_member`. Raises Refusal."""
     if show(unit).active in {"inactive", "failed"}:
-        dependents.announce(unit, CONFLICTS)
+        dependents.announce(unit, dependent_units.CONFLICTS)
     else:
         require("restart", "--no-block", ALONE, unit)
     # This merges with that restart, and adds what the unit requires, such as its data's mount.

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import UP, Edit, Remedy
 from etcd_component.advice.text import Text
+from etcd_component.agent.etcd import survey
 from etcd_component.agent.etcd.client import EtcdClient
-from etcd_component.agent.etcd.survey import ask_voters, await_survey
 from etcd_component.agent.member.installation import software
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.system import systemd
@@ -66,7 +66,9 @@ def check(
     skipped = skip_objection(change.begin, change.desired)
     if skipped:
         change.refuse(in_sentences(skipped))
-    survey, fault = await_survey(instance, client, run.waits.survey, run.options.peers, version)
+    seen, fault = survey.await_survey(
+        instance, client, run.waits.survey, run.options.peers, version
+    )
     if fault:
         change.refuse(
             Text(
@@ -79,14 +81,14 @@ def check(
                 ),
             )
         )
-    change = replace(change, survey=survey)
+    change = replace(change, survey=seen)
     reason = in_sentences(objection(change))
     if reason:
         change.refuse(reason)
-    if survey.broken_learners:
+    if seen.broken_learners:
         warn(
             f"{instance.name}: the version change continues without a learner that does not answer:"
-            f" {' '.join(survey.broken_learners)}"
+            f" {' '.join(seen.broken_learners)}"
         )
     return change
 
@@ -122,7 +124,7 @@ def refuse_to_join_another_minor(
     version = run.options.version
     if not version:
         return
-    voters = ask_voters(client, members, instance.peer_urls)
+    voters = survey.ask_voters(client, members, instance.peer_urls)
     own = instance.own_among(tuple(members))
     reason = join_objection(instance.name, version, voters, rejoins=bool(own and own.started))
     if reason:
@@ -153,11 +155,11 @@ def confirm(
             return
     elif not reached or not follows(reached, desired):
         return
-    survey, fault = await_survey(instance, client, run.waits.survey, run.options.peers)
+    seen, fault = survey.await_survey(instance, client, run.waits.survey, run.options.peers)
     if fault:
         warn(f"the cluster version cannot be checked yet: {fault}")
         return
-    if survey.minors != [desired]:
+    if seen.minors != [desired]:
         return
     doing(f"waiting until the cluster is at etcd {desired}")
     if older(reached, desired) and downgrade.is_enabled(instance, client):

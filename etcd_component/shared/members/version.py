@@ -13,7 +13,7 @@ from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import minor_of, numbers, older
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine.finding import MachineFinding
-from etcd_component.shared.members.gate import alarm_fault, raised_alarm
+from etcd_component.shared.members import gate
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, minor_change
@@ -158,13 +158,13 @@ def survey_fault(survey: Survey, version: str = "") -> str:
                 name=member.name,
                 address=member.address,
             )
-    if fault := alarm_fault(survey.alarms):
+    if fault := gate.alarm_fault(survey.alarms):
         return fault
     for member in survey.answering:
         if member.healthy:
             continue
         if "ALARM" in member.reason:
-            return raised_alarm(member.reason.replace("ALARM ", ""))
+            return gate.raised_alarm(member.reason.replace("ALARM ", ""))
         if member.is_voter:
             return Coded(
                 "voter-unhealthy",

@@ -48,6 +48,19 @@ def test_a_run_compiles_each_module_once(tmp_path: Path) -> None:
         assert printed.count(f"compiled agent:etcd_component/agent/{module}.py") == 1
 
 
+@pytest.mark.parametrize("command", ["guard", "config", "stamp", "join", "rollout"])
+def test_a_command_loads_tls_and_threads_only_when_it_uses_them(tmp_path, command):
+    (tmp_path / "etcd-node").write_bytes(agent_file.agent())
+    script = (
+        "import sys; sys.path.insert(0, 'etcd-node');"
+        "from etcd_component.agent.system import importer; importer.install('etcd-node');"
+        f"from etcd_component.agent import commands; commands.COMMANDS[{command!r}].load();"
+        "print(*sys.modules)"
+    )
+    loaded = subprocess.check_output([sys.executable, "-ISc", script], cwd=tmp_path, text=True)
+    assert not {"ssl", "http.client", "concurrent.futures"} & set(loaded.split())
+
+
 def test_line_endings_of_the_checkout_do_not_matter(tmp_path: Path) -> None:
     for name, end in (("unix", b"\n"), ("windows", b"\r\n")):
         (tmp_path / name / "agent").mkdir(parents=True)

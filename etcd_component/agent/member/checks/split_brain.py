@@ -15,8 +15,7 @@ from etcd_component.agent.runtime import node_state
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.members import parse_members
 from etcd_component.shared.io.output import refuse, warn, warnings
-from etcd_component.shared.members import sides
-from etcd_component.shared.members.next_start import save_snapshot
+from etcd_component.shared.members import next_start, sides
 from etcd_component.shared.members.peer import Peer, parse_peers
 from etcd_component.shared.members.sides import Account, Side
 from etcd_component.shared.restore import database_file
@@ -196,7 +195,7 @@ def check_backup(instance: Instance) -> None:
     for other in (side.running[0] for side in found if instance.name not in side.names):
         warn(
             f"{instance.name}: the cluster is split, so this backup lacks the writes of the side of"
-            f" {other}. To save those, run `{save_snapshot(other).line}` on its node"
+            f" {other}. To save those, run `{next_start.save_snapshot(other).line}` on its node"
         )
 
 

@@ -18,7 +18,7 @@ from etcd_component.agent.runtime import claim_file, node_state, own_data
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.node_state import holds_member
 from etcd_component.agent.system import host, systemd
-from etcd_component.shared.backups.backup_names import split
+from etcd_component.shared.backups import backup_names
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine.finding import MachineFinding
@@ -198,7 +198,9 @@ def remove(real: Path, made_parent: Path, spared: Sequence[str] = ()) -> str:
         os.close(descriptor)
     files.synchronize(real)
     kept |= {file.parent for name in spared for file in _backups_at(real / name)}
-    others = [name for name in spared if real / name not in kept and not split(name)[0]]
+    others = [
+        name for name in spared if real / name not in kept and not backup_names.split(name)[0]
+    ]
     if kept or others:
         parts = [f"backups in {', '.join(sorted(map(str, kept)))}"] if kept else []
         parts += [f"other files ({', '.join(others)})"] if others else []
@@ -215,7 +217,7 @@ def remove(real: Path, made_parent: Path, spared: Sequence[str] = ()) -> str:
 
 def _backups_at(path: Path) -> list[Path]:
     found = [path] if path.is_symlink() else [path, *files.walk(path)]
-    return [each for each in found if split(each.name)[0]]
+    return [each for each in found if backup_names.split(each.name)[0]]
 
 
 def _empty(directory: int, device: int, path: Path, spared: Sequence[str] = ()) -> set[Path]:
@@ -228,7 +230,7 @@ def _empty(directory: int, device: int, path: Path, spared: Sequence[str] = ()) 
         listed = [entry for entry in entries if entry.name not in spared]
     for entry in listed:
         if not entry.is_dir(follow_symlinks=False):
-            if split(entry.name)[0]:
+            if backup_names.split(entry.name)[0]:
                 kept.add(path)
             else:
                 os.unlink(entry.name, dir_fd=directory)

@@ -15,8 +15,8 @@ from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.quorum import quorum
+from etcd_component.shared.io import parallel
 from etcd_component.shared.io.output import Refusal, being_done, doing, refuse, say, warn
-from etcd_component.shared.io.parallel import for_each
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -222,4 +222,4 @@ def _ask(request: Callable[[_T], FlagsReading | None], voters: Iterable[_T]) -> 
             return request(voter)
         return None
 
-    return [reading for reading in for_each(attempt, voters) if reading is not None]
+    return [reading for reading in parallel.for_each(attempt, voters) if reading is not None]

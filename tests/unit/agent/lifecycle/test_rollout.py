@@ -89,8 +89,8 @@ def steps(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Steps:
         return next(result.passes)
 
     rollout_functions: dict[str, Any] = {
-        "pass_gate": gate,
-        "await_reconnection": result.recorder("await_reconnection", OWN),
+        "gate.pass_gate": gate,
+        "gate.await_reconnection": result.recorder("await_reconnection", OWN),
         "compose": result.recorder("compose"),
         "await_survey": lambda *_: (result.survey, result.fault),
         "is_composed": lambda *_: True,

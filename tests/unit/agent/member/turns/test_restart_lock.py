@@ -52,7 +52,9 @@ def runs(machine, monkeypatch):
     monkeypatch.setattr(time, "monotonic", lambda: now[-1])
     monkeypatch.setattr(time, "sleep", lambda seconds: now.append(now[-1] + seconds))
     monkeypatch.setattr(restart_lock, "EtcdClient", lambda _: Link(counters))
-    monkeypatch.setattr(restart_lock, "for_each", lambda function, items: [*map(function, items)])
+    monkeypatch.setattr(
+        restart_lock.parallel, "for_each", lambda function, items: [*map(function, items)]
+    )
     monkeypatch.setattr(Turn, "_keep", lambda _: None)
     return [Turn(replace(instance(), name=each.name), 0) for each in MEMBERS]
 
