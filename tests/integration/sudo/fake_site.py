@@ -18,7 +18,6 @@ RIGHT, WRONG = 'cat "$SITE/password"', "echo wrong"
 _SSH = """#!/bin/sh
 case " $* " in
 *G\\ *) printf 'hostname node\\nuser admin\\nport 22\\ncontrolpath /none\\n'; exit ;;
-*' -O check '*) exit ;;
 esac
 shift $(($# - 2))
 # A machine outlives a killed launcher.
