@@ -1,7 +1,7 @@
 """The one way to call the agent or the guest outside a Command.
 
-A call returns an `Answer` only if the program has run to its end, and raises `CallError` otherwise.
-Exit status 0 is no proof of that: a forced command or a login shell may end with it too.
+A call returns only if the program has run to its end, and raises `CallError` otherwise. Exit status
+0 is no proof of that: a forced command or a login shell may end with it too.
 """
 
 import contextlib
@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any, BinaryIO, TypeVar
 
 from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.text import join
 from etcd_component.model import Instance, Login
 from etcd_component.model.decoding import from_json
 from etcd_component.model.words import join_words
@@ -57,7 +58,7 @@ class CallError(InspectionError):
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class CallAnswer:
     """What a completed run has printed. It may hold secrets."""
 
     agent: "Agent"
@@ -97,7 +98,7 @@ class Agent:
 
     def call(
         self, command: str, *options: str, stdin: str | BinaryIO = "", seconds: float = 0
-    ) -> Answer:
+    ) -> CallAnswer:
         """Run a command of `CALLS`. Raises CallError.
 
         The agent is sent along, because the installed one may be missing, old or modified. A file
@@ -110,7 +111,7 @@ class Agent:
             ended = _send(self, [command, *flags, *options], seconds or call.seconds, stdin)
         return _answer(self, call, ended)
 
-    def call_installed(self, command: str, line: str, stdin: str) -> Answer:
+    def call_installed(self, command: str, line: str, stdin: str) -> CallAnswer:
         """As `call`, but run the installed agent, with the line that a step would have."""
         call = CALLS[command]
         with _connecting(self):
@@ -118,7 +119,7 @@ class Agent:
         return _answer(self, call, ended)
 
 
-def guest(login: Login, requests: str = "[]", seconds: float = GUEST.seconds) -> Answer:
+def guest(login: Login, requests: str = "[]", seconds: float = GUEST.seconds) -> CallAnswer:
     """Have the guest serve requests, which are JSON. Raises CallError."""
     server = Agent(login)
     line, program = command_line.guest(sudo=login.sudo)
@@ -129,7 +130,7 @@ def guest(login: Login, requests: str = "[]", seconds: float = GUEST.seconds) ->
     return _answer(server, GUEST, ended)
 
 
-def uploads(node: SshClient, sizes: Sequence[int], stdin: str) -> tuple[str, Answer]:
+def uploads(node: SshClient, sizes: Sequence[int], stdin: str) -> tuple[str, CallAnswer]:
     """Run `first_contact/uploads.py`; also return what start files print. Raises CallError."""
     agent = Agent(node)
     line, script = command_line.script("uploads", [*map(str, sizes)], sudo=node.login.sudo)
@@ -147,7 +148,9 @@ def large_input() -> Iterator[BinaryIO]:
         yield file
 
 
-def first_answer(agents: Iterable[Agent], ask: Callable[[Agent], _T], message: str = "{}") -> _T:
+def first_answer(
+    agents: Iterable[Agent], ask: Callable[[Agent], _T], problem: str = "", advice: str = ""
+) -> _T:
     """Ask the agents in turn until one answers. Raises InspectionError with the `summary`."""
     errors = []
     for agent in agents:
@@ -155,17 +158,18 @@ def first_answer(agents: Iterable[Agent], ask: Callable[[Agent], _T], message: s
             return ask(agent)
         except CallError as error:
             errors.append(error)
-    raise InspectionError(summary(errors, message))
+    raise InspectionError(summary(errors, problem, advice))
 
 
-def summary(errors: Sequence[CallError], message: str = "{}") -> str:
-    """Return the message with each reason once in place of `{}`.
+def summary(errors: Sequence[CallError], problem: str = "", advice: str = "") -> str:
+    """Return each reason once; with a problem, as `PROBLEM (REASONS)ADVICE`.
 
-    A refused password for sudo stands alone, because the message's own advice would mislead.
+    A refused password for sudo stands alone, because the advice would mislead.
     """
     shared = merged(MachineFailure(e.agent.name, e.agent.login.host, e.reason) for e in errors)
-    reasons = "; ".join(f"{join_words(each.names)}: {each.words}{each.likewise}" for each in shared)
-    return sudoers.first_of_password(e.named for e in errors) or message.replace("{}", reasons)
+    text = join("; ", (f"{join_words(e.names)}: " + e.words + e.likewise for e in shared))
+    whole = problem + " (" + text + ")" + advice if problem else text
+    return sudoers.first_of_password(each.named for each in errors) or whole
 
 
 def _send(agent: Agent, words: Sequence[str], seconds: float, stdin: str | BinaryIO) -> _Ended:
@@ -189,14 +193,14 @@ def _connecting(agent: Agent) -> Iterator[None]:
         raise CallError(agent, reason) from None
 
 
-def _answer(agent: Agent, call: Call, ended: _Ended) -> Answer:
+def _answer(agent: Agent, call: Call, ended: _Ended) -> CallAnswer:
     status, stdout, stderr = ended
     document, output = _split(stdout, call.key)
     has_ended = not call.has_proof or command_line.proves(stdout)
     if status == 0 and has_ended and (document or not call.key):
-        return Answer(agent, output, document)
+        return CallAnswer(agent, output, document)
     if status and document and call.answers_despite_failure(document):
-        return Answer(agent, output, document)
+        return CallAnswer(agent, output, document)
     # A forced command may echo its input. Secrets are in JSON only, or after the program.
     first = stdout.strip().partition("\n")[0].partition("{")[0].strip()[:200]
     reason = failure_reason(agent.login, status, stderr, first) if status else _not_run(first)

@@ -14,6 +14,7 @@ ALONE = {
     "agent": {"advice", "etcd_api", "shared"},
     "guest": {"advice", "etcd_api", "shared"},
     "etcd_api": set(),
+    "ssh": FLOOR.keys() - {"remote_agent"},
     "cli": FLOOR.keys() - {"resources"},
 }
 
@@ -101,7 +102,9 @@ def test_only_the_steps_of_the_review_observe_or_ask_the_preview():
 
 @pytest.mark.parametrize("folder", ["plan", "preview"])
 def test_plan_and_preview_read_no_file_and_no_machine(folder):
-    own = ("etcd_component.ssh.client", "etcd_component.state.backend")
+    own = (
+        f"etcd_component.{name}" for name in ("ssh.client", "remote_agent.calls", "state.backend")
+    )
     assert not importers(folder, "os", "pathlib", "socket", "subprocess", *own)
 
 

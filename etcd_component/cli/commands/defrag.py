@@ -18,7 +18,7 @@ from etcd_component.cli.stack import Stack
 from etcd_component.etcd_api.versions import defragments_unsafely
 from etcd_component.model.errors import ReportedError
 from etcd_component.remote_agent import calls
-from etcd_component.remote_agent.calls import Agent, Answer, CallError
+from etcd_component.remote_agent.calls import Agent, CallAnswer, CallError
 from etcd_component.render.defrag import needs_restarts
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
@@ -126,7 +126,7 @@ class _Sweep:
                 continue
             return self._read_survey(found, member)
         raise ReportedError(
-            calls.summary(errors, "no member answers ({}); `etcd-cluster status` shows the fix")
+            calls.summary(errors, "no member answers", "; `etcd-cluster status` shows the fix")
         )
 
     def _read_survey(self, found: dict[str, Any], member: DesiredMember) -> _Survey:
@@ -219,7 +219,7 @@ class _Sweep:
         with contextlib.suppress(CallError):
             self._show(self._call(member, "disarm", seconds=_TRY_SECONDS))
 
-    def _call(self, member: DesiredMember, *words: str, seconds: float = 0) -> Answer:
+    def _call(self, member: DesiredMember, *words: str, seconds: float = 0) -> CallAnswer:
         """Call the agent on a member's node with root's logins. Raises CallError."""
         assert member.files is not None
         login = self._stack.login(member.files.login)
@@ -229,6 +229,6 @@ class _Sweep:
         return agent.call(*words, stdin=stdin, seconds=seconds)
 
     @staticmethod
-    def _show(answer: Answer) -> None:
+    def _show(answer: CallAnswer) -> None:
         for line in results.messages(answer.output):
             terminal.show(line)

@@ -10,7 +10,7 @@ from dataclasses import asdict
 from etcd_component.model import Instance
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.remote_agent import calls
-from etcd_component.remote_agent.calls import Agent, Answer, CallError
+from etcd_component.remote_agent.calls import Agent, CallAnswer, CallError
 from etcd_component.resources.steps.root_password import login_line
 from etcd_component.shared.access.hold import Hold
 from etcd_component.shared.access.names import besides
@@ -72,13 +72,13 @@ class HeldAccess:
 
     def _on_a_voter(
         self, command: str, passwords: Mapping[str, str], flags: Sequence[str] = ()
-    ) -> Answer:
+    ) -> CallAnswer:
         off = [] if self._cluster.settings.requires_login else ["--auth-off"]
         stdin = self._logins + "".join(login_line(*each) for each in passwords.items())
         voters = (Agent.of(each, self._owner) for each in self._cluster.voters)
         return calls.first_answer(voters, lambda at: self._call(at, [command, *off, *flags], stdin))
 
-    def _call(self, agent: Agent, words: Sequence[str], stdin: str) -> Answer:
+    def _call(self, agent: Agent, words: Sequence[str], stdin: str) -> CallAnswer:
         if any(each.is_absent and each.name == agent.name for each in self._cluster.instances):
             raise CallError(agent, "this update leaves it out")
         return agent.call(*words, stdin=stdin)

@@ -38,7 +38,7 @@ NO_MESSAGES = {
     "ssh/failures.py:_unusable_keys": "OpenSSH's log",
     "ssh/failures.py:with_hint": "OpenSSH's log",
     "ssh/trial.py:_is_refusal": "OpenSSH's log",
-    "status/collect/nodes.py:_no_python": "the shell's error",
+    "ssh/command_failures.py:_no_python": "the shell's error",
     "status/findings/nodes/units.py:_unit_down": "etcd's error",
 }
 """Functions that only seem to read a message of ours, and what they do read."""

@@ -99,7 +99,7 @@ def _take(cluster: Cluster) -> str:
     if 0 < len(holders) < wanted:
         terminal.say(
             f"warning: {cluster.name}: no second voter could take a backup, so the one on"
-            f" {holders[0]} would be lost with that machine ({calls.summary(errors)})"
+            f" {holders[0]} would be lost with that machine (" + calls.summary(errors) + ")"
         )
     return failure if holders or failure else split or _unreachable(cluster, errors)
 
@@ -249,7 +249,8 @@ def _files_through_a_voter(
     answer = calls.first_answer(
         map(Agent.of, cluster.voters),
         lambda agent: agent.call("backup-files", stdin=json.dumps(arguments)),
-        "no node can read it ({}). " + OWN_CREDENTIALS,
+        "no node can read it",
+        f". {OWN_CREDENTIALS}",
     )
     return answer.agent.name, answer.document["files"]
 
@@ -268,8 +269,8 @@ def _verify_on_a_voter(cluster: Cluster, options: list[str], stdin: BinaryIO) ->
 
 
 def _unreachable(cluster: Cluster, errors: list[CallError]) -> str:
-    message = f"no node of {cluster.name} can be reached ({{}}); check the machines and the login"
-    return calls.summary(errors, message)
+    problem = f"no node of {cluster.name} can be reached"
+    return calls.summary(errors, problem, "; check the machines and the login")
 
 
 # ---- verifying

@@ -34,8 +34,12 @@ def test_the_archive_of_this_machine_is_requested_through_the_proxy(joined):
 
 
 @pytest.mark.parametrize(("status", "reason"), [(404, "answers 404"), (200, "not a .tar.gz")])
-def test_a_mirror_without_the_archive_is_refused_unless_the_release_is_here(joined, status, reason):
+def test_a_mirror_without_the_archive_is_refused_unless_the_release_is_here(
+    joined, status, reason, capsys
+):
     with serving(lambda *_: (status, {}, b"<html>")) as url:
         with pytest.raises(Refusal, match=f"{reason}.*set etcd_archive_url"):
             check(url=url)
+        assert "available" not in capsys.readouterr().out
         check(VERSION, url=url)
+    assert capsys.readouterr().out == '{"available": true}\n'

@@ -1,0 +1,44 @@
+"""The calls of the agent outside Commands: their number, and a login that runs none."""
+
+import pytest
+
+from tests.live.conftest import inventory
+
+pytestmark = pytest.mark.slow
+NODES = 10, 11, 12
+
+
+def calls_during(lab, work):
+    """Return how often each node's sudo has run a program that was sent along."""
+
+    def total(node):
+        log = lab.exec(node, "sh", "-c", "journalctl --sync; journalctl -a -t sudo -o cat").stdout
+        return log.count("sh -c 'PATH=/usr/local/bin:")
+
+    before = {node: total(node) for node in NODES}
+    work()
+    return {total(node) - before[node] for node in NODES}
+
+
+def test_an_update_makes_no_call_twice_and_a_call_that_runs_nothing_fails(nodes, project):
+    login = {"sshUser": "admin", "sshTransport": "openssh"}
+    stack = project.stack(login | inventory(nodes, 3, etcd_backup=True))
+    counts = {"create": calls_during(nodes, stack.up)}
+    counts["preview"] = calls_during(nodes, stack.preview)
+    counts["no change"] = calls_during(nodes, stack.up)
+    stack.edit(etcd_quota="3GiB")
+    counts["rolling change"] = calls_during(nodes, stack.up)
+    commands = "preflight", "backup", "backups", "defrag"
+    for command in commands:
+        stack.action(command)
+    try:
+        for node in NODES:  # Unlike another login shell, this also applies to an open connection.
+            nodes.exec(node, "sed", "-i", "1i exit 0", "/home/admin/.bashrc")
+        for command in commands:
+            outcome = stack.attempt(command)
+            assert outcome.status
+            assert "its login did not run the command" in " ".join(outcome.text.split())
+    finally:
+        for node in NODES:
+            nodes.exec(node, "sed", "-i", "/^exit 0$/d", "/home/admin/.bashrc")
+    assert counts == {"create": {1}, "preview": {1}, "no change": {0}, "rolling change": {0}}
