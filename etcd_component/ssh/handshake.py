@@ -22,7 +22,6 @@ _DIAL_SECONDS: Final = 5
 _SECONDS: Final = 40
 """The launcher gives a proxy 15 s more than a direct connection."""
 _OPTIONS: Final = ("-oPreferredAuthentications=none", "-oUpdateHostKeys=no")
-_KEY_EXCHANGES: Final = re.compile(r"^kexalgorithms (\S+)", re.MULTILINE)
 _PRESENTED: Final = re.compile(
     r"^debug1: Server host (?:key|certificate): (\S+?)(?:-cert-v01@openssh\.com)? (SHA256:[\w+/]+)"
     r"(?:.* CA \S+ (SHA256:[\w+/]+) valid)?",
@@ -78,34 +77,22 @@ def offered(login: Login, key_type: str = "") -> tuple[str, str]:
 def _connect(login: Login, *more: str, own_trust: bool = False) -> tuple[str, str]:
     """Return the log of `ssh` and its proxies, and the launcher's known_hosts afterwards."""
     with tempfile.TemporaryDirectory(dir=launcher.own_directory()) as name:
-        folder = Path(name)
-        configuration, log = _run(login, folder, "-G", own_trust=own_trust)
-        if not (allowed := _KEY_EXCHANGES.search(configuration)):
-            return log, ""  # The person's configuration is invalid, or hangs.
-        # sntrup761 can take ten times as long as the others, and no secret is sent here.
-        exchanges = sorted(allowed[1].split(","), key=lambda each: "sntrup" in each)
-        options = *_OPTIONS, f"-oKexAlgorithms={','.join(exchanges)}", *more
-        _, log = _run(login, folder, *options, own_trust=own_trust)
-        return log, _read(folder / "node.known")
-
-
-def _run(login: Login, folder: Path, *options: str, own_trust: bool) -> tuple[str, str]:
-    """Return both streams of the launcher, which leaves its known_hosts in `folder`."""
-    argv = launcher.for_command(login, _DIAL_SECONDS, options=options, learn=folder)
-    process = subprocess.Popen(
-        [*argv, *["pin=own"] * own_trust, "exit 0"],
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
-        cwd=paths.program_directory(),
-        start_new_session=True,
-    )
-    try:
-        printed, log = process.communicate(timeout=_SECONDS)
-    except subprocess.TimeoutExpired:
-        client.end(process)
-        raise InspectionError(f"ssh timed out after {_SECONDS} s") from None
-    return printed.decode(errors="replace"), log.decode(errors="replace")
+        options = *_OPTIONS, *more
+        argv = launcher.for_command(login, _DIAL_SECONDS, options=options, learn=Path(name))
+        process = subprocess.Popen(
+            [*argv, *["pin=own"] * own_trust, "exit 0"],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.PIPE,
+            cwd=paths.program_directory(),
+            start_new_session=True,
+        )
+        try:
+            _, printed = process.communicate(timeout=_SECONDS)
+        except subprocess.TimeoutExpired:
+            client.end(process)
+            raise InspectionError(f"ssh timed out after {_SECONDS} s") from None
+        return printed.decode(errors="replace"), _read(Path(name, "node.known"))
 
 
 def _read(file: Path) -> str:
