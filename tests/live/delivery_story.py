@@ -13,7 +13,7 @@ from etcd_component.advice.database_servers import (
     show_trusted,
 )
 from tests.live.certificates import with_copied_files
-from tests.live.patroni_operator import UNTOUCHED, WITHOUT_WAIT, Operator
+from tests.live.patroni_operator import WITHOUT_WAIT, Operator
 from tests.live.patroni_pair import KEY
 from tests.live.status import read_status
 
@@ -91,7 +91,7 @@ class Story(Operator):
         self._raise("cert_generation")
         self.update()
         assert self.read(show_certificate("serial")) != serial
-        assert UNTOUCHED in self.output
+        assert "has the same primary" in self.output
 
     def load_outdated_password(self, *members):
         """Do what a playbook with an old variable does. Patroni goes on with its token."""
