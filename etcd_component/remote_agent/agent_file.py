@@ -8,8 +8,6 @@ import zipfile
 from functools import cache
 from pathlib import Path
 
-from etcd_component.shared.machine.paths import PROGRAM
-
 PACKAGES = ("advice", "agent", "etcd_api", "shared")
 _DIRECTORY = Path(".etcd-node")
 PATH = str(_DIRECTORY / "agent")
@@ -17,7 +15,7 @@ PATH = str(_DIRECTORY / "agent")
 _TIMESTAMP = (1980, 1, 1, 0, 0, 0)
 """The earliest date of a zip archive."""
 
-_MAIN = f"""\
+_MAIN = """\
 import sys
 
 if sys.version_info < (3, 9):
@@ -25,12 +23,7 @@ if sys.version_info < (3, 9):
 
 from etcd_component.agent.system import importer
 
-modules = importer.install(__loader__.archive)
-if __loader__.archive.startswith("/proc/"):
-    # It was sent along with a call, which would spend most of its time on compiling.
-    from etcd_component.agent.runtime import program_file
-
-    modules.add(program_file.compiled_copy(__loader__.archive, "{PROGRAM}"))
+importer.install(__loader__.archive)
 from etcd_component.agent.__main__ import main
 
 sys.exit(main())

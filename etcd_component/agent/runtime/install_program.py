@@ -2,19 +2,27 @@
 
 from __future__ import annotations
 
+import hashlib
 import importlib.util
 import io
 import marshal
+import os
+import stat
 import struct
 import sys
 import zipfile
 from pathlib import Path
 
-from etcd_component.agent.runtime import launcher, program_file
+from etcd_component.agent.runtime import launcher
 from etcd_component.agent.system import importer
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine.paths import PROGRAM
+
+_MODE = 0o755
+_MAGIC = importlib.util.MAGIC_NUMBER.hex()
+_COMMENT = 64 + 1 + len(_MAGIC) + 1 + 64
+"""Bytes: checksum of the uploaded file, version of the byte code, checksum of the body."""
 
 
 def install(path: Path) -> None:
@@ -24,14 +32,17 @@ def install(path: Path) -> None:
     is stored beside the source, which other interpreters use instead.
     """
     running = Path(sys.argv[0])
-    if program_file.compiled_copy(running, path).startswith(launcher.script(sys.executable)):
+    sent, there = files.read_bytes(running), files.read_bytes(path)
+    desired = (_checksum(sent), _MAGIC)
+    has_launcher = there.startswith(launcher.script(sys.executable))
+    if has_launcher and _noted(there) == desired and _is_ours(path):
         return
     try:
-        content = installed(files.read_bytes(running), sys.executable)
+        content = installed(sent, sys.executable)
     except zipfile.BadZipFile:
         refuse(f"{running} is not the program as it was packed; run `pulumi up` to upload it")
     files.make_directory(path.parent)
-    files.atomic_write(path, content, program_file.MODE)
+    files.atomic_write(path, content, _MODE)
 
 
 def installed(sent: bytes, interpreter: str) -> bytes:
@@ -42,13 +53,35 @@ def installed(sent: bytes, interpreter: str) -> bytes:
     with zipfile.ZipFile(io.BytesIO(sent)) as archive:
         names = [name for name in archive.namelist() if name.endswith(".py")]
         sources = {name: archive.read(name) for name in names}
-    return program_file.with_checksums(_compiled(launcher.script(interpreter), sources), sent)
+    body = _compiled(launcher.script(interpreter), sources)
+    comment = f"{_checksum(sent)} {_MAGIC} {hashlib.sha256(body).hexdigest()}"
+    return body[:-2] + struct.pack("<H", _COMMENT) + comment.encode()
 
 
 def installed_sha256(path: Path = PROGRAM) -> str:
     """The program's checksum as uploaded; a different one if it was changed, empty if missing."""
     content = files.read_bytes(path)
-    return program_file.checksum(content) if content else ""
+    return _checksum(content) if content else ""
+
+
+def _checksum(content: bytes) -> str:
+    return _noted(content)[0] or hashlib.sha256(content).hexdigest()
+
+
+def _noted(content: bytes) -> tuple[str, str]:
+    """The checksum as uploaded and the byte code version of an installed archive, or empty."""
+    body, comment = content[:-_COMMENT], content[-_COMMENT:]
+    if body[-2:] == struct.pack("<H", _COMMENT):
+        fields = comment.decode(errors="replace").split(" ")
+        if fields[-1] == hashlib.sha256(body[:-2] + b"\0\0").hexdigest():
+            return fields[0], fields[1]
+    return "", ""
+
+
+def _is_ours(path: Path) -> bool:
+    """Whether everyone can run the file and only its owner can write it."""
+    status = path.lstat()
+    return (status.st_mode, status.st_uid) == (stat.S_IFREG | _MODE, os.geteuid())
 
 
 def _compiled(start: bytes, sources: dict[str, bytes]) -> bytes:

@@ -32,10 +32,6 @@ class Importer:
         with open(path, "rb") as file:  # noqa: PTH123
             self._entries = _entries(file.read())
 
-    def add(self, archive: bytes) -> None:
-        """Take further imports from another archive, as far as it has their modules."""
-        self._entries.update(_entries(archive))
-
     def find_spec(self, name: str, *_: object) -> "ModuleSpec | None":
         """How to load a module; None if it is not in the archive."""
         entry = self._entry(name)
@@ -73,15 +69,13 @@ class Importer:
         return next((entry for entry in candidates if entry in self._entries), "")
 
 
-def install(path: str) -> Importer:
+def install(path: str) -> None:
     """Use the archive at this path for all further imports of its modules. Raises OSError."""
-    importer = Importer(path)
-    sys.meta_path.insert(0, importer)
+    sys.meta_path.insert(0, Importer(path))
     # A child would wait for ever for a module that another thread of its parent was running.
     os.register_at_fork(
         before=_lock.acquire, after_in_parent=_lock.release, after_in_child=_lock.release
     )
-    return importer
 
 
 def compiled(entry: str, source: bytes) -> CodeType:

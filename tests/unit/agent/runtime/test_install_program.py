@@ -5,8 +5,6 @@ from __future__ import annotations
 import hashlib
 import importlib.util
 import io
-import os
-import shlex
 import subprocess
 import sys
 import zipfile
@@ -14,8 +12,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_component.agent.runtime import install_program, launcher, program_file
-from etcd_component.remote_agent import agent_file, command_line
+from etcd_component.agent.runtime import install_program, launcher
+from etcd_component.remote_agent import agent_file
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
 
@@ -130,41 +128,3 @@ def test_byte_code_is_installed_and_used_in_fips_mode(tmp_path, monkeypatch):
     monkeypatch.setattr(importlib.util, "source_hash", source_hash)
     program = _install(_packed("print(__file__)"), tmp_path, monkeypatch)
     assert subprocess.check_output([program], text=True) == f"{program}/__main__.pyc\n"
-
-
-def test_a_call_compiles_nothing_that_is_installed(tmp_path, monkeypatch):
-    program = tmp_path / "sbin/etcd-node"
-    main = agent_file._MAIN.replace(str(agent_file.PROGRAM), str(program))
-    main = main.replace("sys.exit(main())", "main(); sys.exit(str(len(importer._compiled)))")
-    monkeypatch.setattr(agent_file, "_MAIN", main)
-    monkeypatch.setattr(agent_file, "agent", agent_file.agent.__wrapped__)
-    line, sent = command_line.loaded([])
-
-    def compiled():
-        argv = [sys.executable, "-ISc", shlex.split(line)[-1]]
-        done = subprocess.run(argv, input=sent, capture_output=True, check=False)
-        assert done.stdout.startswith(b"usage: etcd-node")
-        return int(done.stderr)
-
-    assert compiled() > 10
-    _install(sent, tmp_path, monkeypatch)
-    assert compiled() == 2  # `program_file` and its package
-
-
-@pytest.mark.parametrize(
-    "change",
-    [
-        lambda file, _: file.unlink(),
-        lambda file, _: file.unlink() or os.mkfifo(file),
-        lambda file, _: file.chmod(0o775),
-        lambda file, _: file.write_bytes(file.read_bytes().replace(b"small", b"other")),
-        lambda file, _: file.write_bytes(install_program.installed(_packed("1"), sys.executable)),
-        lambda file, patch: patch.setattr(os, "geteuid", lambda: file.stat().st_uid + 1),
-        lambda _, patch: patch.setattr(program_file, "_MAGIC", "00000000"),
-    ],
-    ids=["missing", "pipe", "writable", "modified", "other release", "other owner", "other Python"],
-)
-def test_a_call_uses_only_an_exact_copy(installed, tmp_path, monkeypatch, change):
-    assert program_file.compiled_copy(tmp_path / "sent", installed) == installed.read_bytes()
-    change(installed, monkeypatch)
-    assert not program_file.compiled_copy(tmp_path / "sent", installed)
