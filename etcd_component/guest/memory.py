@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
-from etcd_component.guest import bytecode, file_set, safe_files
+from etcd_component.guest import file_set, safe_files
 from etcd_component.guest.access import TlsPaths
 from etcd_component.guest.configuration import ProgramConfiguration
 from etcd_component.guest.processes import Process
@@ -24,7 +24,7 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.values.json_object import json_object
 
-DIRECTORY = bytecode.DIRECTORY
+DIRECTORY = Path("/run/etcd-client")
 LOCK_SECONDS = 40
 
 

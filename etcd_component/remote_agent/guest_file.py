@@ -1,7 +1,6 @@
 """Pack the guest into one script, which imports its modules from memory."""
 
 import base64
-import hashlib
 import json
 import re
 import zlib
@@ -23,7 +22,6 @@ if sys.version_info < (3, 9):
     sys.exit("this machine has Python %d.%d, and 3.9 is needed; {install}" % sys.version_info[:2])
 import binascii, importlib.machinery, json, zlib
 sources = json.loads(zlib.decompress(binascii.a2b_base64("{sources}")))
-code = dict()
 class Importer:
     def find_spec(self, name, *_):
         if name in sources or any(each.startswith(name + ".") for each in sources):
@@ -31,11 +29,8 @@ class Importer:
     def create_module(self, spec):
         pass
     def exec_module(self, module):
-        name = module.__name__
-        exec(code.get(name) or compile(sources.get(name, ""), name, "exec"), vars(module))
+        exec(compile(sources.get(module.__name__, ""), module.__name__, "exec"), vars(module))
 sys.meta_path.insert(0, Importer())
-from etcd_component.guest.bytecode import cached
-code = cached(sources, "{digest}")
 from etcd_component.guest.main import main
 main()
 """
@@ -50,8 +45,7 @@ def guest() -> bytes:
     }
     _add("etcd_component.guest.main", sources)
     packed = base64.b64encode(zlib.compress(json.dumps(sources).encode())).decode()
-    digest = hashlib.sha256(packed.encode()).hexdigest()
-    return _MAIN.format(install=INSTALL_PYTHON, sources=packed, digest=digest).encode()
+    return _MAIN.format(install=INSTALL_PYTHON, sources=packed).encode()
 
 
 def _add(module: str, sources: dict[str, str]) -> None:

@@ -22,7 +22,6 @@ HAND_WORK = re.compile(
     re.IGNORECASE,
 )
 _FILES = "find -L /etc/patroni /pg/cert -type f -printf '%p %i %T@\\n' | sort"
-_CACHE = "stat -c '%i %y' /run/etcd-client/bytecode"
 _OUTDATE = (
     "sed -i --follow-symlinks 's/^  password: .*/  password: outdated/' /etc/patroni/*.yml"
     " && systemctl reload patroni"
@@ -134,11 +133,10 @@ class Story(Operator):
         def counts():
             return [len(logins(self.pair.lab, number)) for number in self.pair.numbers]
 
-        before, caches = counts(), self.pair.run_on_both(_CACHE)
+        before = counts()
         output = update()
         assert WITHOUT_WAIT in output, output
         assert counts() == [each + 1 for each in before]
-        assert self.pair.run_on_both(_CACHE) == caches
 
     def findings(self):
         """Return what the status says of the clients' servers."""
