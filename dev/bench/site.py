@@ -147,9 +147,12 @@ class Site:
         self._write(inventory)
 
     def _write(self, inventory: Mapping[str, Any]) -> None:
-        # A release without the setting would refuse it.
-        transport = {"sshTransport": self.transport.value} if self.has_openssh else {}
-        self.stack.write({"inventory": inventory, **transport, **self._ca})
+        login = {}
+        if self.transport is Transport.OPENSSH:
+            # Release 0.7 refuses the absolute path that the lab's site file has.
+            key = os.path.relpath(self.lab.private_key, self.stack.project.program)
+            login = {"sshTransport": self.transport.value, "sshPrivateKeyFile": key}
+        self.stack.write({"inventory": inventory, **login, **self._ca})
 
     def state_kib(self) -> float:
         """The stack's state, its secrets encrypted, before a backend compresses it."""
