@@ -22,6 +22,7 @@ from etcd_component.plan.checks import BEFORE_SUMMARY, OF_MACHINES, CheckStage, 
 from etcd_component.plan.delivery.early_edits import Evidence
 from etcd_component.plan.types import StackPlan
 from etcd_component.preview import removals
+from etcd_component.preview.changes.summary import planned
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import run
 from etcd_component.resources.messages import node_warnings
@@ -133,13 +134,18 @@ class UpdateReview:
         if self._may_connect and self._plan.clusters:
             self._drift = DriftObserver(self.configuration.clusters, self._plan.previous)
             self._run.clean_ups.append(self._drift.clean_up)
-            # An update that follows without a question visits the servers, and reports on them.
-            if self._run.invoked.line.is_whole_update and not self._is_confirmed():
+            if self._run.invoked.line.is_whole_update and not self._leaves_servers_to_update():
                 self._servers = PreviewLook(self._plan)
 
-    def _is_confirmed(self) -> bool:
-        follows = os.environ.get(summary_mark.UPDATE_FOLLOWS)
-        return follows == summary_mark.CONFIRMED or self._run.invoked.line.is_confirmed_update
+    def _leaves_servers_to_update(self) -> bool:
+        """Tell whether no question and no change comes before the update's own visits."""
+        line, follows = self._run.invoked.line, os.environ.get(summary_mark.UPDATE_FOLLOWS)
+        is_confirmed = follows == summary_mark.CONFIRMED or line.is_confirmed_update
+        return is_confirmed and not (
+            line.limits_changes
+            or any(each.has_operation for each in self._plan.clusters)
+            or planned(self._plan).has_changes
+        )
 
     def _start_reading_scopes(self) -> None:
         """Read Patroni's scopes for guards and closing words, while resources are registered."""
