@@ -49,9 +49,11 @@ def serve(requests: Sequence[DeliveryRequest]) -> list[DeliveryReport]:
 
 def _served(request: DeliveryRequest, siblings: set[str]) -> DeliveryReport:
     logins: tuple[StoredLogin, ...] = ()
+    visit = None
     try:
         logins = tuple(stored_logins.tried(request))
-        return replace(Visit(request, siblings).run(), stored_logins=logins)
+        visit = Visit(request, siblings)
+        return replace(visit.run(), stored_logins=logins)
     except Refusal as refusal:
         problem = str(refusal)
     except OSError as error:
@@ -59,4 +61,4 @@ def _served(request: DeliveryRequest, siblings: set[str]) -> DeliveryReport:
         problem += ". Fix: correct that there, and update again"
     except Exception as error:  # noqa: BLE001 - its text may quote a password
         problem = crashes.described(error)
-    return DeliveryReport(request.client, problem, stored_logins=logins)
+    return DeliveryReport(request.client, problem, stored_logins=logins, is_cut_short=bool(visit))

@@ -309,7 +309,7 @@ class ClusterPlan:
     @property
     def has_operation(self) -> bool:
         """Tell whether the update begins an operation, or meets one that is half done."""
-        return bool(self.operations or self.previous.under_way or self.delivery.hold)
+        return bool(self.operations or self.previous.under_way)
 
     def members_to(self, *actions: MemberAction) -> list[MemberPlan]:
         """Return the members that have one of these actions."""

@@ -24,7 +24,7 @@ from etcd_component.ssh import client, route, sudoers
 from etcd_component.ssh.client import SshClient
 from etcd_component.ssh.command_failures import failure_reason
 from etcd_component.ssh.equal_failures import MachineFailure, merged
-from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.errors import InspectionError, StalledError
 from etcd_component.ssh.failures import Kind, failure, kind_of
 
 _T = TypeVar("_T")
@@ -35,10 +35,14 @@ _Ended = tuple[int, str, str]
 class CallError(InspectionError):
     """A call has no answer. The message is the reason, without the machine's name."""
 
-    def __init__(self, agent: "Agent", reason: str, status: int | None = None) -> None:
+    def __init__(
+        self, agent: "Agent", reason: str, status: int | None = None, *, is_lost: bool = False
+    ) -> None:
         """Take the exit status, if `ssh` has started and ended in time."""
         super().__init__(reason)
         self.agent, self.reason, self.status = agent, reason, status
+        self.is_lost = is_lost
+        """Whether the login has worked, but the end of the command was not seen."""
 
     @property
     def named(self) -> str:
@@ -187,7 +191,7 @@ def _connecting(agent: Agent) -> Iterator[None]:
     try:
         yield
     except InspectionError as error:
-        raise CallError(agent, error.args[0]) from None
+        raise CallError(agent, error.args[0], is_lost=isinstance(error, StalledError)) from None
     except OSError as error:
         reason = failure(f"`ssh` cannot be started here: {error.strerror or error}")
         raise CallError(agent, reason) from None
@@ -204,7 +208,7 @@ def _answer(agent: Agent, call: Call, ended: _Ended) -> CallAnswer:
     # A forced command may echo its input. Secrets are in JSON only, or after the program.
     first = stdout.strip().partition("\n")[0].partition("{")[0].strip()[:200]
     reason = failure_reason(agent.login, status, stderr, first) if status else _not_run(first)
-    raise CallError(agent, reason, status)
+    raise CallError(agent, reason, status, is_lost=client.WENT_AWAY in stderr)
 
 
 def _split(stdout: str, key: str) -> tuple[dict[str, Any], str]:

@@ -25,7 +25,7 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model.login import Login
 from etcd_component.ssh import denials, launcher, paths, sharing, sudo_password
-from etcd_component.ssh.errors import InspectionError, NoLoginError
+from etcd_component.ssh.errors import InspectionError, NoLoginError, StalledError
 from etcd_component.ssh.failures import NO_AGENT, failure
 from etcd_component.ssh.host_keys import HOST_KEY_TYPES
 from etcd_component.ssh.launcher_log import GREETED
@@ -41,10 +41,11 @@ _Stream = BinaryIO | socket.socket | int
 
 _STARTED = "etcd-command-begins"
 """Printed before each command. It ends the output of start files, and proves the login."""
-_WENT_AWAY = (
+WENT_AWAY = (
     "the machine went away during the command, or only the connection did; `etcd-cluster status`"
     " shows which. Repeat the command once the login works"
 )
+"""The last line of the log if the connection has ended after the start of a command."""
 _STALLED = "; the login worked, so the machine is too slow, or went away during the command"
 
 _OTHER_USER = re.compile(r'^Please login as the user "([\w.-]+)" rather than.*', re.MULTILINE)
@@ -343,8 +344,9 @@ def session(
         stdout, stderr = expired.stdout or b"", expired.stderr or b""
         if not _OTHER_USER.search(stdout.decode(errors="replace")):
             late = f"ssh timed out after {seconds:g} s"
-            has_answered = _STARTED.encode() in stdout
-            raise InspectionError(failure(late + _STALLED) if has_answered else late) from None
+            if _STARTED.encode() in stdout:
+                raise StalledError(failure(late + _STALLED)) from None
+            raise InspectionError(late) from None
     output, log = stdout.decode(errors="replace"), stderr.decode(errors="replace")
     if refusal := _OTHER_USER.search(output):
         return SshSession(UNREACHABLE, "", f"{log}{refusal[0]}\n")
@@ -355,7 +357,7 @@ def session(
             log += _cause(client, deadline - time.monotonic()) if _NO_CAUSE.fullmatch(log) else ""
         return SshSession(process.returncode, output, log)
     if process.returncode == UNREACHABLE:
-        log += f"\n{_WENT_AWAY}\n"
+        log += f"\n{WENT_AWAY}\n"
     return SshSession(process.returncode, own, log, greeting)
 
 

@@ -35,6 +35,10 @@ class InspectionError(ReportedError):
     """A node cannot be inspected; the message is the reason."""
 
 
+class StalledError(InspectionError):
+    """A command has started, but has not ended in time."""
+
+
 class NoLoginError(ConnectionError):
     """`ssh` could not log in, so no command has started. `log` is what it has printed."""
 

@@ -6,10 +6,11 @@ import pytest
 
 from dev.clients.patroni import SHORT_TIMES
 from dev.nodes.inspection import FIRST
-from dev.nodes.login_faults import no_forwarding
+from dev.nodes.login_faults import new_host_keys, no_forwarding
 from dev.nodes.network_faults import DROP, PROHIBIT, REJECT
 from etcd_component.advice.database_servers import show
 from tests.live.delivery_story import Story
+from tests.live.patroni_operator import WITHOUT_WAIT
 from tests.live.patroni_pair import (
     CLIENTS,
     KEY,
@@ -60,6 +61,12 @@ def test_only_an_update_that_has_touched_something_waits(project, pair, connect,
         assert SAME in story.up()
         story.assert_idle(lambda: stack.action("up", "--yes"))
         story.assert_idle(lambda: stack.pulumi("up", "--yes", "--refresh").text)
+        with new_host_keys(pair.lab, pair.numbers[1]):
+            assert WITHOUT_WAIT in story.up()
+            assert "not every server is up to date" in story.output
+            stack.edit(etcd_snapshot_count=20000)
+            said = words(stack.pulumi("up", "--yes"))
+            assert said.index("gets no new files for now") < said.index(SAME)
         assert SAME in story.up(etcd_repair=1)
         stack.write(stack.config | {"sshTransport": "openssh"})
         stack.action("switch-transport")

@@ -70,7 +70,7 @@ class Deliveries:
                 self.left = self.left.apply(lambda _: cast("Any", pulumi.UNKNOWN))
         elif (plan.clients or plan.hold) and not sdk.is_mocked():
             # A silent server could delay the logins of an operation through the same bastion.
-            if run.keeps_connections() and not context.plan.has_operation:
+            if run.keeps_connections() and not (context.plan.has_operation or plan.hold):
                 self._later.append(asyncio.ensure_future(self._log_in()))
             left: pulumi.Output[CredentialRotations] = pulumi.Output.from_input(self._deliver())
             self.done = left.apply(lambda _: asyncio.gather(*self._later))
@@ -195,7 +195,7 @@ class Deliveries:
         def run_and_report() -> None:
             with self._warning_of_crash():
                 procedure.run()
-            if procedure.deployer.has_acted:
+            if procedure.has_acted or procedure.deployer.has_acted:
                 run.current().has_acted = True
             self._report(procedure)
 

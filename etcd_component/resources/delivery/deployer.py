@@ -85,7 +85,7 @@ class Deployer:
         self.spared: set[ClientOnServer] = set()
         """The primaries that were not reloaded, because that failed on a replica."""
         self.has_acted = False
-        """Whether a visit may have changed its server. One that has failed does not tell."""
+        """Whether a visit may have changed its server."""
 
     def reports_of(self, client: str) -> dict[str, DeliveryReport]:
         """Return the latest reports of a client, by address."""
@@ -203,7 +203,7 @@ class Deployer:
         for own, reports in zip(by_login.values(), answers, strict=True):
             for target, report in zip(own, reports, strict=True):
                 self._note(target, report)
-                if mode == RELOAD or report.written or report.error:
+                if mode == RELOAD or report.written or report.is_cut_short:
                     self.has_acted = True
 
     def _note(self, target: _Target, report: DeliveryReport) -> None:

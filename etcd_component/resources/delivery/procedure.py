@@ -75,6 +75,8 @@ class Procedure:
         """What the members have failed to do."""
         self.released_users: tuple[str, ...] = ()
         """The held users whose former logins have ended, although their rotation stays open."""
+        self.has_acted = False
+        """Whether it has asked etcd to change a login or to revoke a certificate."""
         self._clients = {each.name: each for each in goal.plan.clients}
         self._in_etcd: dict[str, str] = {}
         """The password that each held user is known to have; empty if it is none of ours."""
@@ -155,6 +157,7 @@ class Procedure:
         return able
 
     def _admit_interim(self, users: Sequence[str]) -> Mapping[str, str]:
+        self.has_acted |= bool(users)
         try:
             return self.site.access.admit_interim(self._declared(users)) if users else {}
         except InspectionError as error:
@@ -196,6 +199,7 @@ class Procedure:
         staying = tuple(each for each in rotations if each not in ending)
         hold = CredentialRotations(ending).hold - CredentialRotations(staying).hold
         passwords = self._declared(self.goal.passwords.keys() & {*hold.users})
+        self.has_acted = True
         try:
             self.site.access.release(hold, passwords)
         except InspectionError as error:

@@ -30,13 +30,13 @@ from etcd_component.status.output.primaries import compared, protection, uncompa
 def report(
     plan: ClusterPlan,
     steps: Sequence[pulumi.Resource],
-    delivered: pulumi.Output[Any],
+    finished: pulumi.Output[Any],
     *credentials: pulumi.Output[str],
 ) -> None:
     """Compare the scopes with those that the review has read, if any of them had a member.
 
     `credentials` are the CAs, a client's certificate and key, and root's password after `steps`.
-    The comparison waits for `delivered`, because a credential rotation ends logins.
+    The comparison waits until the delivery and the leader transfer are `finished`.
     """
     if sdk.is_mocked() or pulumi.runtime.is_dry_run():
         return
@@ -72,7 +72,7 @@ def report(
             sdk.around_deletions(partial(_comparing_afterwards, current))
         current.comparisons.append(compare)
 
-    pulumi.Output.all(ordering.unfinished(steps).apply(len), delivered, *credentials).apply(prepare)
+    pulumi.Output.all(ordering.unfinished(steps).apply(len), finished, *credentials).apply(prepare)
 
 
 def _deletes_later(plan: ClusterPlan) -> bool:
@@ -107,7 +107,9 @@ def _compare(before: ScopesReading, cluster: DesiredCluster, *, waits: bool) -> 
     try:
         with scopes.ScopeReader(cluster, {}) as reader:
             read = partial(reader.read, [each.prefix for each in before.scopes])
-            after, stopped = renewals.awaited(read, before) if waits else (read(), None)
+            after, stopped = (
+                renewals.awaited(read, before) if waits else (renewals.confirmed(read), None)
+            )
     except Exception as error:  # noqa: BLE001 - a report must not fail a finished update
         after, stopped = ScopesReading(error=crashes.described(error)), set()
     return compared(cluster.name, before, after, stopped)

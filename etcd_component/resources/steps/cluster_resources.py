@@ -57,8 +57,7 @@ class ClusterResources:
         is_retained: bool = False,
     ) -> None:
         """Register the plan. `sources` are by instance name, and an inventory has none."""
-        self.plan, self.servers = plan, servers
-        self._is_retained = is_retained
+        self.plan, self.servers, self._is_retained = plan, servers, is_retained
         self.model = args = plan.cluster
         self.members = args.member_addresses
         # An inherited `protect` would also forbid renewals and the removal of users.
@@ -96,8 +95,9 @@ class ClusterResources:
         self._done += restore.record(context, self._done, self._child)
         self._done += adoption.finish(context, instances, self._done, self._child)
         self.steps = [*self._done, self.client.resource, self.monitoring_client.resource]
-        self.settled = self._settle()
-        self._deliver(declared.passwords)
+        placed = leader_zone.with_leader_placed(context, self._lasting(self.steps))
+        self.settled = self._settle(placed)
+        self._deliver(declared.passwords, placed)
         # For `status`. Known once it is applied: what an update has not reached yet is no drift.
         self.desired = self._users_exist.apply(lambda _: cluster_document(args))
         # A refused destroy still deletes what no protected resource depends on. Not when the
@@ -117,15 +117,16 @@ class ClusterResources:
         opts = self._child.merge(wait_before(self.plan, DepartureKind.REMOVAL, self._done))
         return unfinished_destroy.leave(self._context, self._done, opts)
 
-    def _settle(self) -> Any:
-        placed = leader_zone.with_leader_placed(self._context, self._lasting(self.steps))
+    def _settle(self, placed: pulumi.Input[Sequence[pulumi.Resource]]) -> Any:
         opts = pulumi.ResourceOptions(depends_on=placed)
         opts = opts.merge(wait_before(self.plan, DepartureKind.LOSS, self.steps))
         if not self.plan.unfinished_destroy:
             opts = opts.merge(wait_before(self.plan, DepartureKind.REMOVAL, self.steps))
         return opts.depends_on
 
-    def _deliver(self, declared: Mapping[str, pulumi.Output[str]]) -> None:
+    def _deliver(
+        self, declared: Mapping[str, pulumi.Output[str]], placed: pulumi.Input[Any]
+    ) -> None:
         """Bring the clients their files, and then say what has become of PostgreSQL."""
         context, bundles = self._context, partial(self._bundles, declared)
         credentials = self.ca_cert, self.client.certificate, self.client.key, context.root.password
@@ -133,7 +134,8 @@ class ClusterResources:
             context, self.steps, self.servers.resolved, bundles, declared, credentials
         )
         self.passwords = {user: deliveries.accepted(user, each) for user, each in declared.items()}
-        primaries.report(self.plan, self.steps, deliveries.done, *credentials)
+        finished = pulumi.Output.all(deliveries.done, placed)
+        primaries.report(self.plan, self.steps, finished, *credentials)
 
     def _recall_clients(self) -> dict[str, ClientCertificates]:
         """Return the declared clients by name, with the certificates issued to them so far."""

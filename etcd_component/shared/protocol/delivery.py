@@ -171,3 +171,5 @@ class DeliveryReport:
     """What else the user should know, such as that the owner does not exist yet."""
     stored_logins: tuple[StoredLogin, ...] = ()
     """Those of the request's `members` that run here, before the visit, and despite an `error`."""
+    is_cut_short: bool = False
+    """Whether `error` has ended work that had begun, so that `written` may be incomplete."""

@@ -22,7 +22,7 @@ def awaited(
 
     Call it after the last change. It also waits for a leader that is gone, as it may come back.
     """
-    first = base = last = _confirmed(read)
+    first = base = last = confirmed(read)
     used = {each.prefix for each in before.scopes if each.servers}
     waiting = {
         each.prefix: each.renewal_seconds(each.leading)
@@ -35,7 +35,7 @@ def awaited(
         if last.began - first.ended > _MOST_SECONDS:
             return replace(last, error=f"no renewal was seen within {_MOST_SECONDS:g} s"), set()
         time.sleep(_PAUSE)
-        last = _confirmed(read)
+        last = confirmed(read)
         for scope in last.scopes:
             if scope.prefix in waiting and scope.leader in renewed(base, last, scope.prefix):
                 del waiting[scope.prefix]
@@ -44,7 +44,8 @@ def awaited(
     return last, {*waiting}
 
 
-def _confirmed(read: Callable[[], ScopesReading]) -> ScopesReading:
+def confirmed(read: Callable[[], ScopesReading]) -> ScopesReading:
+    """Return the first reading that a quorum confirms, or the last one that has failed."""
     end = time.monotonic() + _ELECTION_SECONDS
     while ((reading := read()).error or reading.is_stale) and time.monotonic() < end:
         time.sleep(_PAUSE)

@@ -29,5 +29,9 @@ def visit(login: Login, requests: Sequence[DeliveryRequest]) -> list[DeliveryRep
     try:
         answer = calls.guest(login, json.dumps([*map(asdict, requests)]), seconds)
     except CallError as error:
-        return [DeliveryReport(each.client, error.reason, has_answered=False) for each in requests]
+        may_have_run = error.has_started or error.is_lost
+        return [
+            DeliveryReport(each.client, error.reason, has_answered=False, is_cut_short=may_have_run)
+            for each in requests
+        ]
     return [from_json(DeliveryReport, report) for report in answer.document["reports"]]

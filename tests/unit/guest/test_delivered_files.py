@@ -137,6 +137,17 @@ def test_two_clients_share_no_directory_and_no_patroni(server, etcd):
     first, second = main.serve([server.request(etcd.bundle(name)) for name in "ab"])
     third = server.visit(etcd.bundle("c", "generic"), directory=first.directory)
     assert all("the files of the patroni client a" in each.error for each in (second, third))
+    assert not second.is_cut_short
+
+
+def test_a_failure_after_the_first_look_may_hide_a_write(server, etcd, monkeypatch):
+    def fail(_):
+        raise OSError(errno.EIO, "broken")
+
+    monkeypatch.setattr(delivery.Visit, "_report", fail)
+    report = server.visit(etcd.bundle())
+    assert server.snapshot()
+    assert (report.written, report.is_cut_short) == ((), True)
 
 
 def test_a_second_visit_changes_nothing_meanwhile(server, etcd, monkeypatch):

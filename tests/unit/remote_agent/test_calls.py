@@ -24,9 +24,10 @@ from etcd_component.resources.steps.held_access import HeldAccess
 from etcd_component.shared.access.hold import Hold
 from etcd_component.shared.adoption.contents import Query
 from etcd_component.shared.adoption.found import InspectionRequest
+from etcd_component.shared.protocol.delivery import NOT_ROOT_STATUS, WRITE, DeliveryRequest
 from etcd_component.shared.protocol.endpoint import Endpoint
 from etcd_component.ssh import client
-from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.errors import InspectionError, StalledError
 from etcd_component.status.collect import nodes, stored_scopes, visit
 from etcd_component.status.discovery import inspection, patroni_scopes
 from etcd_component.status.trust_change.members import Members
@@ -98,6 +99,25 @@ def test_a_failure_on_this_machine_is_the_same_kind_of_error(ssh, error):
 def test_the_reports_of_a_guest_count_although_the_connection_then_breaks(ssh):
     ssh.return_value = client.SshSession(255, json.dumps({"reports": [1]}), "")
     assert calls.guest(LOGIN).document == {"reports": [1]}
+
+
+@pytest.mark.parametrize(
+    ("ending", "is_cut_short"),
+    [
+        (client.SshSession(255, "", "ssh: connect to host db port 22: No route to host"), False),
+        (client.SshSession(1, "", "sudo: a password is required"), False),
+        (client.SshSession(NOT_ROOT_STATUS, "", ""), False),
+        (InspectionError("ssh timed out"), False),
+        (StalledError("ssh timed out"), True),
+        (client.SshSession(255, "", f"\n{client.WENT_AWAY}\n"), True),
+        (client.SshSession(137, "", "Killed"), True),
+    ],
+)
+def test_a_visit_is_cut_short_only_if_the_guest_may_have_started(ssh, ending, is_cut_short):
+    ssh.side_effect = [ending]
+    request = DeliveryRequest(WRITE, "etcd", "pg", "patroni", "/", (), "pg", "", {})
+    (report,) = visit.visit(LOGIN, [request])
+    assert (report.has_answered, report.is_cut_short) == (False, is_cut_short)
 
 
 RAISING = {

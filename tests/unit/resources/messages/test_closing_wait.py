@@ -1,5 +1,6 @@
 """An update waits for the renewal of leader keys unless it has touched nothing."""
 
+import asyncio
 from concurrent.futures import Future
 from contextlib import nullcontext
 from dataclasses import replace
@@ -16,13 +17,20 @@ from etcd_component.resources.messages import primaries
 from etcd_component.resources.steps import leader_zone
 from etcd_component.resources.steps.servers import Servers
 from etcd_component.shared.operations.operations import Operation
+from etcd_component.shared.protocol.delivery import DeliveryReport
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import parse
-from tests.unit.helpers.clients.simulated_servers import MAIN, PRIMARY, REPLICA, World
+from etcd_component.state.records.credential_rotation import CredentialRotations
+from tests.unit.helpers.clients.simulated_servers import MAIN, PASSWORD, PRIMARY, REPLICA, World
 from tests.unit.helpers.program.recording import cluster, record, recorded
 from tests.unit.helpers.state.exported import export
 
 MODEL = cluster(1, clients=(replace(MAIN, password="old"),))
+ZONED = replace(
+    MODEL,
+    settings=replace(MODEL.settings, leader_zone="a"),
+    instances=(replace(MODEL.instances[0], zone="a"),),
+)
 
 
 @pytest.fixture
@@ -57,7 +65,7 @@ def waits(world, monkeypatch):
             prepare(run.current())
 
         record(model, before=before, state=state, program=program)
-        with managers[-1]():
+        with managers[-1]() if managers else nullcontext():
             pass
         return awaited.called
 
@@ -87,12 +95,40 @@ def test_it_waits_after_a_step_that_no_edit_explains(waits, step):
     assert waits(ran=step)
 
 
-@pytest.mark.parametrize(
-    "fault", [{"certificate": "former"}, {"loaded": ("main", "former")}, {"is_down": True}]
-)
+@pytest.mark.parametrize("fault", [{"certificate": "former"}, {"loaded": ("main", "former")}])
 def test_it_waits_after_a_visit_that_may_have_changed_a_server(world, waits, fault):
     vars(world.machines[REPLICA]).update(fault)
     assert waits()
+
+
+def test_it_waits_after_a_visit_that_was_cut_short(world, waits):
+    world.visit = lambda *_: [DeliveryReport("main", "lost", has_answered=False, is_cut_short=True)]
+    assert waits()
+
+
+@pytest.mark.parametrize("fault", [{"is_down": True}, {"certificate": "former", "is_full": True}])
+def test_a_fault_that_is_only_reported_is_no_reason_to_wait(world, waits, fault):
+    vars(world.machines[REPLICA]).update(fault)
+    assert not waits()
+
+
+@pytest.mark.parametrize("is_blocked", [False, True])
+def test_an_open_rotation_waits_only_if_it_advances(world, waits, is_blocked):
+    def leave_open(current):
+        clusters = current.previous.clusters
+        access = replace(clusters["etcd"].access, rotations=CredentialRotations((PASSWORD,), 1))
+        clusters["etcd"] = replace(clusters["etcd"], access=access)
+
+    world.machines[REPLICA].is_down = is_blocked
+    assert waits(prepare=leave_open) != is_blocked
+    assert world.changes == ([] if is_blocked else ["release"])
+
+
+def test_an_election_during_the_only_reading_is_no_outage(world, waits, monkeypatch):
+    monkeypatch.setattr(primaries.renewals, "_PAUSE", 0)
+    world.read.side_effect = [replace(World().read(), is_stale=True), World().read()]
+    assert not waits()
+    assert world.read.call_count == 2
 
 
 def test_it_waits_after_a_crash_of_the_delivery(world, waits):
@@ -131,7 +167,17 @@ def test_it_waits_after_a_replacement(waits, monkeypatch):
 
 @pytest.mark.parametrize("outcome", ["", "etcd-1", InspectionError("no answer")])
 def test_it_waits_if_the_leader_of_etcd_may_have_moved(waits, monkeypatch, outcome):
-    (instance,), settings = MODEL.instances, replace(MODEL.settings, leader_zone="a")
-    zoned = replace(MODEL, settings=settings, instances=(replace(instance, zone="a"),))
     monkeypatch.setattr(leader_zone, "_place", Mock(side_effect=[outcome]))
-    assert waits(zoned, zoned) == bool(outcome)
+    assert waits(ZONED, ZONED) == bool(outcome)
+
+
+def test_a_package_for_another_language_waits_after_a_slow_leader_transfer(waits, monkeypatch):
+    async def transfer(*_):
+        await asyncio.sleep(1)
+        run.current().has_acted = True
+
+    runtime = SimpleNamespace(get_root_resource=lambda: None, is_dry_run=lambda: False)
+    package = SimpleNamespace(runtime=runtime, Output=primaries.pulumi.Output)
+    monkeypatch.setattr(primaries, "pulumi", package)
+    monkeypatch.setattr(leader_zone, "_place_and_report", transfer)
+    assert waits(ZONED, ZONED)

@@ -16,6 +16,7 @@ from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.pki.types import ExpiredCa
 from etcd_component.preview.changes.deliveries import mending
 from etcd_component.resources.delivery import before_steps
+from etcd_component.resources.engine import run
 from etcd_component.resources.messages import display
 from etcd_component.resources.review import observation
 from etcd_component.shared.protocol.delivery import LOOK, StoredLogin
@@ -313,3 +314,12 @@ def test_a_preview_with_unknown_arguments_leaves_it_to_the_update(world):
     stack = edit(**RESTART)
     stack = replace(stack, configuration=replace(stack.configuration, unknown=("proxy",)))
     assert (review(stack), world.visits) == (UNCHECKED, [])
+
+
+@pytest.mark.parametrize("login", [RIGHT, WRONG])
+def test_only_a_mend_counts_for_the_closing_wait(world, monkeypatch, login):
+    current = run.EngineRun()
+    monkeypatch.setattr(run, "current", lambda: current)
+    world.primary.stored = world.primary.loaded = login
+    assert not review(edit(**RESTART))
+    assert current.has_acted == (login == WRONG)
