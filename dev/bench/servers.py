@@ -86,4 +86,6 @@ def _under_patroni(site: Site, pairs: Sequence[Pair], run: int, runs: int) -> fl
         update = measure(site.start_up())
     if [(pair.leader, pair.reloads()) for pair in pairs] != before:
         raise Failed(f"an update without a change disturbed Patroni:\n{update.output}")
+    # The closing words tell whether the update has waited for a renewal.
+    say("\n".join(line for line in update.output.splitlines() if "PostgreSQL" in line))
     return update.seconds
