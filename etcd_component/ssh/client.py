@@ -355,6 +355,9 @@ def session(
         if process.returncode == UNREACHABLE:
             denials.note(client.login, log)
             log += _cause(client, deadline - time.monotonic()) if _NO_CAUSE.fullmatch(log) else ""
+        elif client.shares:
+            # A connection keeps its forced command and its login shell after they are corrected.
+            sharing.drop(client.login)
         return SshSession(process.returncode, output, log)
     if process.returncode == UNREACHABLE:
         log += f"\n{WENT_AWAY}\n"

@@ -94,6 +94,13 @@ def identity(login: Login) -> int | None:
     return None
 
 
+def drop(login: Login) -> None:
+    """Make later runs log in again. Those that use the shared connection already go on."""
+    with _file_of(login) as file:
+        if path := _read(file).socket:
+            Path(path).unlink(missing_ok=True)
+
+
 def drop_if_dead(login: Login, seconds: float) -> None:
     """Keep later runs from a shared connection, and those of its hops, if it does not answer.
 

@@ -20,6 +20,7 @@ from etcd_component.resources.engine import placeholders, rerun_triggers, run, t
 from etcd_component.resources.engine.rerun_triggers import RerunTriggers, Scripts
 from etcd_component.resources.engine.transport import Mark, Route, StepCommand
 from etcd_component.resources.messages import display, lost_connections, node_warnings
+from etcd_component.ssh import sharing
 
 
 class Machine:
@@ -179,6 +180,8 @@ class Machine:
 
         def check(stdout: str | None) -> None:
             if not proves(stdout or ""):
+                if self.login.uses_openssh:
+                    sharing.drop(self.login)  # It would keep a forced command after its removal.
                 where = "@".join(filter(None, (self.login.user, self.login.host)))
                 error = no_proof(name, where, (stdout or "") if shown else None)
                 raise display.run_error(render(error, self.terms))

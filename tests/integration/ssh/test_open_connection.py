@@ -156,6 +156,19 @@ def test_a_step_gets_its_own_connection_if_no_session_is_left(configure, login, 
     assert (done.returncode, done.stdout in {"", shared}, done.stderr) == (0, False, "")
 
 
+@pytest.mark.parametrize("status", [0, 1])
+def test_the_removal_of_a_forced_command_counts_at_once(configure, login, request, status):
+    with (
+        tempfile.TemporaryDirectory(prefix="sshd-", dir="/tmp") as name,
+        sshd.running(home := Path(name), request, AuthorizedKeysFile=f"{name}/keys") as own,
+    ):
+        configure(f"Port {own.port}\nIdentityFile {home}/user")
+        login = replace(login, host_key=public(home / "host"))
+        for option, ended in (f'command="exit {status}" ', (status, "")), ("", (0, "ran\n")):
+            (home / "keys").write_text(f"{option}{public(home / 'user')}\n")
+            assert client.run_once(login, "echo ran", b"", NEVER)[:2] == ended
+
+
 def test_the_launcher_of_0_7_works_beside_todays(configure, login, tmp_path, monkeypatch):
     released.unpack("0.7", tmp_path)
     source = tmp_path / "etcd_component/ssh"
