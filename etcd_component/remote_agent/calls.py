@@ -201,6 +201,11 @@ def _answer(agent: Agent, call: Call, ended: _Ended) -> CallAnswer:
     status, stdout, stderr = ended
     document, output = _split(stdout, call.key)
     has_ended = not call.has_proof or command_line.proves(stdout)
+    if status == 0 and not has_ended and any(map(command_line.proves, stdout.split("\n"))):
+        if not call.allows_logout_text:
+            fix = by_hand(Action.OTHER, "remove what prints it, such as a trap on EXIT")
+            raise CallError(agent, failure("its login prints text after the command", fix), 0)
+        has_ended = True
     if status == 0 and has_ended and (document or not call.key):
         return CallAnswer(agent, output, document)
     if status and document and call.answers_despite_failure(document):

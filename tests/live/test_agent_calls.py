@@ -2,6 +2,7 @@
 
 import pytest
 
+from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
 
 pytestmark = pytest.mark.slow
@@ -18,6 +19,27 @@ def calls_during(lab, work):
     before = {node: total(node) for node in NODES}
     work()
     return {total(node) - before[node] for node in NODES}
+
+
+def test_the_advice_about_a_login_works_at_once(nodes, project):
+    """It comes first, because sshd reads the shell and the key only for a new connection."""
+    stack = project.stack({"sshUser": "admin", "sshTransport": "openssh"} | inventory(nodes, 1))
+    keys, start_file = "/home/admin/.ssh/authorized_keys", "/home/admin/.bashrc"
+    shell(nodes, FIRST, f"sed -i 's|^ssh-|command=\"true\" &|' {keys}")
+    shell(nodes, FIRST, "usermod -s /bin/true admin")
+    shell(nodes, FIRST, f"sed -i '1i trap \"echo Goodbye\" EXIT' {start_file}")
+    fixes = {
+        "a login shell that runs commands": "usermod -s /bin/bash admin",
+        "remove the key's forced command": f"sed -i 's|^command=\"true\" ||' {keys}",
+        "such as a trap on EXIT": f"sed -i /Goodbye/d {start_file}",
+    }
+    try:
+        for advice, fix in fixes.items():
+            assert advice in " ".join(stack.attempt("preflight").text.split())
+            shell(nodes, FIRST, fix)
+    finally:
+        shell(nodes, FIRST, "; ".join(fixes.values()))
+    stack.action("preflight")
 
 
 def test_an_update_makes_no_call_twice_and_a_call_that_runs_nothing_fails(nodes, project):

@@ -66,7 +66,7 @@ def test_status_0_is_no_answer(command):
     assert not error.has_started
 
 
-@pytest.mark.parametrize("command", ["facts", "retire"])
+@pytest.mark.parametrize("command", ["facts", "retire", "backup"])
 def test_an_echo_of_the_input_is_no_answer_and_is_not_quoted(ssh, command):
     def echo(_node, _line, stdin, *_, **__):
         return client.SshSession(0, stdin.decode(errors="replace"), "")
@@ -79,6 +79,14 @@ def test_an_echo_of_the_input_is_no_answer_and_is_not_quoted(ssh, command):
 def test_the_document_of_an_unfinished_run_is_no_answer_and_is_not_quoted(ssh, status, end):
     ssh.return_value = client.SshSession(status, '{"reading": "hunter2"}' + end, "")
     assert "hunter2" not in str(error_of("restore-read"))
+
+
+@pytest.mark.parametrize("command", ["backup", "backup-verify", "defrag", "disarm"])
+def test_text_at_logout_fails_preflight_but_no_maintenance(ssh, command):
+    printed = '{"keys": 1, "space": [], "passed": true}' + PROOF + "Goodbye\n"
+    ssh.return_value = client.SshSession(0, printed, "")
+    assert PROOF.strip() in AGENT.call(command).output
+    assert "its login prints text after the command" in str(error_of("preflight"))
 
 
 def test_an_answer_has_the_document_apart_from_the_messages(ssh):
