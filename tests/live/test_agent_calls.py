@@ -5,7 +5,7 @@ import pytest
 from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
 NODES = 10, 11, 12
 
 
