@@ -109,7 +109,7 @@ def enforce(instance: Instance, poll: Poll) -> None:
         # A full disk must not keep the former cluster running.
         complain(str(error))
     say(f"fenced: {replaced}")
-    systemd.stop_without_waiting(instance.paths.unit)
+    systemd.cancel_start(instance.paths.unit)
 
 
 def before_start(instance: Instance) -> None:

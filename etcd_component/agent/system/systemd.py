@@ -11,6 +11,7 @@ from pathlib import Path
 from etcd_component.advice import codes
 from etcd_component.agent.system import dependents
 from etcd_component.agent.system.process import run
+from etcd_component.agent.system.waits import attempts
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine import dependent_units, paths
@@ -21,6 +22,7 @@ _ROUTINE = re.compile(r"^(Starting|Started|Stopping|Stopped|Failed to start) |: 
 """Messages that systemd logs at each start and stop."""
 _REQUESTED_STOP = re.compile(r"^Stopping .*?^Stopped .*?$", re.MULTILINE | re.DOTALL)
 """A healthy etcd reports errors while it shuts down."""
+_QUEUE_SECONDS = 30
 _SOURCE = {"ts", "caller", "stacktrace"}
 _PROPERTIES = (
     "ActiveState",
@@ -148,8 +150,19 @@ def stop(unit: str) -> None:
 
 
 def stop_without_waiting(unit: str) -> bool:
-    """Begin to stop a unit, or cancel its start. Returns whether systemd has accepted that."""
+    """Begin to stop a unit. Returns whether systemd has accepted that."""
     return _stop(unit, "--no-block")
+
+
+def cancel_start(unit: str) -> None:
+    """Begin to stop a unit, also from its own `ExecStartPre`, which systemd then ends.
+
+    If that exits while the stop is only queued, a busy systemd starts the main process first.
+    """
+    stop_without_waiting(unit)
+    for _ in attempts(_QUEUE_SECONDS):
+        if show(unit).sub != "start-pre":
+            return
 
 
 def _stop(unit: str, *flags: str) -> bool:

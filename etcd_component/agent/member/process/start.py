@@ -103,7 +103,7 @@ def stamp(run: Run) -> None:
             f"the data in {instance.data}/member belongs to another member of this cluster, so"
             " etcd is not started with it"
         )
-        systemd.stop_without_waiting(paths.unit)
+        systemd.cancel_start(paths.unit)
     elif state.has_joined and not (instance.data / "member" / "snap" / "db").exists():
         # Seen with 3.5.35: a cluster with authentication then lacked users and all that they had
         # written.
@@ -111,11 +111,11 @@ def stamp(run: Run) -> None:
             f"the database in {instance.data}/member/snap is missing, so etcd is not started: it"
             " would rebuild it from its WAL, which may lack entries"
         )
-        systemd.stop_without_waiting(paths.unit)
+        systemd.cancel_start(paths.unit)
     elif state.is_stopped_for_restore and not systemd.show(paths.unit).enabled:
         # A unit that wants or requires this one starts it although it is disabled.
         say("etcd stays stopped until the restore is finished or given up; run `pulumi up`")
-        systemd.stop_without_waiting(paths.unit)
+        systemd.cancel_start(paths.unit)
     elif instance.holds_member:
         from etcd_component.agent.fence import check
 
@@ -149,17 +149,17 @@ def _withdraw_bootstrap(instance: Instance) -> None:
     # Read the permit after the configuration: a running `join` writes them in the other order.
     if configured != "new" or instance.holds_member or bootstrap_is_allowed(node_state.read(paths)):
         return
+    say(
+        f"{instance.name} has no data, and only `pulumi up` may let it bootstrap cluster"
+        f" {paths.cluster}. etcd is not started; run `pulumi up` to join it"
+    )
     try:
         markers.forget_membership(paths)
         compose(paths)
     except (Refusal, OSError) as error:
         # On a full or read-only disk, the configuration for bootstrapping would remain.
         complain(str(error))
-        systemd.stop_without_waiting(paths.unit)
-    say(
-        f"{instance.name} has no data, and only `pulumi up` may let it bootstrap cluster"
-        f" {paths.cluster}. etcd is not started; run `pulumi up` to join it"
-    )
+        systemd.cancel_start(paths.unit)
 
 
 def bootstrap_is_allowed(state: NodeState) -> bool:
