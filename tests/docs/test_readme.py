@@ -141,16 +141,17 @@ def test_the_figures_of_the_readme_are_those_of_the_benchmarks() -> None:
     figures = re.findall(
         r"[\d.]+ (?:m?s|times)\b", README.partition("## Figures")[2].split("##")[0]
     )
-    table = (ROOT / "docs/reference/benchmarks.md").read_text().split("```")[1]
+    table = "".join((ROOT / "docs/reference/benchmarks.md").read_text().split("```")[1::2])
 
     def median(row, below=""):
         found = re.search(rf"(?s){below}.*?{row}  +([\d.]+) (?:\(\S+\) )?(\w+)", table)
         return f"{found[1]} {found[2].replace('x', 'times')}"
 
     assert figures == [
-        median("create, until RBAC is on"),
+        median("create"),
         median("create / plain ssh"),
-        median("no change, first after the create"),
+        median("without Patroni"),
+        median("under Patroni, without `hosts`"),
         median("one setting changed"),
         median("longest gap between writes", below="one setting changed"),
         median("minor upgrade, 3.6 to 3.7"),
