@@ -30,7 +30,7 @@ def under_writes(
     return {
         name: run.seconds,
         f"{name} gap": 1000 * writer.longest_gap(began, began + run.seconds),
-        f"{name} idle gap": 1000 * writer.longest_gap(end=began),
+        f"{name} idle gap": 1000 * writer.longest_gap(began - _QUIET_SECONDS, began),
         f"{name} writes": len(writer.acknowledged),
         f"{name} failed": writer.failed,
         f"{name} memory": run.peak_mib,
