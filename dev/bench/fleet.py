@@ -5,18 +5,25 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Self
 
+from dev.bench import machine
 from dev.bench.site import CHANGE, SIZE, Site
 from dev.bench.table import Columns, Figures, figures_table
 from dev.bench.turns import in_turns
 
+_IDLE_SECONDS = 10
 _ROWS = (
     ("create, until RBAC is on", "create", "s"),
+    ("  processor time on the nodes", "create nodes", "s"),
+    ("  on the control machine", "create control", "s"),
     ("  written meanwhile", "create written", "MiB"),
     ("no change", "no change", "s"),
+    ("  processor time on the nodes", "no change nodes", "s"),
+    ("  on the control machine", "no change control", "s"),
     ("  written meanwhile", "no change written", "MiB"),
     ("one setting of one cluster changed", "change", "s"),
     ("state", "state", "KiB"),
     ("peak memory", "memory", "MiB"),
+    ("load of the idle nodes", "idle", "cores"),
     ("nodes / first column", "nodes / first nodes", "x"),
     ("  the same for the create", "create / first create", "x"),
     ("  for no change", "no change / first no change", "x"),
@@ -83,20 +90,18 @@ def _measure(stacks: _Stacks) -> Figures:
         site.forget()
         site.configure_fleet(numbers, SIZE)
     first.fresh(nodes)
-    runs = {"create": [site.up() for site in stacks]}
+    runs = [site.costs_of_up("create") for site in stacks]
     state = sum(site.state_kib() for site in stacks)
     with first.restarting(0):
-        runs["no change"] = [site.up() for site in stacks]
+        runs += [site.costs_of_up("no change") for site in stacks]
+    first.settle()
+    idle = machine.busy_cores(_IDLE_SECONDS)
     first.configure_fleet(stacks[first], SIZE, {1: CHANGE})
     with first.restarting(SIZE):
-        runs["change"] = [first.up()]
-    return {
-        **{name: sum(run.seconds for run in each) for name, each in runs.items()},
-        **{f"{name} written": sum(run.written_mib for run in each) for name, each in runs.items()},
-        "memory": max(run.peak_mib for each in runs.values() for run in each),
-        "state": state,
-        "nodes": nodes,
-    }
+        runs.append(first.costs_of_up("change"))
+    sums = {name: sum(each.get(name, 0) for each in runs) for run in runs for name in run}
+    memory = max(run[name] for run in runs for name in run if name.endswith("memory"))
+    return {**sums, "memory": memory, "state": state, "idle": idle, "nodes": nodes}
 
 
 def as_text(columns: Columns) -> str:

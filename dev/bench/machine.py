@@ -3,6 +3,7 @@
 import os
 import platform
 import subprocess
+import time
 from pathlib import Path
 
 from dev.lab import Lab
@@ -30,6 +31,13 @@ def busy_seconds() -> float:
     ticks = map(int, Path("/proc/stat").read_text().split()[1:8])
     user, nice, system, _idle, _iowait, irq, softirq = ticks
     return (user + nice + system + irq + softirq) / os.sysconf("SC_CLK_TCK")
+
+
+def busy_cores(seconds: float) -> float:
+    """Return how many cores are in use, on average over the coming seconds."""
+    before = busy_seconds()
+    time.sleep(seconds)
+    return (busy_seconds() - before) / seconds
 
 
 def nodes_seconds(lab: Lab) -> float:

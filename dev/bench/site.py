@@ -11,8 +11,9 @@ from typing import Any
 
 import yaml
 
-from dev.bench import leftovers
+from dev.bench import leftovers, machine
 from dev.bench.process import Failed, Measured, measure
+from dev.bench.table import Figures
 from dev.clients.gateway import Access
 from dev.driver.release import with_release
 from dev.driver.run import Run
@@ -179,6 +180,23 @@ class Site:
         """Settle, and measure an update."""
         self.settle()
         return measure(self.start_up())
+
+    def costs_of_up(self, name: str) -> Figures:
+        """Return the seconds of an update as `name`, and further figures that begin with that name.
+
+        Whatever runs outside the nodes counts for the control machine, which must be idle.
+        """
+        self.settle()
+        nodes, total = machine.nodes_seconds(self.lab), machine.busy_seconds()
+        run = measure(self.start_up())
+        total, nodes = machine.busy_seconds() - total, machine.nodes_seconds(self.lab) - nodes
+        return {
+            name: run.seconds,
+            f"{name} nodes": nodes,
+            f"{name} control": total - nodes,
+            f"{name} written": run.written_mib,
+            f"{name} memory": run.peak_mib,
+        }
 
     def prepare(self) -> None:
         """Run an update whose time does not count. Raises Failed."""

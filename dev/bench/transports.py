@@ -3,8 +3,7 @@
 from collections.abc import Mapping
 from functools import partial
 
-from dev.bench import bare, machine
-from dev.bench.process import measure
+from dev.bench import bare
 from dev.bench.site import CHANGE, SIZE, Site
 from dev.bench.table import Columns, Figures, figures_table
 from dev.bench.turns import in_turns
@@ -60,16 +59,7 @@ def _measure(site: Site, transport: Transport) -> Figures:
     site.forget()
     site.fresh(SIZE)
     site.configure(SIZE)
-    create, state = _update("create", site), site.state_kib()
+    create, state = site.costs_of_up("create"), site.state_kib()
     site.configure(SIZE, None, **CHANGE)
     with site.restarting(SIZE):
-        return {**create, "state": state, **_update("change", site)}
-
-
-def _update(name: str, site: Site) -> Figures:
-    """Whatever runs outside the nodes counts for the control machine, which must be idle."""
-    site.settle()
-    nodes, total = machine.nodes_seconds(site.lab), machine.busy_seconds()
-    seconds = measure(site.start_up()).seconds
-    total, nodes = machine.busy_seconds() - total, machine.nodes_seconds(site.lab) - nodes
-    return {name: seconds, f"{name} nodes": nodes, f"{name} control": total - nodes}
+        return {**create, "state": state, **site.costs_of_up("change")}
