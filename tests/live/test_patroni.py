@@ -67,6 +67,9 @@ def test_patroni_keeps_its_leader_during_all_changes_of_etcd(
 ) -> None:
     stack = start_cluster_and_pair(project, pair, tmp_path)
     first, second = leader_and_replica(pair)
+    stack.write(stack.config | {"sshTransport": "openssh"})
+    stack.action("switch-transport")
+    stack.up()
 
     switch_over(pair, first, second)
     fail_over(pair, second, first)
