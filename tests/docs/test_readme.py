@@ -152,6 +152,7 @@ def test_the_figures_of_the_readme_are_those_of_the_benchmarks() -> None:
         median("create / plain ssh"),
         median("without Patroni"),
         median("under Patroni, without `hosts`"),
+        median("with six servers in `hosts`"),
         median("one setting changed"),
         median("longest gap between writes", below="one setting changed"),
         median("minor upgrade, 3.6 to 3.7"),
