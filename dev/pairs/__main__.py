@@ -5,9 +5,7 @@ from __future__ import annotations
 import argparse
 import math
 import os
-import re
 import signal
-import subprocess
 import sys
 import tempfile
 import time
@@ -18,16 +16,10 @@ from dev.lab import Lab, cache, lean
 from dev.pairs import cells, results
 from dev.pairs.cells import Cell
 from dev.pairs.runner import Runner
+from dev.shards import Shard, current_commit
 from dev.walk.session import say
 
 NODES = 5
-
-
-def _shard(text: str) -> tuple[int, int]:
-    match = re.fullmatch(r"(\d+)/(\d+)", text)
-    if not match or not 1 <= int(match[1]) <= int(match[2]):
-        raise argparse.ArgumentTypeError("write it like 1/2 or 2/2")
-    return int(match[1]), int(match[2])
 
 
 def _parser() -> argparse.ArgumentParser:
@@ -35,7 +27,8 @@ def _parser() -> argparse.ArgumentParser:
     add = parser.add_argument
     add("--cells", type=str.split, default=["*"], metavar="PATTERNS", help="names, with * and ?")
     add("--all", action="store_true", help="select among all points and origins")
-    add("--shard", type=_shard, default=(1, 1), metavar="1/2", help="a part, on a lab of its own")
+    add("--seed", type=int, help=f"draw a sample of {cells.SAMPLE_SIZE}")
+    add("--shard", type=Shard.parse, default=Shard(), metavar="1/2", help="a part, on its own lab")
     add("--failed", action="store_true", help="repeat the cells that failed, and no others")
     add("--again", action="store_true", help="also run the cells that have a result")
     add("--minutes", type=float, default=math.inf, help="begin no cell after so long")
@@ -58,7 +51,9 @@ def main() -> int:
     options = parser.parse_args()
     file = options.results / "results.jsonl"
     among = cells.every_cell() if options.all else cells.default_set()
-    selected = cells.shard(cells.matching(among, options.cells), *options.shard)
+    if options.seed is not None:
+        among = cells.sample(among, options.seed)
+    selected = options.shard.of(cells.matching(among, options.cells))
     if not selected:
         parser.error("no cell has such a name; --list --again prints the names, also with --all")
     known = results.read(file)
@@ -85,8 +80,8 @@ def _run(due: list[Cell], options: argparse.Namespace, file: Path) -> None:
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
     os.environ.setdefault(lean.VARIABLE, "1")
     os.environ.setdefault("GOGC", "400")
-    commit = subprocess.check_output(["git", "describe", "--always", "--dirty"], text=True).strip()
-    name = options.lab or os.environ.get("ETCD_TEST_LAB") or f"pairs{options.shard[0]}"
+    commit = current_commit()
+    name = options.lab or os.environ.get("ETCD_TEST_LAB") or f"pairs{options.shard.number}"
     name, _, subnet = name.partition(":")
     # The lock of the live tests, which may have been given the same lab.
     with cache.locked(Path(f"/run/lock/etcd-lab-live-{name}.lock")):

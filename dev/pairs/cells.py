@@ -92,6 +92,7 @@ _NEXT_STEPS: Sequence[Operation] = tuple(
 )
 """Those besides `_OF_LOGINS`. The lab has only one release of each minor version."""
 _SHARE_OF_ADOPTED = 0.25
+SAMPLE_SIZE = 100
 
 
 def is_possible(cell: Cell) -> bool:
@@ -190,6 +191,12 @@ def matching(cells: Iterable[Cell], patterns: Sequence[str]) -> list[Cell]:
     return [cell for cell in cells if any(fnmatchcase(str(cell), each) for each in patterns)]
 
 
-def shard(cells: Iterable[Cell], number: int, count: int) -> list[Cell]:
-    """One of `count` parts, counted from 1."""
-    return [*cells][number - 1 :: count]
+def sample(cells: Iterable[Cell], seed: int) -> list[Cell]:
+    """Draw cells at random, first those with a new half-done operation, trouble or next step."""
+    drawn = [*cells]
+    Random(seed).shuffle(drawn)  # noqa: S311 - no secret
+    first: dict[object, Cell] = {}
+    for cell in drawn:
+        for trait in enumerate((cell.half_done, cell.trouble, cell.then)):
+            first.setdefault(trait, cell)
+    return [*dict.fromkeys([*first.values(), *drawn])][:SAMPLE_SIZE]

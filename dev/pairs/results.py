@@ -8,6 +8,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, fields
 from pathlib import Path
 
+from dev.shards import by_commit
+
 HARNESS = "the cell could not be run"
 """The cause for an error that is no violation of an invariant."""
 
@@ -58,3 +60,4 @@ def summary(names: Sequence[str], results: Mapping[str, Result]) -> Iterator[str
     )
     causes = Counter(cause for each in failed for cause in dict.fromkeys(each.causes))
     yield from (f"{count:5} {cause}" for cause, count in causes.most_common())
+    yield from by_commit(each.commit for each in run if each.commit)

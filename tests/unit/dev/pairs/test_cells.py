@@ -1,5 +1,7 @@
 """The default set of `make test-pairs` covers what it promises."""
 
+from operator import attrgetter
+
 import pytest
 
 from dev.pairs import cells
@@ -8,6 +10,7 @@ from dev.pairs.faults import KINDS
 from dev.pairs.operations import OPERATIONS
 from dev.pairs.points import POINTS
 from dev.pairs.troubles import TROUBLES
+from dev.shards import Shard
 from etcd_component.shared.operations.operations import DETAILS, Operation, Trouble
 from tests.live.sampled_pairs import SAMPLE
 
@@ -57,9 +60,17 @@ def test_every_cell_has_its_own_name_and_can_be_carried_out():
 
 
 def test_shards_divide_the_cells():
-    one, other = (cells.shard(DEFAULT, number, 2) for number in (1, 2))
+    one, other = (Shard(number, 2).of(DEFAULT) for number in (1, 2))
     assert sorted(map(str, [*one, *other])) == sorted(map(str, DEFAULT))
     assert len(one) - len(other) in {0, 1}
+
+
+def test_a_sample_follows_from_its_seed_and_leaves_out_no_operation_or_trouble():
+    drawn = cells.sample(DEFAULT, 1)
+    assert drawn == cells.sample(DEFAULT, 1) != cells.sample(DEFAULT, 2)
+    assert len({*drawn}) == 100
+    for trait in map(attrgetter, ("half_done", "trouble", "then")):
+        assert {*map(trait, drawn)} == {*map(trait, DEFAULT)}
 
 
 def test_patterns_select_by_name():
