@@ -11,7 +11,7 @@ run = MONITOR=$(call flag,MONITOR,1) PATRONI=$(call flag,PATRONI,1) scripts/stac
 
 .DEFAULT_GOAL := help
 .PHONY: help up preview destroy outputs client etcdctl monitoring dashboards status preflight relogin switch-transport recover env setup \
-	backup backups backup-verify backup-key defrag container lab-up lab-down down migrate docs test test-all test-feature test-vm test-pairs test-guards lint bench walk site dist pictures screens checksums
+	backup backups backup-verify backup-key defrag container lab-up lab-down down migrate docs test test-all test-slow test-feature test-vm test-pairs test-guards lint bench walk site dist pictures screens checksums
 
 help:
 	@scripts/help $(MAKEFILE_LIST)
@@ -106,13 +106,16 @@ test: ## the quick tests and, as root, the life of one cluster on lab nodes; of 
 test-all: ## all tests but test-vm, test-pairs and test-guards; test-rest: those that test-whole leaves out, in two parts test-more and test-slow; test-unit, test-live and so on: one directory of tests/
 	@dev/test all
 
+test-slow: ## the long tests on lab nodes (root, hours); goes on where it stopped; SHARD=1/10, MINUTES=, FAILED=1, AGAIN=1
+	@dev/test slow $(call option,SHARD,--shard) $(call option,MINUTES,--minutes) $(call flag,FAILED,--failed) $(call flag,AGAIN,--again)
+
 test-feature: ## all tests on nodes of FEATURE=restore; without a name, it lists the features
 	@dev/test feature "$$FEATURE"
 
 test-vm: ## power cuts, SELinux, fapolicyd and arm64 under QEMU (root); no other target includes it
 	@dev/test vm
 
-test-pairs: ## half-done operations meet others, on lab nodes (root, hours); goes on where it stopped; MINUTES=, CELLS='*:move@*', SHARD=1/2, FAILED=1
+test-pairs: ## half-done operations meet others, on lab nodes (root, hours); goes on where it stopped; MINUTES=, CELLS='*:move@*', SHARD=1/2, FAILED=1; SEED= draws 100
 	@dev/pairs/run $(call flag,FAILED,--failed)
 
 test-guards: ## remove each guard of the agent in turn, and look for a unit test that fails; goes on where it stopped; ONLY=install/guard.py, AGAIN=1

@@ -30,9 +30,20 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        command: [.ci/run, make test-whole, make test-slow]
-    # The slow tests take several hours on two cores. GitHub ends any job after six.
-    timeout-minutes: 350
+        command:
+          - .ci/run
+          - make test-whole
+          - make test-slow SHARD=1/10
+          - make test-slow SHARD=2/10
+          - make test-slow SHARD=3/10
+          - make test-slow SHARD=4/10
+          - make test-slow SHARD=5/10
+          - make test-slow SHARD=6/10
+          - make test-slow SHARD=7/10
+          - make test-slow SHARD=8/10
+          - make test-slow SHARD=9/10
+          - make test-slow SHARD=10/10
+    timeout-minutes: 90
     container: &debian
       image: debian:bookworm
       # The lab's nodes run systemd in namespaces, which needs privileges. Without an init, killed daemons stay as zombies.

@@ -1,4 +1,4 @@
-"""The workflow tries the official archives that users get."""
+"""The workflow runs all slow tests, and tries the official archives that users get."""
 
 import re
 import urllib.request
@@ -10,6 +10,15 @@ from etcd_component.etcd_api import minors
 from etcd_component.model import releases
 
 WORKFLOW = Path(__file__).parents[2] / ".github/workflows/ci.yml"
+
+
+def test_it_runs_each_of_the_documented_shards():
+    commands = yaml.safe_load(WORKFLOW.read_text())["jobs"]["test"]["strategy"]["matrix"]["command"]
+    page = (Path(__file__).parents[1] / "README.md").read_text()
+    count = int(re.search(r"make test-slow SHARD=1/(\d+)", page)[1])
+    assert [command for command in commands if "test-slow" in command] == [
+        f"make test-slow SHARD={number}/{count}" for number in range(1, count + 1)
+    ]
 
 
 def test_it_downloads_the_default_release_and_that_of_new_projects(monkeypatch, tmp_path, capsys):

@@ -106,14 +106,17 @@ def test_the_story_alone_gets_only_the_systems_of_make_up(run):
 
 def test_only_the_default_is_a_sample(run, monkeypatch):
     monkeypatch.setenv("SEED", "7")
-    assert run().stdout == run("whole").stdout.replace("pytest", "pytest --sample=7")
+    assert run().stdout == run("whole").stdout.replace("pytest", "pytest --sample=7 -m not slow")
     assert "--sample" not in run("all").stdout + run("unit").stdout
 
 
-def test_the_slow_tests_and_those_of_a_build_machine_are_the_rest(run):
+def test_the_slow_tests_and_those_of_a_build_machine_are_the_rest(run, monkeypatch):
+    monkeypatch.setenv("PULUMI_ETCD_CACHE", "/cache")
     rest = run("rest").stdout
     assert run("more").stdout == rest.replace("pytest", "pytest -m not slow")
-    assert run("slow").stdout == rest.replace("pytest", "pytest -m slow")
+    resuming = "pytest -p tests.resuming --results=/cache/slow/results.jsonl"
+    assert run("slow").stdout == rest.replace("pytest", resuming)
+    assert run("slow", "--shard=2/3").stdout == rest.replace("pytest", f"{resuming} --shard=2/3")
 
 
 def test_a_feature_is_looked_for_in_all_tests_on_lab_nodes(run):
