@@ -313,7 +313,12 @@ def _nobody_answers(*_):
 @pytest.fixture
 def etcd(machine, monkeypatch):
     """The cluster. etcd-1 has no record of its start, so a rollout would restart it."""
-    cluster, read_text = Cluster(machine), files.read_text
+    return connected(Cluster(machine), monkeypatch)
+
+
+def connected(cluster, monkeypatch):
+    """Return the cluster, after making its machine a member and sending all requests to it."""
+    machine, read_text = cluster.machine, files.read_text
 
     def read(path):
         is_command = str(path) == f"/proc/{PID}/cmdline"

@@ -1,0 +1,58 @@
+"""The fixtures `sweep` and `changes_nothing`."""
+
+import os
+
+import pytest
+
+from tests.sampling import sample
+from tests.unit.sweep.harness import EXIT, Sweep
+
+SAMPLE = 2
+"""The cases of each scenario that `make test` runs."""
+
+
+def pytest_configure(config):
+    config.addinivalue_line("markers", "sweeps(command): breaks this command at each effect")
+
+
+def _report(test, problems):
+    for text, cases in problems.items():
+        yield text
+        yield from (f"    {case.id} at `{case.effect}`" for case in cases[:4])
+        if cases:
+            yield f"    {len(cases)} in all; replay: SWEEP_CASE={cases[0].id} pytest '{test}'"
+
+
+@pytest.fixture
+def sweep(request):
+    """Sweeps a command, and returns the state at the end of its unbroken run."""
+    test, replayed = request.node.nodeid, os.environ.get("SWEEP_CASE")
+
+    def run(world, command, *permitted, **options):
+        assert request.node.get_closest_marker("sweeps").args == (command.name,)
+        assert world.foreign, "the scenario has nothing that belongs to others"
+        swept = Sweep(world, command, **options)
+        assert len(swept.effects) > 1, "the command changes nothing in this scenario"
+        cases = sample(request.config, swept.cases, SAMPLE, lambda case: f"{test} {case.id}")
+        if replayed:
+            print(*(f"{at} {each.text}" for at, each in enumerate(swept.effects)), sep="\n")
+            cases = [case for case in swept.cases if replayed in {case.id, case.fault.value}]
+            assert cases, f"there is no case {replayed}"
+        print(f"swept {len(cases)} cases at {len(swept.effects)} effects")
+        if problems := swept.problems(cases, permitted):
+            pytest.fail("\n".join(_report(test, problems)), pytrace=False)
+        return swept.end
+
+    return run
+
+
+@pytest.fixture
+def changes_nothing():
+    """Asserts that a command succeeds without an effect."""
+
+    def run(world, command):
+        swept = Sweep(world, command)
+        assert [each.text for each in swept.effects] == [EXIT]
+        assert swept.end == swept.start
+
+    return run
