@@ -5,7 +5,9 @@ from __future__ import annotations
 import functools
 import socket
 import subprocess
-import time
+
+from dev.waiting import eventually
+from tests.waiting import NEVER
 
 
 def free_port() -> int:
@@ -29,9 +31,10 @@ def _unused_socket() -> socket.socket:
 
 def wait_for(port: int, server: subprocess.Popen[bytes], address: str = "127.0.0.1") -> None:
     """Wait until the server listens on the port. Raises AssertionError if it ends instead."""
-    while server.poll() is None:
+
+    def listens():
+        assert server.poll() is None, f"{server.args!r} ended instead of listening"
         with socket.socket() as probe:
-            if probe.connect_ex((address, port)) == 0:
-                return
-        time.sleep(0.02)
-    raise AssertionError(f"{server.args!r} ended instead of listening")
+            return probe.connect_ex((address, port)) == 0
+
+    eventually(f"a server on port {port}", listens, NEVER, pause=0.02)

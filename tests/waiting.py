@@ -1,21 +1,15 @@
 """Waits for events, so that no test depends on the speed of the machine."""
 
-import time
-
+from dev.waiting import eventually
 from tests.processes import state_and_parent
 
 NEVER = 3600
 """A limit of so many seconds is never reached: pytest's timeout fails the test before."""
 
 
-def until(condition):
-    while not condition():
-        time.sleep(0.01)
-
-
 def written_pid(file):
     """Wait until a process has written an ID to the file, and return it."""
-    until(lambda: file.exists() and file.read_text())
+    eventually("a process ID", lambda: file.exists() and file.read_text(), NEVER, pause=0.01)
     return int(file.read_text())
 
 

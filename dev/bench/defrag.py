@@ -42,7 +42,7 @@ def measure_defrag(site: Site, mib: int) -> str:
     finally:
         watch.stop()
     # PostgreSQL shares the disk, so a poll may get no answer. A demotion restarts it.
-    pair.wait_until(lambda: pair.is_replicating, "leader and replica")
+    pair.eventually("leader and replica", lambda: pair.is_replicating)
     (after,) = (each for each in pair.members() if each.role == "primary")
     seen = {
         (each.name, each.started, each.timeline)

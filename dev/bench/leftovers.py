@@ -2,12 +2,12 @@
 
 import re
 import signal
-import time
 
 from dev.bench.process import Failed
 from dev.driver.run import command_line
 from dev.lab import Lab, processes
 from dev.lab.shell import run
+from dev.waiting import TimedOut, eventually
 
 _TIMERS = ("systemctl", "show", "--property=SubState,LastTriggerUSecMonotonic", "etcd*.timer")
 _SECONDS = 120
@@ -27,11 +27,16 @@ def close_shared_connections(lab: Lab) -> None:
 
 def await_timers(lab: Lab, node: int) -> None:
     """Wait for the first run of each timer, such as the backup that follows a create."""
-    deadline = time.monotonic() + _SECONDS
-    while has_busy_timer(shown := lab.exec(node, *_TIMERS).stdout):
-        if time.monotonic() > deadline:
-            raise Failed(f"the timers of node{node} are still busy:\n{shown}")
-        time.sleep(0.3)
+    try:
+        eventually(
+            f"idle timers on node{node}",
+            lambda: lab.exec(node, *_TIMERS).stdout,
+            _SECONDS,
+            accept=lambda shown: not has_busy_timer(shown),
+            pause=0.3,
+        )
+    except TimedOut as timeout:
+        raise Failed(f"the timers of node{node} are still busy:\n{timeout.last}") from None
 
 
 def has_busy_timer(shown: str) -> bool:

@@ -3,9 +3,8 @@
 import compileall
 import json
 import os
-import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -20,6 +19,7 @@ from dev.driver.run import Run
 from dev.driver.stack import Project, lab_stack_text
 from dev.lab import Lab, LabError, check, disk, postgres
 from dev.lab.releases import RECOMMENDED
+from dev.waiting import TimedOut, eventually
 from etcd_component.model.login import Transport
 
 SIZE = 3
@@ -234,13 +234,19 @@ class Site:
             self.lab.kill(node.number)
             self.lab.wipe(node.number)
         self.lab.up(size)
-        deadline = time.monotonic() + _BOOTED_SECONDS
-        for node in self.lab.nodes():
-            state = "starting"
-            while node.running and state == "starting" and time.monotonic() < deadline:
-                time.sleep(0.2)
-                result = self.lab.exec(node.number, "systemctl", "is-system-running", check=False)
-                state = result.stdout.strip()
+
+        def is_starting(number: int) -> bool:
+            state = self.lab.exec(number, "systemctl", "is-system-running", check=False)
+            return state.stdout.strip() == "starting"
+
+        running = [node.number for node in self.lab.nodes() if node.running]
+        with suppress(TimedOut):
+            eventually(
+                "the end of each boot",
+                lambda: not any(map(is_starting, running)),
+                _BOOTED_SECONDS,
+                pause=0.2,
+            )
 
 
 @contextmanager

@@ -18,6 +18,7 @@ from cryptography import x509
 from dev.clients.gateway import Access, Dial
 from dev.lab import Lab
 from dev.lab.releases import VERSIONS
+from dev.waiting import TimedOut, eventually
 from etcd_component.etcd_api import connection
 
 SECONDS = 30
@@ -95,13 +96,15 @@ class EtcdctlClient:
 
         etcdctl asks one endpoint after another, so an election in between makes them differ.
         """
-        deadline = time.monotonic() + SECONDS
-        while True:
-            statuses = self.statuses()
+
+        def agree(statuses: list[dict[str, Any]]) -> bool:
             leaders = {status.get("leader") for status in statuses}
-            if (len(leaders) == 1 and all(leaders)) or time.monotonic() > deadline:
-                return statuses
-            time.sleep(0.2)
+            return len(leaders) == 1 and all(leaders)
+
+        try:
+            return eventually("one leader", self.statuses, SECONDS, accept=agree, pause=0.2)
+        except TimedOut as timeout:
+            return list(timeout.last)
 
     def assert_one_healthy_cluster(self, *names: str) -> int:
         """Exactly these members, all healthy voters of one writable cluster with RBAC.

@@ -5,7 +5,6 @@ from __future__ import annotations
 import base64
 import json
 import ssl
-import time
 import urllib.parse
 import urllib.request
 from collections.abc import Callable
@@ -16,6 +15,7 @@ from dev.driver.stack import Stack
 from dev.lab import Lab
 from dev.lab.monitor import NUMBER
 from dev.nodes.inspection import shell
+from dev.waiting import eventually
 
 SECONDS = 300
 """Scrapes come every ten seconds, rules every fifteen; an alert waits for a minute, and on a loaded
@@ -60,12 +60,9 @@ class MonitorClient:
         result = self.get("/api/v1/query", query=expression)["data"]["result"]
         return {frozenset(item["metric"].items()): float(item["value"][1]) for item in result}
 
-    def until(self, expression: str, reached: Callable[[dict[Labels, float]], bool]) -> None:
-        """Wait until `reached` accepts the result of an expression."""
-        deadline = time.monotonic() + SECONDS
-        while not reached(series := self.query(expression)):
-            assert time.monotonic() < deadline, f"{expression} stays {series}"
-            time.sleep(0.5)
+    def await_series(self, expression: str, accept: Callable[[dict[Labels, float]], bool]) -> None:
+        """Wait until the result of an expression is accepted."""
+        eventually(expression, lambda: self.query(expression), SECONDS, accept=accept, pause=0.5)
 
 
 def shorten_intervals(lab: Lab, preparation: str = "") -> None:

@@ -22,6 +22,7 @@ from dev.clients.patroni_layouts import DIRECTORY, LAYOUTS, Layout
 from dev.lab import Lab
 from dev.lab.postgres import older_patroni
 from dev.nodes.inspection import shell
+from dev.waiting import eventually
 from etcd_component.advice.database_servers import FIND_CONFIGURATION
 
 NUMBERS = (20, 21)
@@ -187,9 +188,9 @@ class Pair:
         """Restart it on a node, and wait until it has reached etcd."""
         number, now = self.lab.naming.number(name), time.time()
         shell(self.lab, number, "systemctl restart patroni")
-        self.wait_until(
-            lambda: bool((member := self._query(number)) and member.last_etcd_contact > now),
+        self.eventually(
             f"contact of {name} with etcd",
+            lambda: bool((member := self._query(number)) and member.last_etcd_contact > now),
         )
 
     def _copy(self, directory: Path, number: int, target: str) -> None:
@@ -218,7 +219,7 @@ class Pair:
     def start_patroni(self) -> None:
         """Enable and start the configured Patroni; wait for a leader and a replica."""
         self.run_on_both("systemctl -q enable --now patroni")
-        self.wait_until(lambda: self.is_replicating, "a leader and a replica", FAILOVER_SECONDS)
+        self.eventually("a leader and a replica", lambda: self.is_replicating, FAILOVER_SECONDS)
 
     def restart_in_a_pause(self) -> None:
         """Restart each Patroni as the manual says, so that PostgreSQL keeps running."""
@@ -316,18 +317,18 @@ class Pair:
             {"Leader": (leader, "running"), role: (replica, "streaming")}
             for role in ("Replica", "Sync Standby")
         ]
-        self.wait_until(lambda: self.is_replicating, "a leader and a replica")
+        self.eventually("a leader and a replica", lambda: self.is_replicating)
         # Members write their state to etcd only every ten seconds.
-        self.wait_until(lambda: self.members_in_etcd() in expected, f"{expected[0]} in etcd")
+        self.eventually(f"{expected[0]} in etcd", lambda: self.members_in_etcd() in expected)
 
     def wait_for_contact(self) -> None:
         """Wait until both members have read etcd again, which begins a cycle."""
         now = time.time()
-        self.wait_until(
+        self.eventually(
+            "contact of both members with etcd",
             lambda: (
                 sum(each.last_etcd_contact > now for each in self.members()) == len(self.numbers)
             ),
-            "contact of both members with etcd",
         )
 
     def nodes_with_vip(self) -> list[str]:
@@ -343,7 +344,7 @@ class Pair:
 
     def wait_for_vip_on(self, name: str) -> None:
         """Wait until only this node has the virtual IP."""
-        self.wait_until(lambda: self.nodes_with_vip() == [name], f"the address on {name}")
+        self.eventually(f"the address on {name}", lambda: self.nodes_with_vip() == [name])
 
     def sql(self, statement: str) -> str:
         """Run a statement on the leader, through the virtual IP; return the output."""
@@ -354,16 +355,11 @@ class Pair:
             stdin=statement,
         )
 
-    def wait_until(
-        self, reached: Callable[[], bool], what: str, seconds: float = FAILOVER_SECONDS
-    ) -> float:
-        """Wait until `reached` returns True; return the seconds that it took."""
-        start = time.monotonic()
-        while not reached():
-            if time.monotonic() - start > seconds:
-                raise AssertionError(f"no {what} after {seconds} s:\n{self.journals()}")
-            time.sleep(0.5)
-        return time.monotonic() - start
+    def eventually(
+        self, what: str, observe: Callable[[], object], seconds: float = FAILOVER_SECONDS
+    ) -> None:
+        """Call `dev.waiting.eventually` with the time of a failover and the servers' journals."""
+        eventually(what, observe, seconds, pause=0.5, details=self.journals)
 
     def journals(self, lines: int = 30) -> str:
         """The last journal lines of Patroni and vip-manager on each running node."""

@@ -16,6 +16,7 @@ from typing import Any, Protocol, Self, TypeVar
 
 from dev.clients.gateway import decoded, encoded, prefix_range
 from dev.clients.writes import Write, longest_gap, lost
+from dev.waiting import TimedOut, eventually
 from etcd_component.etcd_api.errors import ApiError, NoLogin, TokenInvalid, may_pass
 
 _RETRY = 0.03
@@ -99,12 +100,16 @@ class Writer:
         with contextlib.closing(self._cluster.sessions()[0]) as session:
             _patiently(session.log_in)
         self._start()
-        give_up = time.monotonic() + _FIRST_WRITE
-        while len(self._last) < self._load.writers:
-            if time.monotonic() > give_up:
-                self._stopped.set()
-                raise TimeoutError(f"no write succeeds: {self.reasons}")
-            time.sleep(_RETRY)
+        try:
+            eventually(
+                "a write of each thread",
+                lambda: len(self._last) >= self._load.writers,
+                _FIRST_WRITE,
+                pause=_RETRY,
+            )
+        except TimedOut:
+            self._stopped.set()
+            raise TimeoutError(f"no write succeeds: {self.reasons}") from None
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -208,14 +213,27 @@ class Writer:
 
 def _patiently(request: Callable[[], _T]) -> _T:
     """Return the answer to a request, which an election or a busy machine may delay."""
-    give_up = time.monotonic() + _PATIENCE
-    while True:
+
+    def attempt() -> _T | ApiError:
         try:
             return request()
         except ApiError as error:
-            if not may_pass(error) or time.monotonic() > give_up:
+            if not may_pass(error):
                 raise
-        time.sleep(_RETRY)
+            return error
+
+    try:
+        answer = eventually(
+            "an answer of etcd",
+            attempt,
+            _PATIENCE,
+            accept=lambda result: not isinstance(result, ApiError),
+            pause=_RETRY,
+        )
+    except TimedOut as timeout:
+        raise timeout.last from None
+    assert not isinstance(answer, ApiError)
+    return answer
 
 
 def _attempt(send: Callable[[Session], None], session: Session) -> bool:

@@ -14,6 +14,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Self
 
+from dev.waiting import eventually
+
 SECONDS = 400
 """Timeout of each command."""
 
@@ -105,8 +107,8 @@ class Run:
         """ID of the process, which is also that of its session."""
         return self._process.pid
 
-    def until(self, reached: Callable[[str], bool], seconds: float = SECONDS) -> bool:
-        """Wait until `reached` accepts the output; False if the process ended before."""
+    def read_until(self, reached: Callable[[str], bool], seconds: float = SECONDS) -> bool:
+        """Block until `reached` accepts the output; False if the process ended before."""
         with self._changed:
             in_time = self._changed.wait_for(lambda: reached(self.text) or self._ended, seconds)
             assert in_time, f"pulumi hangs:\n{self.text}"
@@ -145,14 +147,15 @@ class Run:
         The official language host does not count: it checks only every five minutes whether its
         engine still runs.
         """
-        deadline = time.monotonic() + seconds
-        while remaining := [
-            command
-            for command in map(command_line, self.session_pids())
-            if command and "/pulumi-language-python" not in command.split("\0")[0]
-        ]:
-            assert time.monotonic() < deadline, f"these processes stay: {remaining}"
-            time.sleep(0.1)
+
+        def remaining() -> list[str]:
+            return [
+                command
+                for command in map(command_line, self.session_pids())
+                if command and "/pulumi-language-python" not in command.split("\0")[0]
+            ]
+
+        eventually("the end of all processes", remaining, seconds, accept=lambda left: not left)
 
     def kill_engine(self) -> None:
         """Kill the engine alone, as the kernel does when memory is short."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 import contextlib
 import copy
 import itertools
+import math
 import os
 import re
 import shlex
@@ -15,7 +16,6 @@ import shutil
 import signal
 import subprocess
 import sys
-import time
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -30,6 +30,7 @@ from dev.driver.run import SECONDS, CommandError, Outcome, Run
 from dev.driver.saved import SavedCluster
 from dev.driver.state import State
 from dev.lab import Lab
+from dev.waiting import eventually
 from etcd_component.cli.commands.etcdctl import variables_of
 
 CHECKOUT = Path(__file__).parents[2]
@@ -370,11 +371,14 @@ class Stack:
                 stderr=printed,
             ) as process,
         ):
+
+            def printed_url() -> str:
+                match = re.search(r"Dashboards: (http\S+)/ ", file.read_text())
+                assert match or process.poll() is None, file.read_text()
+                return match[1] if match else ""
+
             try:
-                while not (match := re.search(r"Dashboards: (http\S+)/ ", file.read_text())):
-                    assert process.poll() is None, file.read_text()
-                    time.sleep(0.1)
-                yield match[1]
+                yield eventually("the URL of the dashboards", printed_url, math.inf)
             finally:
                 process.send_signal(signal.SIGINT)
         assert process.returncode == 0
@@ -405,7 +409,7 @@ class Stack:
     def kill_up_when(self, output: str) -> None:
         """Kill `pulumi up` as soon as it has printed this text, and clean up."""
         with self.started("up", "--yes", "--skip-preview") as run:
-            assert run.until(lambda text: output in text), run.text
+            assert run.read_until(lambda text: output in text), run.text
             run.kill()
         self.project.new_file("killed").write_text(run.text)
         self.recover()

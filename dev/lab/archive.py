@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import sys
-import time
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from dev.lab import processes, releases
 from dev.lab.errors import LabError
+from dev.waiting import TimedOut, eventually
 
 if TYPE_CHECKING:
     from dev.lab.naming import Naming
@@ -52,14 +53,15 @@ def ensure_serving(naming: Naming) -> bool:
         pidfile=pidfile,
         log=log,
     )
-    deadline = time.monotonic() + _START_SECONDS
-    while not portfile.exists():
-        if time.monotonic() > deadline or (
-            pidfile.exists() and not processes.read_pidfile(pidfile)
-        ):
-            message = f"the archive server did not start: check {log}."
-            raise LabError(message)
-        time.sleep(0.02)
+
+    def has_started_or_died() -> bool:
+        return portfile.exists() or (pidfile.exists() and not processes.read_pidfile(pidfile))
+
+    with suppress(TimedOut):
+        eventually("the archive server", has_started_or_died, _START_SECONDS, pause=0.02)
+    if not portfile.exists():
+        message = f"the archive server did not start: check {log}."
+        raise LabError(message)
     return True
 
 

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 import contextlib
 import os
-import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from dev.lab import processes
+from dev.waiting import TimedOut, anything, eventually
 
 if TYPE_CHECKING:
     from dev.lab.naming import Naming
@@ -86,13 +86,10 @@ def _remove_tree(group: Path) -> None:
 
 
 def _remove_group(group: Path) -> None:
-    # The kernel releases a group shortly after its last process.
-    for _ in range(50):
-        try:
+    def remove() -> None:
+        with contextlib.suppress(FileNotFoundError):
             group.rmdir()
-        except FileNotFoundError:
-            return
-        except OSError:
-            time.sleep(0.02)
-        else:
-            return
+
+    # The kernel releases a group shortly after its last process.
+    with contextlib.suppress(TimedOut):
+        eventually("an empty group", remove, 1, accept=anything, tolerate=(OSError,), pause=0.02)

@@ -9,13 +9,13 @@ the whole round trip. A delay has the number of the node that sends the packets,
 from __future__ import annotations
 
 import shutil
-import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from dev.lab import check, mounts, processes
 from dev.lab.errors import LabError
 from dev.lab.shell import attempt, load_module, run
+from dev.waiting import TimedOut, eventually
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -102,12 +102,15 @@ def _start_wire(naming: Naming, number: int, milliseconds: int) -> None:
     home, taps = _home(naming, number), naming.taps(number)
     command = ["sh", "-c", _WIRE, "sh", str(home / "switch"), *taps, str(milliseconds)]
     processes.launch(command, pidfile=home / "pid", log=home / "log")
-    deadline = time.monotonic() + _START_SECONDS
-    while any(Path("/sys/class/net", tap, "operstate").read_text() != "up\n" for tap in taps):
-        if time.monotonic() > deadline:
-            message = f"wirefilter did not start: check {home / 'log'}."
-            raise LabError(message)
-        time.sleep(0.02)
+
+    def are_up() -> bool:
+        return all(Path("/sys/class/net", tap, "operstate").read_text() == "up\n" for tap in taps)
+
+    try:
+        eventually("the taps are up", are_up, _START_SECONDS, pause=0.02)
+    except TimedOut:
+        message = f"wirefilter did not start: check {home / 'log'}."
+        raise LabError(message) from None
 
 
 def _divert(naming: Naming, number: int) -> None:

@@ -6,12 +6,12 @@ import contextlib
 import os
 import signal
 import socket
-import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from dev.lab import cgroups, disk, keys, mounts, network, processes
 from dev.lab.errors import LabError
+from dev.waiting import TimedOut, eventually
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -152,31 +152,40 @@ def wait_for_ssh(naming: Naming, number: int) -> None:
 
     Raises LabError with the end of the node's console after 60 s, or when the node died.
     """
-    deadline = time.monotonic() + _BOOT_SECONDS
-    while not _ssh_answers(naming.address(number)):
-        leader = supervisor(naming, number)
-        if leader is None or time.monotonic() > deadline:
-            console = disk.home(naming, number) / "console.log"
-            state = "did not answer on port 22 in time" if leader else "died while it booted"
-            with contextlib.suppress(OSError):
-                end = "\n".join(console.read_text(errors="replace").strip().splitlines()[-8:])
-            message = f"node{number} {state}; {console} ends with:\n{end}"
-            raise LabError(message)
-        time.sleep(0.05)
+
+    def failure(state: str) -> LabError:
+        console, end = disk.home(naming, number) / "console.log", ""
+        with contextlib.suppress(OSError):
+            end = "\n".join(console.read_text(errors="replace").strip().splitlines()[-8:])
+        return LabError(f"node{number} {state}; {console} ends with:\n{end}")
+
+    def answers() -> bool:
+        if _ssh_answers(naming.address(number)):
+            return True
+        if supervisor(naming, number) is None:
+            raise failure("died while it booted")
+        return False
+
+    try:
+        eventually("sshd answers", answers, _BOOT_SECONDS, pause=0.05)
+    except TimedOut:
+        raise failure("did not answer on port 22 in time") from None
 
 
 def is_stuck(naming: Naming, number: int) -> bool:
     """Whether the node prints nothing to its console within 20 s."""
     console = disk.home(naming, number) / "console.log"
-    deadline = time.monotonic() + _FIRST_OUTPUT_SECONDS
-    while time.monotonic() < deadline:
+
+    def has_moved() -> bool:
         if _ssh_answers(naming.address(number)) or supervisor(naming, number) is None:
-            return False
-        with contextlib.suppress(OSError):
-            if console.stat().st_size:
-                return False
-        time.sleep(0.05)
-    return True
+            return True
+        return console.stat().st_size > 0
+
+    try:
+        eventually("any output", has_moved, _FIRST_OUTPUT_SECONDS, tolerate=(OSError,), pause=0.05)
+    except TimedOut:
+        return True
+    return False
 
 
 def _ssh_answers(address: str) -> bool:

@@ -5,13 +5,13 @@ from __future__ import annotations
 import contextlib
 import os
 import signal
-import time
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from dev.lab.errors import LabError
 from dev.lab.shell import run
+from dev.waiting import TimedOut, eventually
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -76,12 +76,11 @@ def launch(command: Sequence[str], *, pidfile: Path, log: Path) -> None:
     start = 'setsid "$@" </dev/null >>"$0" 2>&1 &'
     # Not in the caller's directory, which may be removed or unmounted later.
     run(["sh", "-c", start, str(log), *wrapped], cwd=Path("/"))
-    deadline = time.monotonic() + _LAUNCH_SECONDS
-    while not pidfile.exists():
-        if time.monotonic() > deadline:
-            message = f"{command[0]} did not start: see {log}."
-            raise LabError(message)
-        time.sleep(0.005)
+    try:
+        eventually("the process's ID", pidfile.exists, _LAUNCH_SECONDS, pause=0.005)
+    except TimedOut:
+        message = f"{command[0]} did not start: see {log}."
+        raise LabError(message) from None
 
 
 def group_of(leader: Process) -> list[Process]:
@@ -142,12 +141,12 @@ def is_init(process: Process) -> bool:
 
 def wait_until_gone(processes: Iterable[Process], *, seconds: float) -> list[Process]:
     """Wait until none of the processes runs, at most `seconds`; return those that still do."""
-    deadline = time.monotonic() + seconds
-    left = [process for process in processes if process.alive]
-    while left and time.monotonic() < deadline:
-        time.sleep(0.02)
-        left = [process for process in left if process.alive]
-    return left
+    awaited = list(processes)
+    with contextlib.suppress(TimedOut):
+        eventually(
+            "their end", lambda: not any(each.alive for each in awaited), seconds, pause=0.02
+        )
+    return [each for each in awaited if each.alive]
 
 
 def kill_all(processes: Iterable[Process], *, what: str) -> None:

@@ -11,10 +11,9 @@ import shlex
 import ssl
 import subprocess
 import tempfile
-import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
-from functools import cached_property
+from functools import cached_property, partial
 from ipaddress import ip_address
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
@@ -25,6 +24,7 @@ from cryptography.hazmat.primitives.asymmetric import rsa
 
 from dev.authority import Authority, dated, named, pem_of, unlocked
 from dev.clients.gateway import Access, Member
+from dev.waiting import anything, eventually
 from etcd_component.etcd_api.errors import ApiError
 
 if TYPE_CHECKING:
@@ -171,14 +171,8 @@ class Foreign:
 
     def insist(self, method: str, body: dict[str, Any], seconds: float = 60) -> Any:
         """Repeat a change of the members, which etcd refuses for some seconds after a start."""
-        deadline = time.monotonic() + seconds
-        while True:
-            try:
-                return self.call(method, body)
-            except ApiError:
-                if time.monotonic() > deadline:
-                    raise
-                time.sleep(0.3)
+        call = partial(self.call, method, body)
+        return eventually(method, call, seconds, accept=anything, tolerate=(ApiError,), pause=0.3)
 
     def member_ids(self, seq: int = 1) -> dict[str, str]:
         """The member IDs by peer URL."""
@@ -260,17 +254,15 @@ class Foreign:
 
     def await_health(self, seconds: float = 60) -> None:
         """Wait until every member answers a linearizable read."""
-        deadline = time.monotonic() + seconds
         for seq in self.seqs:
-            while True:
-                try:
-                    header = self.call("kv/range", {"key": "AA=="}, seq)["header"]
-                    break
-                except ApiError as error:
-                    if time.monotonic() > deadline:
-                        log = self.shell(seq, f"journalctl -u {self.unit} -n 20 -o cat")
-                        raise AssertionError(f"member {seq}: {error}\n{log}") from None
-                    time.sleep(0.1)
+            header = eventually(
+                f"member {seq} answers a read",
+                partial(self.call, "kv/range", {"key": "AA=="}, seq),
+                seconds,
+                tolerate=(ApiError,),
+                pause=0.1,
+                details=partial(self.shell, seq, f"journalctl -u {self.unit} -n 20 -o cat"),
+            )["header"]
             found = f"{int(header['cluster_id']):x}"
             assert self.cluster_id in {"", found}
             self.cluster_id = found

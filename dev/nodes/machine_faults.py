@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 import contextlib
+import math
 import shutil
 import subprocess
-import time
 from collections.abc import Iterator
 from pathlib import Path
 
 from dev.driver.run import command_line
 from dev.lab import Lab, cgroups, check
 from dev.nodes.inspection import shell
+from dev.waiting import eventually
 
 _FEW_INODES = """set -e
 systemctl stop etcd
@@ -60,8 +61,12 @@ def slow_disk(lab: Lab, number: int, seconds: float) -> Iterator[None]:
     ) as tracing:
         try:
             status = Path(f"/proc/{etcd}/status")
-            while tracing.poll() is None and "TracerPid:\t0" in status.read_text():
-                time.sleep(0.05)
+            eventually(
+                "strace has attached or ended",
+                lambda: tracing.poll() is not None or "TracerPid:\t0" not in status.read_text(),
+                math.inf,
+                pause=0.05,
+            )
             yield
             assert tracing.poll() is None, "strace ended, so the disk was not slow all the time"
         finally:

@@ -15,6 +15,7 @@ from dev.lab import Lab
 from dev.nodes import login_faults, machine_faults, network_faults
 from dev.pairs.cells import Fault
 from dev.pairs.scene import Scene
+from dev.waiting import TimedOut, eventually
 from dev.walk.damage import number_of
 from dev.walk.invariants import ADVICE, Violation
 from etcd_component.advice.remedy import Action, Manual, Step
@@ -107,9 +108,9 @@ def _losing_packets(inject: Callable[[Lab, int], AbstractContextManager[None]]) 
         with inject(scene.site.lab, _NUMBER):
             yield
         # The pauses double, so none is longer than the loss has lasted.
-        deadline = time.monotonic() + min(time.monotonic() - begun, _RETRANSMISSION)
-        while time.monotonic() < deadline and _POSITION not in scene.members.serving():
-            time.sleep(1)
+        seconds = min(time.monotonic() - begun, _RETRANSMISSION)
+        with suppress(TimedOut):
+            eventually("it serves", lambda: _POSITION in scene.members.serving(), seconds, pause=1)
 
     return until_reconnected
 

@@ -11,7 +11,7 @@ from dev.pairs import messages, steps, troubles
 from dev.pairs.faults import Injected
 from dev.pairs.messages import Remedy
 from dev.pairs.scene import Scene
-from dev.walk.invariants import ADVICE, Violation, eventually
+from dev.walk.invariants import ADVICE, Violation, require_soon
 from etcd_component.advice.remedy import UP
 
 ROUNDS = 5
@@ -63,7 +63,7 @@ class OnCall:
         scene = self._scene
         while not scene.story.is_destroyed:
             scene.settle(without=self._fault.unserving)
-            eventually(partial(self._read_advice, outcome), PATIENCE)
+            require_soon(partial(self._read_advice, outcome), PATIENCE)
             if self._is_content:
                 self._fault.require_harmless()
             if not self._advice.steps:

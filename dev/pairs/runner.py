@@ -25,7 +25,7 @@ from dev.pairs.results import HARNESS, Result
 from dev.pairs.scene import Saved, Scene
 from dev.walk import invariants, remains
 from dev.walk.damage import number_of
-from dev.walk.invariants import Violation, eventually, require
+from dev.walk.invariants import Violation, require, require_soon
 from dev.walk.model import Variables
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.operations.operations import Operation
@@ -209,8 +209,8 @@ class Runner:
         troubles.free_disks(scene)
         if not story.is_destroyed:
             site.log_in()
-            eventually(lambda: invariants.is_healthy(site), 20)
-            eventually(lambda: invariants.members_are(site, scene.cluster), 5)
+            require_soon(lambda: invariants.is_healthy(site), 20)
+            require_soon(lambda: invariants.members_are(site, scene.cluster), 5)
             self._check_data(map(scene.machine_of, scene.cluster.members))
             cert_logins.check(scene)
             if not previews.is_empty(preview := scene.preview()):
@@ -241,7 +241,7 @@ class Runner:
             )
 
         for position in positions:
-            eventually(partial(check, position), 15)
+            require_soon(partial(check, position), 15)
         require(history.ONE_CLUSTER, len(set(members.serving().values())), 1)
 
     def _keep_logs(self, cell: Cell, violations: list[Violation]) -> None:

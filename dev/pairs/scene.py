@@ -23,6 +23,7 @@ from dev.pairs import plugin
 from dev.pairs.machines import MOVED, SHORT_WAITS, Disks, Machines
 from dev.pairs.members import Members
 from dev.pairs.points import Point
+from dev.waiting import TimedOut, eventually
 from dev.walk.damage import number_of
 from dev.walk.model import Cluster, Variables
 from dev.walk.site import Site
@@ -131,14 +132,22 @@ class Scene:
             for each in self.machines.running
             if each not in without and (self.machines.root(each) / enabled).is_symlink()
         }
-        while not expected <= (serving := self.members.serving()).keys():
-            waited = time.monotonic() - begun
-            if waited > _STARTED:
-                expected = {*filter(self.machines.runs_etcd, expected)}
-            if waited > _SETTLED or (waited > _STARTED and len(expected) == 1):
-                break
-            time.sleep(0.3)
-        return serving
+
+        def is_settled(serving: dict[int, int]) -> bool:
+            nonlocal expected
+            if expected <= serving.keys():
+                return True
+            if time.monotonic() - begun <= _STARTED:
+                return False
+            expected = {*filter(self.machines.runs_etcd, expected)}
+            return len(expected) == 1
+
+        try:
+            return eventually(
+                "each etcd serves", self.members.serving, _SETTLED, accept=is_settled, pause=0.3
+            )
+        except TimedOut as timeout:
+            return dict(timeout.last)
 
     @contextmanager
     def writing(self) -> Iterator[None]:

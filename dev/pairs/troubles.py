@@ -13,7 +13,7 @@ from dev.pairs import cert_logins, plugin
 from dev.pairs.scene import Scene
 from dev.walk import faults
 from dev.walk.damage import number_of
-from dev.walk.invariants import Violation, eventually
+from dev.walk.invariants import Violation, require_soon
 from dev.walk.model import Host
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.operations.operations import Trouble
@@ -41,7 +41,7 @@ def write_large(scene: Scene, keys: Iterable[int]) -> bool:
 
     for key in keys:
         body = {"key": encoded(f"{_PREFIX}{key}"), "value": _VALUE}
-        eventually(put, 20)
+        require_soon(put, 20)
         if "space exceeded" in errors[-1]:
             return False
     return True
@@ -138,7 +138,7 @@ def add_with_former_tool(scene: Scene, seq: int) -> None:
         except ApiError as error:  # Until the others have been connected for five seconds.
             raise Violation("member add", str(error)) from error
 
-    eventually(add, 20)
+    require_soon(add, 20)
     joins = "sed -i '/^initial-cluster-state/s/new/existing/' /etc/etcd/etcd.conf"
     scene.shell(seq, f"{joins} && rm -rf /data/etcd/* && systemctl restart etcd")
     scene.settle()

@@ -10,7 +10,6 @@ import os
 import shutil
 import subprocess
 import threading
-import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -19,6 +18,7 @@ from dev.lab.errors import LabError
 from dev.lab.shell import attempt, run
 from dev.vm import amd64, arm64, image
 from dev.vm.image import ADDRESS, HOST
+from dev.waiting import TimedOut, eventually
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -92,13 +92,17 @@ class Machine:
         ]
         with console.open("ab") as log:
             self._qemu = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        deadline = time.monotonic() + seconds
-        has_booted = f"systemctl is-active {self._system.awaited_unit}"
-        while attempt(self.ssh(), stdin=has_booted).returncode != 0:
-            if self._qemu.poll() is not None or time.monotonic() > deadline:
-                end = console.read_text(errors="replace")[-3000:]
-                raise LabError(f"the virtual machine does not boot; its console:\n{end}")
-            time.sleep(1)
+        qemu, is_active = self._qemu, f"systemctl is-active {self._system.awaited_unit}"
+
+        def has_booted_or_died() -> bool:
+            return attempt(self.ssh(), stdin=is_active).returncode == 0 or qemu.poll() is not None
+
+        with contextlib.suppress(TimedOut):
+            eventually("the end of the boot", has_booted_or_died, seconds, pause=1)
+            if qemu.poll() is None:
+                return
+        end = console.read_text(errors="replace")[-3000:]
+        raise LabError(f"the virtual machine does not boot; its console:\n{end}")
 
     def reboot(self) -> None:
         """Shut it down in order, and boot. Raises LabError."""

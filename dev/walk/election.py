@@ -12,7 +12,7 @@ import itertools
 import threading
 import time
 from collections.abc import Callable, Iterable, Mapping
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -20,6 +20,7 @@ from ssl import SSLContext
 from typing import Any
 
 from dev.clients.gateway import encoded
+from dev.waiting import TimedOut, eventually
 from etcd_component.etcd_api.connection import Connection, client_context
 from etcd_component.etcd_api.errors import ApiError
 
@@ -172,8 +173,8 @@ class Election:
     def settle(self, seconds: float = 60) -> Outcome:
         """Wait until each contender has had a new turn, in which it would notice a loss."""
         begun = time.monotonic()
-        while self._waiting(begun) and time.monotonic() < begun + seconds:
-            time.sleep(0.1)
+        with suppress(TimedOut):  # The outcome names those that are stuck.
+            eventually("a turn of each contender", lambda: not self._waiting(begun), seconds)
         terms = [
             term for each in self._contenders for term in each.terms if term.end > self._settled
         ]

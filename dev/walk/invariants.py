@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from subprocess import SubprocessError
@@ -13,6 +12,7 @@ from typing import Any
 from dev.clients.monitor import MonitorClient
 from dev.driver.run import Outcome
 from dev.driver.secrets import exposed_secrets
+from dev.waiting import TimedOut, anything, eventually
 from dev.walk import defragmentations
 from dev.walk.clients import Clients, Report
 from dev.walk.election import Election
@@ -39,18 +39,16 @@ def require(invariant: str, actual: Any, expected: Any) -> None:
         raise Violation(invariant, f"{actual!r} instead of {expected!r}")
 
 
-def eventually(check: Callable[[], None], seconds: float = SETTLED) -> None:
-    """Repeat a check until it holds; raise what it raised last when the time is over."""
-    deadline = time.monotonic() + seconds
-    while True:
-        try:
-            return check()
-        except (Violation, AssertionError, LookupError, ValueError, SubprocessError) as error:
-            if time.monotonic() > deadline:
-                if isinstance(error, Violation):
-                    raise
-                raise Violation("health", f"{type(error).__name__}: {error}") from error
-            time.sleep(1)
+def require_soon(check: Callable[[], None], seconds: float = SETTLED) -> None:
+    """Raise the check's last error as a Violation, unless the check passes in time."""
+    not_yet = Violation, AssertionError, LookupError, ValueError, SubprocessError
+    try:
+        eventually("an invariant", check, seconds, accept=anything, tolerate=not_yet, pause=1)
+    except TimedOut as timeout:
+        error = timeout.last
+        if isinstance(error, Violation):
+            raise error from error.__cause__
+        raise Violation("health", f"{type(error).__name__}: {error}") from error
 
 
 def members_are(site: Site, cluster: Cluster) -> None:
@@ -186,7 +184,7 @@ def is_at_rest(site: Site) -> None:
 
     with ThreadPoolExecutor() as pool:
         preview = pool.submit(site.stack.preview, "--expect-no-changes", check=False)
-        eventually(status, 20)
+        require_soon(status, 20)
     if preview.result().status:
         raise Violation("empty preview", preview.result().text)
 
@@ -198,7 +196,7 @@ def is_reported(site: Site) -> None:
         if site.stack.status().status == 0:
             raise Violation("reported damage", "status exits with 0")
 
-    eventually(status, 20)
+    require_soon(status, 20)
 
 
 def status_says(site: Site, words: str) -> str:
@@ -211,7 +209,7 @@ def status_says(site: Site, words: str) -> str:
         if shown.status == 0 or words not in " ".join(shown.text.split()):
             raise Violation(f"status says {words}", shown.text)
 
-    eventually(status)
+    require_soon(status)
     return texts[-1]
 
 

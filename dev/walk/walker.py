@@ -13,7 +13,7 @@ from dev.walk import adoption, advice, damage, incidents, invariants, remains
 from dev.walk.clients import Report
 from dev.walk.data import Data
 from dev.walk.faults import Fault
-from dev.walk.invariants import ADVICE, Violation, eventually, require
+from dev.walk.invariants import ADVICE, Violation, require, require_soon
 from dev.walk.model import Cluster
 from dev.walk.operations.base import REASONS, Plan, Source
 from dev.walk.site import Site
@@ -177,7 +177,7 @@ class Walker:
             self._require_credentials(credentials)
         if plan.restores:
             served = not fault and plan.restores is not Source.SURVIVOR
-            eventually(lambda: invariants.is_healthy(site))
+            require_soon(lambda: invariants.is_healthy(site))
             self._data.check_restored(backed_up=served and "etcd_backup" in after.variables)
             self._id = invariants.cluster_id(site)
         return after
@@ -206,7 +206,7 @@ class Walker:
             text = outcome.text
             if fault and self._id:
                 with suppress(Violation):
-                    eventually(lambda: invariants.is_healthy(site), _PATIENCE)
+                    require_soon(lambda: invariants.is_healthy(site), _PATIENCE)
                 text += site.stack.status("--json").text  # Its `edits` are those of all findings.
             advised = advice.edited(cluster, text, site.addresses)
             has_moved = remains.move_away(site, cluster, outcome.text)
@@ -219,7 +219,7 @@ class Walker:
     def _serve(self) -> None:
         """New clients must find no keys of former ones, which a restore may have brought back."""
         if self.site.clients is None:
-            eventually(lambda: invariants.is_healthy(self.site))
+            require_soon(lambda: invariants.is_healthy(self.site))
             self.site.etcdctl("del", "/walk/", "--prefix")
         self.site.serve()
 
@@ -234,7 +234,7 @@ class Walker:
         """Destroy the cluster, check what is left, and create it again."""
         site = self.site
         # The fault of the update before may only just have ended.
-        eventually(lambda: invariants.is_healthy(site))
+        require_soon(lambda: invariants.is_healthy(site))
         self._end_clients()
         self._data.mark_for_restore()
         self.cluster = cluster = replace(self.cluster, before=None)
@@ -261,7 +261,7 @@ class Walker:
             self.site.lab.start(damage.number_of(node))
         self.site.write(self.cluster)
         if plan.refused in _BY_NODES:
-            eventually(lambda: invariants.is_healthy(self.site))
+            require_soon(lambda: invariants.is_healthy(self.site))
             self._converge(self.cluster, None)
         else:
             require("nothing changed by a refused update", outcome.changed, {})
@@ -276,19 +276,19 @@ class Walker:
     def _check(self) -> None:
         """All invariants."""
         site, cluster = self.site, self.cluster
-        eventually(lambda: invariants.is_healthy(site))
-        eventually(lambda: invariants.members_are(site, cluster), 5)
+        require_soon(lambda: invariants.is_healthy(site))
+        require_soon(lambda: invariants.members_are(site, cluster), 5)
         require("the same cluster", invariants.cluster_id(site), self._id)
         remains.are_not_reused(site, cluster)
         self._data.check_revision()
-        eventually(lambda: invariants.users_are(site, cluster), 5)
-        eventually(lambda: invariants.refuses(site, cluster), 5)
+        require_soon(lambda: invariants.users_are(site, cluster), 5)
+        require_soon(lambda: invariants.refuses(site, cluster), 5)
         self._had_timers |= bool(cluster.defrag)
         if self._had_timers:
             invariants.timers_are(site, cluster)
             invariants.defragment_in_turn(site, cluster)
         invariants.is_at_rest(site)
-        eventually(lambda: invariants.is_scraped(site, cluster))
+        require_soon(lambda: invariants.is_scraped(site, cluster))
         assert site.clients
         self._count(invariants.history_is_linearizable(site.clients))
         assert site.election

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
-from dev.walk.invariants import Violation, eventually, require
+from dev.walk.invariants import Violation, require, require_soon
 from dev.walk.site import Site
 
 COMPACTED = "required revision has been compacted"
@@ -47,7 +47,7 @@ class Watch:
             assert self.process.stderr
             reasons.append(self.process.stderr.read() or "it has ended")
 
-        eventually(check)
+        require_soon(check)
         return "".join(reasons)
 
 

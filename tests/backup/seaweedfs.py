@@ -7,7 +7,6 @@ import json
 import re
 import socket
 import subprocess
-import time
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from ipaddress import ip_address
@@ -18,6 +17,7 @@ from urllib.parse import urlencode
 from cryptography import x509
 
 from dev.authority import Authority
+from dev.waiting import anything, eventually
 from etcd_component.shared.backups.stores import StoreError, s3
 from etcd_component.shared.backups.stores.s3.client import Body, S3Request
 from tests.ports import wait_for
@@ -160,15 +160,12 @@ def _policies(policies: Mapping[str, str]) -> str:
 
 def _wait_until_writable(server: SeaweedFs) -> None:
     """The port is open before the master has a volume server."""
-    deadline = time.monotonic() + _START_SECONDS
     server.create_bucket("ready")
-    while True:
-        try:
-            server.request(
-                "ready", S3Request("PUT", "", "ready", body=Body.of(lambda: (b"ready",)))
-            )
-        except StoreError:
-            if time.monotonic() > deadline:
-                raise
-        else:
-            return
+    put = S3Request("PUT", "", "ready", body=Body.of(lambda: (b"ready",)))
+    eventually(
+        "SeaweedFS takes a write",
+        lambda: server.request("ready", put),
+        _START_SECONDS,
+        accept=anything,
+        tolerate=(StoreError,),
+    )

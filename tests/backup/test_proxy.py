@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from dev.authority import Authority
+from dev.waiting import eventually
 from etcd_component.agent.system import download
 from etcd_component.agent.system.waits import Waits
 from etcd_component.cli.commands import checksums
@@ -20,7 +21,7 @@ from tests.loopback import only_loopback
 from tests.ports import free_port
 from tests.proxy import LOGIN, PASSWORD, running
 from tests.unit.helpers.program.recording import node
-from tests.waiting import until
+from tests.waiting import NEVER
 
 __all__ = ["bucket", "only_loopback", "source"]
 
@@ -29,7 +30,7 @@ __all__ = ["bucket", "only_loopback", "source"]
 def proxy(tls_server, tmp_path):
     with running(tmp_path, tls_server.port) as server:
         # Tinyproxy listens before it creates its log.
-        until(server.log.exists)
+        eventually("the proxy has a log", server.log.exists, NEVER, pause=0.01)
         yield server
 
 

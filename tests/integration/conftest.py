@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from dev.waiting import eventually
 from etcd_component import ssh
 from etcd_component.ssh import client, trial
 from tests.loopback import only_loopback  # noqa: F401 - a fixture
@@ -56,7 +57,11 @@ def agent(tmp_path: Path) -> Iterator[Path]:
     with subprocess.Popen(
         ["ssh-agent", "-D", "-a", str(path)], stdout=subprocess.DEVNULL
     ) as process:
-        while not ssh.agent_answers(str(path)):
+
+        def answers():
             assert process.poll() is None
+            return ssh.agent_answers(str(path))
+
+        eventually("ssh-agent answers", answers, NEVER, pause=0.01)
         yield path
         process.terminate()

@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 from dev.lab import Lab, LabError, monitor, node, releases
-from tests.node.members import eventually
+from dev.waiting import eventually
 
 pytestmark = pytest.mark.feature("lab")
 

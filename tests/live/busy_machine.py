@@ -1,8 +1,8 @@
 """Previews and status reports, which have time limits that a busy machine can exceed."""
 
 from dev.driver.stack import Stack
+from dev.waiting import eventually
 from tests.live.status import StatusReport, read_status
-from tests.node.members import eventually
 
 _SECONDS = 180
 _OF_LOAD = {"not-probed", "not-inspected", "disk-slow", "no-list", "not-healthy"}

@@ -62,7 +62,7 @@ class Story(Operator):
 
         if reloads:
             # No update waits for PostgreSQL to log the signal, or for the journal to store that.
-            self.pair.wait_until(lambda: all(have_reloaded()), "reload of each PostgreSQL")
+            self.pair.eventually("reload of each PostgreSQL", lambda: all(have_reloaded()))
         assert have_reloaded() == [reloads] * 2
 
     def change_password(self):
@@ -97,7 +97,7 @@ class Story(Operator):
         before = sum(self.pair.reloads())
         for name in members:
             self.pair.run_on(name, _OUTDATE)
-        self.pair.wait_until(lambda: sum(self.pair.reloads()) >= before + len(members), "reload")
+        self.pair.eventually("reload", lambda: sum(self.pair.reloads()) >= before + len(members))
 
     def rotate_ca(self):
         # The first step restarts the members, and so must mend the logins first.

@@ -11,6 +11,7 @@ from pathlib import Path
 import requests
 
 from dev.driver.stack import CHECKOUT
+from dev.waiting import eventually
 from etcd_component.agent.member.process.scratch_etcd import free_ports
 
 RELEASE = "kubernetes-server=1.34.3"
@@ -52,7 +53,7 @@ class ApiServer:
         ]
         with self.log.open("a") as log:
             self._process = subprocess.Popen(argv, cwd=self.home, env={}, stdout=log, stderr=log)
-        self.wait_until(lambda: self.request("GET", "/readyz").ok, "readiness")
+        self.eventually("readiness", lambda: self.request("GET", "/readyz").ok)
 
     def stop(self):
         if self._process:
@@ -77,19 +78,22 @@ class ApiServer:
     def listing(self):
         """Return the first list that is served, because a request may fail during an election."""
         # A response with the status of an error is false.
-        return self.wait_until(lambda: self.request("GET", OBJECTS), "list").json()
+        return self.eventually("list", lambda: self.request("GET", OBJECTS)).json()
 
     def names(self):
         return {item["metadata"]["name"] for item in self.listing()["items"]}
 
-    def wait_until(self, reached, what):
-        end = time.monotonic() + SECONDS
-        while time.monotonic() < end and self._process.poll() is None:
-            with suppress(OSError):
-                if result := reached():
-                    return result
-            time.sleep(0.3)
-        raise AssertionError(f"no {what}:\n{self.log.read_text()[-4000:]}")
+    def eventually(self, what, observe):
+        """Call `dev.waiting.eventually` with the server's log. Fail at once if the server ends."""
+
+        def log():
+            return self.log.read_text()[-4000:]
+
+        def while_running():
+            assert self._process.poll() is None, f"the server ended before: {what}\n{log()}"
+            return observe()
+
+        return eventually(what, while_running, SECONDS, tolerate=(OSError,), pause=0.3, details=log)
 
     @contextmanager
     def in_use(self, label):
@@ -99,12 +103,12 @@ class ApiServer:
         for thread in threads:
             thread.start()
         try:
-            self.wait_until(lambda: traffic.written, f"write before {label}")
+            self.eventually(f"write before {label}", lambda: traffic.written)
             yield traffic
             count = len(traffic.written)
-            self.wait_until(lambda: len(traffic.written) > count + 3, f"write after {label}")
+            self.eventually(f"write after {label}", lambda: len(traffic.written) > count + 3)
             written = {*traffic.written}
-            self.wait_until(lambda: traffic.errors or written <= {*traffic.seen}, "event")
+            self.eventually("event", lambda: traffic.errors or written <= {*traffic.seen})
         finally:
             traffic.ended.set()
             for thread in threads:

@@ -164,7 +164,7 @@ class Operator:
             print(printed)
             return word in printed
 
-        self.pair.wait_until(succeeds, f"{word} of {command}")
+        self.pair.eventually(f"{word} of {command}", succeeds)
 
     def _on_each(self, command):
         for name in self._servers:
@@ -175,7 +175,7 @@ class Operator:
             listed = self.pair.run_on(self._servers[0], "timeout 30 patronictl list")
             return all(each in listed for each in (*self._servers, "Leader"))
 
-        self.pair.wait_until(shows_all, "list with all members")
+        self.pair.eventually("list with all members", shows_all)
 
     def _await_expiry(self):
         """The keys may also stay, because Patroni sometimes learns a new port in the rollout."""

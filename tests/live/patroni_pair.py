@@ -92,7 +92,7 @@ def switch_over(pair: Pair, leader: str, candidate: str) -> None:
     """Switch over to the candidate, which also takes the virtual IP."""
     pair.assert_replicating(leader)
     pair.patronictl("switchover", "--leader", leader, "--candidate", candidate, "--force")
-    pair.wait_until(lambda: pair.leader == candidate, f"switchover to {candidate}")
+    pair.eventually(f"switchover to {candidate}", lambda: pair.leader == candidate)
     pair.wait_for_vip_on(candidate)
 
 
@@ -115,7 +115,7 @@ def leader_and_replica(pair: Pair) -> tuple[str, str]:
         return leader is not None
 
     # A Patroni that answers too late is left out of the members.
-    pair.wait_until(answers, "answer of the leader")
+    pair.eventually("answer of the leader", answers)
     assert leader is not None
     (replica,) = names - {leader}
     return leader, replica
@@ -130,5 +130,5 @@ def postgres_processes(pair: Pair) -> list[tuple[str, str, int]]:
         return len(members) == len(pair.numbers)
 
     # Patroni omits the start and the timeline if PostgreSQL takes two seconds to answer.
-    pair.wait_until(all_answer, "answer of each PostgreSQL")
+    pair.eventually("answer of each PostgreSQL", all_answer)
     return [(member.role, member.started, member.timeline) for member in members]

@@ -11,6 +11,7 @@ from dev.clients.gateway import encoded
 from dev.clients.writer import LIGHT, Writer
 from dev.lab.releases import ADOPTED
 from dev.nodes import foreign
+from dev.waiting import eventually
 from etcd_component.advice.clients import STRICTER_LOGINS
 from etcd_component.etcd_api import minors
 from etcd_component.model import releases
@@ -18,7 +19,6 @@ from tests import debian_etcd
 from tests.debian_etcd import Debian
 from tests.live.runs import words
 from tests.node.adoption import inspect
-from tests.node.members import eventually
 
 pytestmark = [pytest.mark.feature("adoption", "versions"), pytest.mark.slow]
 

@@ -79,19 +79,19 @@ def test_member_faults_raise_alerts_that_resolve_after_repair(
 
     # The alert fires while writes are rejected, and for one more minute.
     leader.fill()
-    monitor.until(
+    monitor.await_series(
         FIRING, lambda series: firing(series) >= EXPIRING and names(firing(series)) >= NO_SPACE
     )
     with slow_disk(nodes_with_monitor, 11, seconds=0.2):
         shell(nodes_with_monitor, 12, "systemctl stop etcd")
-        monitor.until(
+        monitor.await_series(
             FIRING, lambda series: leader.is_busy() and firing(series) >= MEMBER_DOWN | SLOW_DISK
         )
     assert monitor.query('{__name__=~"etcd_node_.*", exported_cls!=""}') == {}
 
     shell(nodes_with_monitor, 12, "systemctl start etcd")
     # Entries that the member has yet to apply would fill its database again.
-    monitor.until(
+    monitor.await_series(
         "etcd:ins:raft_lag",
         lambda series: len(series) == 3 and max(series.values()) < 100,
     )
@@ -101,7 +101,7 @@ def test_member_faults_raise_alerts_that_resolve_after_repair(
     client("alarm", "disarm")
     stack.edit(etcd_cert_days=1825, etcd_cert_renew_days=365)
     stack.up()
-    monitor.until(
+    monitor.await_series(
         FIRING,
         lambda series: (
             not firing(series) & (MEMBER_DOWN | EXPIRING) and not names(firing(series)) & NO_SPACE

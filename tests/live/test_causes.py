@@ -4,9 +4,9 @@ import pytest
 
 from dev.nodes.inspection import FIRST, shell
 from dev.nodes.machine_faults import hanging_disk, hanging_program, no_inodes, slow_disk
+from dev.waiting import eventually
 from tests.live.conftest import inventory
 from tests.live.status import read_status
-from tests.node.members import eventually
 
 pytestmark = pytest.mark.feature("status", "disks")
 

@@ -42,7 +42,7 @@ def test_patroni_and_a_program_are_connected_and_get_new_logins(pair, project, e
         pair.run_on("node21", "systemctl start tool")
 
     pair.run_on("node20", "systemctl start patroni")
-    pair.wait_until(lambda: pair.leader, "leader")
+    pair.eventually("leader", lambda: pair.leader)
     pair.start_patroni()
     with checks.proves("patroni-connected", run, SERVERS | MEMBERS):
         pair.run_on("node20", f"{documented.failsafe_command()} --force")

@@ -13,12 +13,13 @@ from dev.clients.etcdctl import EtcdctlClient
 from dev.driver.stack import Project
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, processes, shell
+from dev.waiting import eventually
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import NODES
 from tests.live.space import fill
 from tests.live.status import read_status
 from tests.node.defragmentation import JOURNAL, absences_in
-from tests.node.members import eventually, in_parallel
+from tests.node.members import in_parallel
 
 pytestmark = [pytest.mark.feature("defrag"), pytest.mark.slow]
 

@@ -69,7 +69,7 @@ def recover(story, etcdctl, primary, replica):
         check = SHOW_ADDRESS.replace("VIRTUAL_IP", pair.vip)
         return [bool(shell(lab, each, check)) for each in (primary, replica)]
 
-    pair.wait_until(lambda: not etcdctl("get", KEY).strip(), "expiry of the leader key")
+    pair.eventually("expiry of the leader key", lambda: not etcdctl("get", KEY).strip())
     manager = process(lab, replica, "vip-manager")
     clients["vip-main"]["cert_generation"] = 2
     print(story.up(etcd_clients=clients, etcd_accept_demotion=[]))
@@ -81,6 +81,6 @@ def recover(story, etcdctl, primary, replica):
     shell(lab, primary, "systemctl start ssh")
     print(story.up())
     assert process(lab, replica, "vip-manager") != manager, pair.journals()
-    pair.wait_until(lambda: has_address() == [True, False], "address on the primary")
+    pair.eventually("address on the primary", lambda: has_address() == [True, False])
     pair.assert_replicating(f"node{primary}")
     assert "Success" in pair.patronictl("resume", "--wait")

@@ -73,8 +73,8 @@ def test_a_member_that_hosts_lacks_keeps_its_login_in_a_pause(pair, project, con
 
         leader, etcdctl = pair.leader, connect(stack)
         pair.run_on_both("systemctl stop patroni")
-        pair.wait_until(
-            lambda: not etcdctl("get", "--prefix", "/pg/main/members/").strip(), "expiry"
+        pair.eventually(
+            "expiry", lambda: not etcdctl("get", "--prefix", "/pg/main/members/").strip()
         )
         stack.edit(etcd_clients={})
         assert "A pause only defers" in stack.up(check=False).text

@@ -43,7 +43,7 @@ def test_destroy_is_rejected_by_the_safeguard_names_a_dead_node_and_resumes_afte
     nodes.start(FIRST + 2)
     stack.recover()
     with stack.started("destroy", "--yes", "--skip-preview") as run:
-        assert run.until(lambda text: " deleted " in text)
+        assert run.read_until(lambda text: " deleted " in text)
         run.kill()
     stack.recover()
     stack.destroy()

@@ -12,12 +12,12 @@ from dev.clients.gateway import fill
 from dev.driver.stack import Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, processes, shell
+from dev.waiting import eventually
 from etcd_component.etcd_api.errors import ApiError
 from tests.live.conftest import Connect
 from tests.live.hosts import names
 from tests.live.space import FILL, SMALL_DISK
 from tests.live.status import read_status
-from tests.node.members import eventually
 
 pytestmark = [pytest.mark.feature("disks"), pytest.mark.slow]
 

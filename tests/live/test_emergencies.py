@@ -49,10 +49,10 @@ def restore_a_deleted_key(pair, stack, run, client):
         assert "Success" in shell(pair.lab, pair.numbers[0], pause)
         print(run(f"PULUMI_SKIP_CONFIRMATIONS=true {apply}"))
 
-    pair.wait_until(lambda: {*pair.members_in_etcd()} == {"Leader", "Replica"}, "all servers")
+    pair.eventually("all servers", lambda: {*pair.members_in_etcd()} == {"Leader", "Replica"})
     values = {"db-1, db-2": ", ".join(sorted((leader, replica))), "db-1": leader}
     with checks.proves("resumed-primary", run, values):
-        pair.wait_until(lambda: "Success" in pair.run_on(leader, resume), "end of the pause")
+        pair.eventually("end of the pause", lambda: "Success" in pair.run_on(leader, resume))
 
 
 def lose_and_regain_the_quorum(pair, run):

@@ -3,10 +3,10 @@
 import pytest
 
 from dev.nodes.inspection import FIRST, shell
+from dev.waiting import eventually
 from tests.live.conftest import inventory
 from tests.live.space import fill
 from tests.live.status import read_status, type_in
-from tests.node.members import eventually
 
 pytestmark = pytest.mark.feature("status")
 

@@ -11,10 +11,10 @@ import pytest
 from dev.clients.etcdctl import served_certificate
 from dev.lab import hardened
 from dev.nodes.inspection import shell, traces
+from dev.waiting import eventually
 from etcd_component.agent.system import tcp
 from tests.firewalls import advised_commands, open_ports
 from tests.live.hosts import names
-from tests.node.members import eventually
 
 pytestmark = [pytest.mark.feature("preflight", "ssh"), pytest.mark.slow]
 

@@ -20,7 +20,7 @@ CLUSTER_ID = re.compile(r'"cluster-id": ?"([0-9a-f]+)"')
 def kill_up_after(stack: Stack, count: int) -> bool:
     """Kill `pulumi up` when it has created so many resources; False if it ended before."""
     with stack.started("up", "--yes", "--skip-preview") as run:
-        in_time = run.until(lambda text: len(CREATED.findall(text)) >= count)
+        in_time = run.read_until(lambda text: len(CREATED.findall(text)) >= count)
         run.kill()
     stack.project.new_file("killed").write_text(run.text)
     return in_time
@@ -72,7 +72,7 @@ def test_killed_engine_leaves_no_process_and_the_next_up_completes(
 ) -> None:
     stack = project.stack(inventory(nodes, 1))
     with stack.started("up", "--yes", "--skip-preview") as run:
-        assert run.until(lambda text: len(CREATED.findall(text)) >= 10)
+        assert run.read_until(lambda text: len(CREATED.findall(text)) >= 10)
         run.kill_engine()
         run.wait_until_gone(30)
     output = stack.recover()

@@ -83,9 +83,9 @@ def test_api_server_loses_no_object(nodes, project, connect, server):
         stack.up()
     root = connect(stack)
     assert {status["version"] for status in root.statuses()} == {"3.7.3"}
-    server.wait_until(
-        lambda: "has been compacted" in root.run("get", "compact_rev_key", "--rev=2").stderr,
+    server.eventually(
         "compaction",
+        lambda: "has been compacted" in root.run("get", "compact_rev_key", "--rev=2").stderr,
     )
 
     with server.in_use("defragmentation"):
@@ -98,10 +98,10 @@ def restore(nodes, stack, server):
     stored = server.names()
     # The timer of the new member may take its first backup at any time, which would be `latest`.
     backup, later = back_up(nodes), "after-the-backup"
-    server.wait_until(lambda: server.create(later) or later in server.names(), "later object")
+    server.eventually("later object", lambda: server.create(later) or later in server.names())
     stack.edit(etcd_restore={"from": backup, "number": 1})
     assert "Kubernetes: restart all API servers" in words(stack.up())
-    server.wait_until(lambda: server.names() == stored, "list of the restored objects")
+    server.eventually("list of the restored objects", lambda: server.names() == stored)
     server.restart()
     assert server.names() == stored
     with server.in_use("restored"):

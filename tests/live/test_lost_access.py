@@ -3,12 +3,12 @@
 import contextlib
 import re
 import subprocess
-import time
 
 import pytest
 
 from dev.driver.release import with_release
 from dev.nodes.inspection import FIRST, processes, shell
+from dev.waiting import eventually
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from tests.live.cert_logins import TOOL, assert_cannot_connect, client_of
 from tests.live.conftest import inventory
@@ -38,12 +38,15 @@ def watching(client, file):
 
 def deliver(root, value, files):
     """Write a value until all these watches have printed it."""
-    for _ in range(200):
+
+    def is_delivered():
         root("put", "/tool/a", value)
-        if all(value in file.read_text() for file in files):
-            return
-        time.sleep(0.2)
-    raise AssertionError({file.name: file.read_text()[-300:] for file in files})
+        return all(value in file.read_text() for file in files)
+
+    def printed():
+        return str({file.name: file.read_text()[-300:] for file in files})
+
+    eventually(f"each watch prints {value}", is_delivered, 120, pause=0.2, details=printed)
 
 
 def test_open_watches_deliver_until_the_advised_edit(nodes, project, connect, client_of, tmp_path):

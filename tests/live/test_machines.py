@@ -24,7 +24,7 @@ def test_a_cluster_follows_the_machines_of_its_program(example, nodes, etcdctl):
 
     with example.started(*UP, *example.take_plan(), environment=NO_CHECKPOINTS) as run:
         with runlock.locked(nodes.naming):  # No machine boots meanwhile.
-            assert run.until(lambda text: "waiting for etcd-1" in text), run.text
+            assert run.read_until(lambda text: "waiting for etcd-1" in text), run.text
         created = run.wait()
     assert created.status == 0, created.text
     fingerprint = shell(nodes, 11, "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key").split()[1]

@@ -45,7 +45,7 @@ def test_next_up_finishes_the_join_of_a_rebooted_or_isolated_member(
 
     write_hosts(stack, nodes, {1: {}, 2: {}, 3: {}, 4: {}})
     with stack.started("up", "--yes", "--skip-preview") as run:
-        assert run.until(lambda text: "etcd-4: added as a learner" in text), run.text
+        assert run.read_until(lambda text: "etcd-4: added as a learner" in text), run.text
         nodes.reboot(FIRST + 3)
         run.kill()
     stack.recover()
@@ -54,7 +54,7 @@ def test_next_up_finishes_the_join_of_a_rebooted_or_isolated_member(
 
     stack.write(inventory(nodes, 5))
     with stack.started("up", "--yes", "--skip-preview") as run:
-        assert run.until(lambda text: "etcd-5: added as a learner" in text), run.text
+        assert run.read_until(lambda text: "etcd-5: added as a learner" in text), run.text
         nodes.cut(FIRST + 4, peers=True)
         run.kill()
     stack.recover()

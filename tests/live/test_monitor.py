@@ -42,13 +42,13 @@ def test_series_have_the_labels_of_the_model_and_a_dead_member_raises_its_alert(
         stack.up()
         monitor = MonitorClient.of(stack)
         shorten_intervals(lab, NO_DELAYS)
-        monitor.until("etcd_up", lambda series: series == expected_up(lab, *THREE))
+        monitor.await_series("etcd_up", lambda series: series == expected_up(lab, *THREE))
     assert_series_have_all_labels(monitor, 3)
     assert_all_panels_show_data(monitor, "etcd", *THREE)
-    monitor.until(FIRING, lambda series: not firing(series) & MEMBER_DOWN)
+    monitor.await_series(FIRING, lambda series: not firing(series) & MEMBER_DOWN)
 
     shell(lab, 12, "systemctl kill -s KILL etcd; systemctl stop etcd")
-    monitor.until(FIRING, lambda series: firing(series) >= MEMBER_DOWN)
+    monitor.await_series(FIRING, lambda series: firing(series) >= MEMBER_DOWN)
 
 
 def test_monitor_scrapes_all_instances_and_its_removal_leaves_only_data(
@@ -67,14 +67,14 @@ def test_monitor_scrapes_all_instances_and_its_removal_leaves_only_data(
 
     monitor = MonitorClient.of(stack)
     shorten_intervals(nodes_with_monitor)
-    monitor.until(
+    monitor.await_series(
         "etcd_up", lambda series: series == expected_up(nodes_with_monitor, *THREE, "dev-1")
     )
     assert_series_have_all_labels(monitor, 4)
     assert_all_panels_show_data(monitor, "dev", "etcd", "dev-1", *THREE)
     with stack.dashboards() as url:
         through_ssh = dataclasses.replace(monitor, url=url)
-        through_ssh.until(
+        through_ssh.await_series(
             "etcd_up", lambda series: series == expected_up(nodes_with_monitor, *THREE, "dev-1")
         )
 
@@ -82,7 +82,7 @@ def test_monitor_scrapes_all_instances_and_its_removal_leaves_only_data(
     # monitor follows without a restart.
     before = [process(nodes_with_monitor, NUMBER, unit) for unit in UNITS]
     shell(nodes_with_monitor, 12, "systemctl kill -s KILL etcd; systemctl stop etcd")
-    monitor.until('up{ins="etcd-3", job="etcd"} == 0', bool)
+    monitor.await_series('up{ins="etcd-3", job="etcd"} == 0', bool)
     stack.write(inventory(nodes_with_monitor, 3))
     with Sampler(secret_patterns(project.secrets)) as sampler:
         outcome = stack.up()
@@ -91,14 +91,14 @@ def test_monitor_scrapes_all_instances_and_its_removal_leaves_only_data(
     dead = expected_up(nodes_with_monitor, *THREE) | expected_up(
         nodes_with_monitor, "etcd-3", value=0
     )
-    monitor.until("etcd_up", lambda series: series == dead)
+    monitor.await_series("etcd_up", lambda series: series == dead)
     assert shell(nodes_with_monitor, NUMBER, "ls /etc/etcd-monitor/pki") == "etcd"
 
     shell(nodes_with_monitor, 12, "systemctl start etcd")
     stack.write(inventory(nodes_with_monitor, 4))
     stack.save_plan()
     stack.up()
-    monitor.until(
+    monitor.await_series(
         UP_EXPRESSION,
         lambda series: series == without_name(expected_up(nodes_with_monitor, *THREE, "etcd-4")),
     )
@@ -129,18 +129,18 @@ def assert_old_debian_is_rejected(lab: Lab, stack: Stack) -> None:
 def assert_series_have_all_labels(monitor: MonitorClient, count: int) -> None:
     """All series of etcd have all labels, and queries need the password."""
     for names, labels in ((INSTANCE_METRICS, LABELS), (CLUSTER_METRICS, ("cls", "job"))):
-        monitor.until(f'count({{__name__=~"{names}"}})', bool)
+        monitor.await_series(f'count({{__name__=~"{names}"}})', bool)
         for label in labels:
             assert monitor.query(f'{{__name__=~"{names}", {label}=""}}') == {}
     # On a busy machine, a missed scrape leaves a gap.
-    monitor.until('{__name__="up", job="etcd"}', lambda series: len(series) == count)
-    monitor.until('{__name__=~"grpc_.*", job="etcd"}', lambda series: len(series) > 100)
+    monitor.await_series('{__name__="up", job="etcd"}', lambda series: len(series) == count)
+    monitor.await_series('{__name__=~"grpc_.*", job="etcd"}', lambda series: len(series) > 100)
     # Node metrics have a scrape job, and so an `up`, of their own.
     for expression in (
         'etcd_node_membership{job="etcd", state="joined", exported_ins=""}',
         'up{job="etcd-node"}',
     ):
-        monitor.until(expression, lambda series: list(series.values()) == [1] * count)
+        monitor.await_series(expression, lambda series: list(series.values()) == [1] * count)
     with pytest.raises(urllib.error.HTTPError, match="401"):
         monitor.get("/api/v1/query", login=False, query="up")
 
@@ -153,7 +153,7 @@ def assert_all_panels_show_data(monitor: MonitorClient, *titles: str) -> None:
         for row in board["rows"]:
             for panel in row["panels"]:
                 for expression in panel["expr"]:
-                    monitor.until(expression, bool)
+                    monitor.await_series(expression, bool)
 
 
 def remove_monitor(lab: Lab, stack: Stack, directory: Path) -> None:

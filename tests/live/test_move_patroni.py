@@ -87,7 +87,7 @@ def start_patroni(pair, section, old=OLD):
         config = f"scope: main\n{section}:\n  hosts: {hosts}\n{own.replace('/pair', '/15/main')}"
         script = "mkdir -p /etc/patroni; cat >/etc/patroni/config.yml; systemctl start patroni"
         shell(lab, number, script, stdin=config)
-        pair.wait_until(lambda: pair.leader, "leader")
+        pair.eventually("leader", lambda: pair.leader)
     pair.assert_replicating(f"node{PRIMARY}")
 
 
@@ -115,7 +115,7 @@ def only_the_primary_writes(pair):
         thread.join()
     assert set(seen) == {("written", "up")}
     count = "select count(*) from beats"
-    pair.wait_until(lambda: sql(lab, REPLICA, count) == str(len(seen)), "rows on the replica")
+    pair.eventually("rows on the replica", lambda: sql(lab, REPLICA, count) == str(len(seen)))
 
 
 @pytest.mark.parametrize(
@@ -187,7 +187,7 @@ def test_patroni_that_requires_the_old_etcd_moves_back_and_forth(pair, etcdctl, 
             for number in NUMBERS:
                 back = "cd /etc/patroni; cp -p config.yml.old config.yml; systemctl restart patroni"
                 shell(lab, number, back)
-            pair.wait_until(lambda: not pair.nodes_with_vip(), "expiry in the new cluster")
+            pair.eventually("expiry in the new cluster", lambda: not pair.nodes_with_vip())
             reader.run(check_address, 1)
             reader.run(await_leader)
             watch_the_old_etcd(pair)
@@ -236,15 +236,15 @@ def move_and_check_too_early(reader, pair):
     reader.take(pause)
     # `pause --wait` does not wait for this file, which Patroni writes at the end of its cycle.
     saved = "cat /var/lib/postgresql/15/main/patroni.dynamic.json"
-    pair.wait_until(
-        lambda: all('"pause": true' in each for each in pair.run_on_both(saved)), "saved pause"
+    pair.eventually(
+        "saved pause", lambda: all('"pause": true' in each for each in pair.run_on_both(saved))
     )
     reader.take([primary])
     assert re.search(r"only in the old etcd: .*node21", reader.not_arrived())
     shell(lab, REPLICA, "systemctl stop patroni")
     members = f"{debian_etcd.ETCDCTL} --command-timeout=60s get --prefix /service/main/members/"
     # Each election in the old etcd renews all leases.
-    pair.wait_until(lambda: not shell(lab, OLD[0], members), "expiry of the old keys", 4 * TTL)
+    pair.eventually("expiry of the old keys", lambda: not shell(lab, OLD[0], members), 4 * TTL)
     assert "in neither etcd: node21" in reader.not_arrived()
 
     reader.take([replica, *reader.next("Check, and resume")])

@@ -146,7 +146,7 @@ def test_an_update_completes_after_ctrl_c_and_after_a_lost_connection(proxied, c
 
     def press_ctrl_c(run):
         os.killpg(run.pid, signal.SIGINT)
-        assert run.until(lambda text: "Waiting for" in text, 60), run.text
+        assert run.read_until(lambda text: "Waiting for" in text, 60), run.text
 
     def cut_connections(_run):
         with proxied.stopped_sshd(INNER):
@@ -238,4 +238,4 @@ def test_the_dashboards_of_a_monitor_behind_a_proxy(nodes_with_monitor, project,
         stack.up()
         with stack.dashboards() as url:
             monitor = dataclasses.replace(MonitorClient.of(stack), url=url)
-            monitor.until('up{ins="etcd-1", job="etcd"} == 1', bool)
+            monitor.await_series('up{ins="etcd-1", job="etcd"} == 1', bool)

@@ -5,9 +5,9 @@ import pytest
 from dev.driver.quick import REAL_EXPORT
 from dev.driver.release import with_release
 from dev.nodes.inspection import FIRST, processes, shell, traces
+from dev.waiting import eventually
 from tests.live.conftest import inventory
 from tests.live.status import apply_edits, read_status
-from tests.node.members import eventually
 
 pytestmark = [pytest.mark.feature("status"), pytest.mark.slow]
 

@@ -150,8 +150,7 @@ def fail_over(pair: Pair, leader: str, replica: str) -> None:
     """Kill the leader's node: the replica takes over with the virtual IP, and the node returns."""
     pair.assert_replicating(leader)
     pair.lab.kill(leader)
-    seconds = pair.wait_until(lambda: pair.leader == replica, f"failover to {replica}")
-    print(f"{replica} led {seconds:.0f} s after {leader} had died")
+    pair.eventually(f"failover to {replica}", lambda: pair.leader == replica)
     pair.wait_for_vip_on(replica)
     pair.lab.start(leader)
     pair.assert_replicating(replica)

@@ -167,8 +167,7 @@ def test_the_advised_times_outlast_a_long_election(operator, pair, connect):
         assert DEMOTES not in operator.up()
         etcdctl = connect(operator.stack)
         pair.lab.kill(NODES[NAMES.index(etcdctl.leader())])
-        seconds = pair.wait_until(lambda: not etcdctl.run("put", "/a", "1").returncode, "election")
-        print(f"The election took {seconds:.0f} s.")
+        pair.eventually("election", lambda: not etcdctl.run("put", "/a", "1").returncode)
 
 
 def test_an_accepted_demotion_happens_in_failsafe_mode_too_and_loses_no_row(operator, pair):
@@ -177,7 +176,7 @@ def test_an_accepted_demotion_happens_in_failsafe_mode_too_and_loses_no_row(oper
     with same_primary(pair):
         for number in NODES:
             shell(pair.lab, number, "systemctl stop etcd")
-        pair.wait_until(lambda: "failsafe mode is enabled" in pair.journals(300), "failsafe mode")
+        pair.eventually("failsafe mode", lambda: "failsafe mode is enabled" in pair.journals(300))
         for number in NODES:
             shell(pair.lab, number, "systemctl start --no-block etcd")
 
@@ -185,10 +184,10 @@ def test_an_accepted_demotion_happens_in_failsafe_mode_too_and_loses_no_row(oper
     with writing_rows(pair):
         operator.follow(operator.refused(cause, **operator.changed(password_generation=2))[-1])
         assert UNTOUCHED not in operator.up()
-        pair.wait_until(lambda: pair.leader is None, "demotion")
+        pair.eventually("demotion", lambda: pair.leader is None)
         advice = advice_in(operator.output, f", because {cause}")
         operator.follow(re.search("After the update.*?patroni` there", advice)[0])
-        pair.wait_until(lambda: pair.is_replicating, "a leader and a replica")
+        pair.eventually("a leader and a replica", lambda: pair.is_replicating)
     pair.wait_for_vip_on(pair.leader)
     assert "etcd_accept_demotion" in operator.stack.preview().text
 

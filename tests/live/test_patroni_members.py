@@ -32,7 +32,7 @@ def declare(stack, nodes, *numbers, **of_first):
 def interrupt_the_wait(stack, subject):
     """Press Ctrl-C once the update waits."""
     with stack.started("up", "--yes", "--skip-preview") as run:
-        assert run.until(lambda text: f"before {subject}, until Patroni" in text), run.text
+        assert run.read_until(lambda text: f"before {subject}, until Patroni" in text), run.text
         os.killpg(run.pid, signal.SIGINT)
         outcome = run.wait()
     assert outcome.status

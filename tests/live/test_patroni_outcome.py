@@ -72,7 +72,7 @@ def test_only_an_update_that_has_touched_something_waits(project, pair, connect,
         stack.action("switch-transport")
         story.up()
         sessions = "ss -Ht state established sport = :22"
-        pair.wait_until(lambda: not any(pair.run_on_both(sessions)), "logout", 120)
+        pair.eventually("logout", lambda: not any(pair.run_on_both(sessions)), 120)
         story.assert_idle(story.up)
 
     pair.patronictl("pause", "--wait")

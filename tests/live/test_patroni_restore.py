@@ -52,7 +52,7 @@ def stack(pair, project, connect, tmp_path):
 
 
 def wait_for_standby(pair):
-    pair.wait_until(lambda: "Sync Standby" in pair.members_in_etcd(), "synchronous standby")
+    pair.eventually("synchronous standby", lambda: "Sync Standby" in pair.members_in_etcd())
 
 
 def configure(pair, *settings):
@@ -64,7 +64,7 @@ def value(client, key):
 
 
 def assert_locked_by(pair, client, leader):
-    pair.wait_until(lambda: value(client, KEY), "leader key")
+    pair.eventually("leader key", lambda: value(client, KEY))
     assert value(client, KEY) == leader
 
 
@@ -76,7 +76,7 @@ def test_a_former_primary_that_lags_is_not_promoted_and_the_pause_stays(
     leader, former = leader_and_replica(pair)
     shell(nodes, FIRST, "systemctl stop etcd && rm -r /data/etcd/member/wal")
     configure(pair, "synchronous_mode=false", f"note={SECRET}")
-    pair.wait_until(lambda: not pair.sql("show synchronous_standby_names"), "asynchronous commits")
+    pair.eventually("asynchronous commits", lambda: not pair.sql("show synchronous_standby_names"))
     tag = "echo 'tags: {nofailover: true}' >/etc/patroni/tags.yml; systemctl reload patroni"
     shell(nodes, nodes.naming.number(former), tag)
     pair.patronictl("pause", "--wait")
@@ -118,13 +118,13 @@ def test_a_former_primary_that_lags_is_not_promoted_with_patronis_defaults(
         return on(leader, f'psql -U postgres -qAtc "{statement}"')
 
     configure(pair, "synchronous_mode=false")
-    pair.wait_until(lambda: not sql("show synchronous_standby_names"), "asynchronous commits")
+    pair.eventually("asynchronous commits", lambda: not sql("show synchronous_standby_names"))
     with writing_rows(pair) as rows:
         nodes.cut(former, leader)
         sql("create table missed as select generate_series(1, 50000)")
         position = int(sql("select pg_current_wal_flush_lsn() - '0/0'"))
-        pair.wait_until(
-            lambda: json.loads(value(client, "/pg/main/status"))["optime"] >= position, "position"
+        pair.eventually(
+            "position", lambda: json.loads(value(client, "/pg/main/status"))["optime"] >= position
         )
         stack.edit(etcd_restore={"from": "latest", "number": 1})
         stack.up()
@@ -154,7 +154,7 @@ def test_a_synchronous_primary_without_a_pause_outlasts_a_restore_and_its_undoin
     pair.run_on_both(f"echo '{login}' >/etc/patroni/user.yml; systemctl reload patroni")
     # With this the primary runs on, however long the outage is on a busy machine.
     configure(pair, "failsafe_mode=true")
-    pair.wait_until(lambda: value(client, "/pg/main/failsafe"), "failsafe key")
+    pair.eventually("failsafe key", lambda: value(client, "/pg/main/failsafe"))
 
     for number, source, expected in ((1, "latest", "old"), (2, "member.before-restore-1", "new")):
         if number == 2:
@@ -182,11 +182,11 @@ def test_patroni_elects_its_primary_after_the_loss_of_the_quorum(
     with writing_rows(pair):
         nodes.kill(FIRST)
         nodes.kill(FIRST + 1)
-        pair.wait_until(lambda: pair.leader is None, "demotion")
+        pair.eventually("demotion", lambda: pair.leader is None)
         restore = {"from": "etcd-3", "number": 1}
         write_hosts(stack, nodes, {1: LOST, 2: LOST, 3: {}}, etcd_restore=restore, **VARIABLES)
         assert "Too few voters are left to confirm" in stack.up().text
-        pair.wait_until(lambda: pair.is_replicating, "a leader and a replica")
+        pair.eventually("a leader and a replica", lambda: pair.is_replicating)
     assert "by acquiring session lock" in pair.journals(200)
     assert "7000000" in value(connect(stack), "/pg/main/config")
 
@@ -223,7 +223,7 @@ def test_a_paused_primary_outlasts_a_restore_onto_new_machines(
         stack.kill_up_when("restore-switch created")
         assert_locked_by(pair, client, leader)
         stack.up()
-        pair.wait_until(lambda: value(client, "/pg/main/config"), "config")
+        pair.eventually("config", lambda: value(client, "/pg/main/config"))
         assert json.loads(value(client, "/pg/main/config"))["pause"]
         assert value(client, "/pg/main/initialize") == system
         pair.patronictl("resume", "--wait")

@@ -64,7 +64,7 @@ def test_a_stopped_rollout_can_be_reverted_or_accepted(pair, nodes, project, tmp
         assert_passes(stack)
     stack.edit(etcd_ca_trusted=[2], etcd_accept_demotion=["main"])
     assert_passes(stack)
-    pair.wait_until(lambda: pair.leader != primary, "demotion")
+    pair.eventually("demotion", lambda: pair.leader != primary)
 
 
 def test_a_rollout_stops_for_a_scope_that_falls_silent_during_it(pair, nodes, project, tmp_path):
@@ -73,7 +73,7 @@ def test_a_rollout_stops_for_a_scope_that_falls_silent_during_it(pair, nodes, pr
     stack.edit(etcd_options={"tls-min-version": "TLS1.3"})
     with ThreadPoolExecutor() as pool:
         stopped = pool.submit(assert_stops, stack, "has stopped renewing")
-        pair.wait_until(lambda: processes(nodes, 1) != first, "restart of etcd-1", 120)
+        pair.eventually("restart of etcd-1", lambda: processes(nodes, 1) != first, 120)
         pair.run_on_both("systemctl kill -s STOP --kill-who=main patroni")
     stopped.result()
     # For the next update, the scope was silent before.

@@ -42,7 +42,7 @@ def test_the_primary_outlasts_a_rolling_restart_and_the_replica_takes_over_when_
 
     pair.assert_replicating(first)
     nodes.kill(first)
-    pair.wait_until(lambda: pair.leader == second, f"failover to {second}")
+    pair.eventually(f"failover to {second}", lambda: pair.leader == second)
     pair.wait_for_vip_on(second)
     nodes.start(first)
     pair.assert_replicating(second)

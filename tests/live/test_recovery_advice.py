@@ -127,7 +127,7 @@ def test_one_message_leads_back_from_an_interrupted_second_step(nodes, project, 
     stack.up()
     stack.edit(**edits[1])
     with stack.started("up", "--yes", "--skip-preview") as run:
-        assert run.until(lambda text: "-tls updating" in text), run.text
+        assert run.read_until(lambda text: "-tls updating" in text), run.text
         os.kill(run.pid, signal.SIGINT)
         assert run.wait().status
 

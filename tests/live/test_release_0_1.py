@@ -96,7 +96,9 @@ def test_stack_of_release_0_1_is_continued_whole(  # noqa: PLR0915 - one story
     assert outputs["monitoring"].keys() >= former["monitoring"].keys()
     assert stack.shell_variables(outputs["etcdctl_env"]) == root.environment
     assert shell(lab, MONITOR, inodes) == metrics
-    MonitorClient.of(stack).until('sum(up{job="etcd"})', lambda series: [*series.values()] == [3])
+    MonitorClient.of(stack).await_series(
+        'sum(up{job="etcd"})', lambda series: [*series.values()] == [3]
+    )
     second = stack.preview()
     assert (second.changed, "No changes to members" in second.text) == ({}, True), second.text
     status = stack.status("--json")

@@ -8,11 +8,11 @@ import yaml
 from dev.driver.run import Run
 from dev.lab import node
 from dev.nodes.inspection import FIRST, processes, shell
+from dev.waiting import eventually
 from etcd_component.shared.backups.backup_names import NAME
 from tests import documented
 from tests.live import checks
 from tests.live.space import FILL, SMALL_DISK
-from tests.node.members import eventually
 
 pytestmark = [pytest.mark.feature("on-call"), pytest.mark.slow]
 

@@ -49,7 +49,7 @@ class Tasks:
         self.pair.configure((DIRECTORY, DIRECTORY), failsafe_mode=True, **PATRONI_TIMES)
         self.up("connect-patroni", etcd_clients=self.client())
         shell(self.lab, self.pair.numbers[0], "systemctl start patroni")
-        self.pair.wait_until(lambda: self.pair.leader, "a leader")
+        self.pair.eventually("a leader", lambda: self.pair.leader)
         self.pair.start_patroni()
 
     def look(self):

@@ -17,8 +17,8 @@ from dev.driver.secrets import Sampler, exposed_secrets, files_with, find_on_nod
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, shell
+from dev.waiting import eventually
 from tests.live.conftest import inventory
-from tests.node.members import eventually
 
 pytestmark = pytest.mark.feature("secrets")
 

@@ -3,11 +3,11 @@
 import pytest
 
 from dev.nodes.inspection import FIRST, shell
+from dev.waiting import eventually
 from tests.live import checks
 from tests.live.conftest import inventory
 from tests.live.hosts import names
 from tests.live.status import read_status, type_in
-from tests.node.members import eventually
 from tests.split_brain import FORCE_NEW_CLUSTER, restore_by_hand
 
 pytestmark = [pytest.mark.feature("status", "lost-members"), pytest.mark.slow]

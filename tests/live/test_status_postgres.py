@@ -26,7 +26,7 @@ def await_findings(stack, pair, *keys):
         print(seen["verdict"], [each["key"] for each in seen["findings"]])
         return tuple(each["key"] for each in seen["findings"]) == keys
 
-    pair.wait_until(is_reached, f"findings {keys}")
+    pair.eventually(f"findings {keys}", is_reached)
     print(stack.status().text)
     return seen
 
@@ -37,7 +37,7 @@ def follow_fix(stack, pair, found, primary):
     pair.copy_patroni_files(stack.project.program / directory)
     reload = re.search("`(.*?)`", found["fix"][1]["words"])[1]
     pair.run_on(primary, reload)
-    pair.wait_until(lambda: pair.leader is not None, "primary")
+    pair.eventually("primary", lambda: pair.leader is not None)
     pair.run_on_both(reload)
     await_findings(stack, pair)
 
@@ -92,7 +92,7 @@ def test_the_status_predicts_what_a_fault_of_etcd_does(
     client("alarm", "disarm")
 
     systemctl(nodes, "stop", 1, 2)
-    pair.wait_until(lambda: "because failsafe mode is enabled" in pair.journals(200), "failsafe")
+    pair.eventually("failsafe", lambda: "because failsafe mode is enabled" in pair.journals(200))
     assert await_findings(stack, pair, "quorum-failsafe")["scopes"][0]["leader"] == pair.leader
     systemctl(nodes, "start", 1, 2)
     pair.wait_for_contact()
@@ -103,8 +103,8 @@ def test_the_status_predicts_what_a_fault_of_etcd_does(
     for _ in range(2):
         pair.wait_for_contact()
     systemctl(nodes, "stop", 1, 2)
-    pair.wait_until(lambda: pair.leader is None, "demotion")
+    pair.eventually("demotion", lambda: pair.leader is None)
     assert await_findings(stack, pair, "quorum-demoted")["verdict"].startswith("PRIMARY UNCERTAIN")
     systemctl(nodes, "start", 1, 2)
-    pair.wait_until(lambda: pair.leader is not None, "primary")
+    pair.eventually("primary", lambda: pair.leader is not None)
     await_findings(stack, pair)

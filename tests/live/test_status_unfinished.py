@@ -7,11 +7,11 @@ import pytest
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, shell
+from dev.waiting import eventually
 from tests.live.conftest import inventory
 from tests.live.data import WIPE
 from tests.live.runs import assert_refused, destroy
 from tests.live.status import StatusReport, apply_edits, read_status
-from tests.node.members import eventually
 
 pytestmark = [pytest.mark.feature("status", "half-done"), pytest.mark.slow]
 

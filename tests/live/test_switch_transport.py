@@ -13,11 +13,11 @@ from dev.driver.release import with_release
 from dev.driver.stack import Stack
 from dev.nodes.inspection import FIRST, logins, processes, shell, traces
 from dev.nodes.proxied import OUTER, behind_proxies
+from dev.waiting import eventually
 from tests.live.conftest import inventory
 from tests.live.hosts import NAMES, NODES
 from tests.live.person import person
 from tests.live.runs import assert_refused, up, words
-from tests.node.members import eventually
 
 __all__ = ["person"]
 

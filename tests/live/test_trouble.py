@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import re
-import time
 
 import pytest
 
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, journal, processes, shell, traces
+from dev.waiting import eventually
 from tests.live.conftest import Connect, inventory
-from tests.node.members import eventually
 
 pytestmark = pytest.mark.feature("lost-members")
 
@@ -20,14 +19,13 @@ NAMES = ("etcd-1", "etcd-2", "etcd-3")
 
 def wait_until_healthy(connect: Connect, stack: Stack, *names: str) -> int:
     """Wait until the cluster has recovered by itself; return its ID."""
-    deadline = time.monotonic() + 90
-    while True:
-        try:
-            return connect(stack).assert_one_healthy_cluster(*names)
-        except (AssertionError, ValueError):
-            if time.monotonic() > deadline:
-                raise
-            time.sleep(0.5)
+    return eventually(
+        "one healthy cluster",
+        lambda: connect(stack).assert_one_healthy_cluster(*names),
+        90,
+        tolerate=(AssertionError, ValueError),
+        pause=0.5,
+    )
 
 
 @pytest.mark.feature("create")

@@ -110,7 +110,7 @@ def test_a_server_that_is_down_keeps_its_login_and_certificate(story):
 
         lab.start(replica)
         lab.exec(replica, "systemctl", "start", "patroni")
-        story.pair.wait_until(lambda: story.pair.is_replicating, "the return of the replica")
+        story.pair.eventually("the return of the replica", lambda: story.pair.is_replicating)
         stack.save_plan()
         output = story.up()
         assert output.rindex("; the old password and") < output.rindex(UNTOUCHED)

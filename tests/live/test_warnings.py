@@ -124,7 +124,7 @@ def test_after_ctrl_c_a_step_ends_with_its_own_error_or_result(nodes, project):
         ):
             shell(nodes, FIRST, "timeout 120 cat /tmp/begun")
             os.killpg(run.pid, signal.SIGINT)
-            assert run.until(lambda text: "Waiting for etcd-1:" in text, 60), run.text
+            assert run.read_until(lambda text: "Waiting for etcd-1:" in text, 60), run.text
             shell(nodes, FIRST, "echo >/tmp/go")
             assert run.wait().status
         print(run.text)
@@ -150,7 +150,7 @@ def test_ctrl_c_in_a_plain_update_says_how_to_go_on(nodes, project, monkeypatch,
     ):
         shell(nodes, FIRST, "timeout 120 cat /tmp/begun")
         os.killpg(run.pid, signal.SIGINT)
-        assert run.until(lambda text: "^C received" in text, 60), run.text
+        assert run.read_until(lambda text: "^C received" in text, 60), run.text
         shell(nodes, FIRST, "echo >/tmp/go")
         closing = run.wait().text.partition("Diagnostics:")[2]
     print(closing)

@@ -12,8 +12,9 @@ from pathlib import Path
 from cryptography import x509
 
 from dev.authority import token_keys
+from dev.waiting import eventually
 from tests.node.conftest import Cluster
-from tests.node.members import Members, eventually
+from tests.node.members import Members
 
 PKI = "/etc/etcd/etcd/pki"
 RANGE_REQUEST = {"key": "AA=="}

@@ -15,9 +15,10 @@ from pathlib import Path
 import pytest
 
 from dev.nodes.machine_faults import etcd_process, strace
+from dev.waiting import eventually
 from etcd_component.model import Defrag
 from etcd_component.render import defrag
-from tests.node.members import PASSWORD, Members, credentials, eventually
+from tests.node.members import PASSWORD, Members, credentials
 
 MIB = 1024**2
 QUOTA = {"quota-backend-bytes": 16 * MIB}

@@ -12,7 +12,6 @@ import ssl
 import subprocess
 import tempfile
 import threading
-import time
 import zipfile
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
@@ -25,6 +24,7 @@ from cryptography import x509
 
 from dev.authority import Authority
 from dev.clients.gateway import Access
+from dev.waiting import eventually
 from etcd_component import render
 from etcd_component.agent.runtime import install_program
 from etcd_component.model import Cluster, Instance, Login, Node, Settings
@@ -66,18 +66,6 @@ def without_slow_disk(output: str) -> str:
     """A preflight's output without the warning of a slow disk, which depends on the host's load."""
     lines = output.splitlines(keepends=True)
     return "".join(each for each in lines if "synchronous write" not in each)
-
-
-def eventually(what: str, holds: Callable[[], Any], seconds: float = 60) -> Any:
-    """Wait until `holds` returns something true, and return it."""
-    asked = time.monotonic()
-    deadline = asked + seconds
-    while not (result := holds()):
-        assert time.monotonic() < deadline, f"still not true after {seconds} s: {what}"
-        # A check that starts programs must leave processor time for what it waits for.
-        time.sleep(min(max(time.monotonic() - asked, 0.1), 1))
-        asked = time.monotonic()
-    return result
 
 
 def delivery(bundle: str, certificate: str, key: str, revoked: bytes) -> str:

@@ -6,10 +6,11 @@ import re
 
 import yaml
 
+from dev.waiting import eventually
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.dashboards.boards import BOARDS
 from tests.node.conftest import Cluster
-from tests.node.members import Members, eventually
+from tests.node.members import Members
 
 SINCE = {
     "etcd_network_known_peers": "3.6",

@@ -7,8 +7,9 @@ from collections.abc import Callable
 import pytest
 
 from dev.lab import Lab
+from dev.waiting import eventually
 from tests.node.conftest import SUBNET
-from tests.node.members import Members, eventually
+from tests.node.members import Members
 
 pytestmark = pytest.mark.feature("addresses")
 

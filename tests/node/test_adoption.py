@@ -8,16 +8,9 @@ import pytest
 
 from dev.authority import Authority
 from dev.nodes import foreign
+from dev.waiting import eventually
 from tests.node.adoption import described, losing_no_write, prepare, switch
-from tests.node.members import (
-    PASSWORD,
-    Members,
-    credentials,
-    eventually,
-    in_parallel,
-    killed_at,
-    program,
-)
+from tests.node.members import PASSWORD, Members, credentials, in_parallel, killed_at, program
 
 pytestmark = pytest.mark.feature("adoption", "hand-back")
 

@@ -16,6 +16,7 @@ from cryptography.x509.oid import ExtendedKeyUsageOID
 from dev.authority import Authority, dated, named, pem_of, unlocked
 from dev.clients.gateway import encoded
 from dev.nodes import foreign
+from dev.waiting import eventually
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.observe.existing_etcd.adoption import inspected
@@ -23,7 +24,6 @@ from etcd_component.shared.adoption import adoption_ways
 from etcd_component.shared.adoption.adoption_ways import MOVE
 from tests.advised_ways import pattern_of
 from tests.node.adoption import NEW, inspect, losing_no_write, planned
-from tests.node.members import eventually
 from tests.unit.helpers.plan.plans import plan_of
 
 pytestmark = [pytest.mark.feature("adoption"), pytest.mark.slow]

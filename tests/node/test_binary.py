@@ -12,8 +12,9 @@ from dataclasses import replace
 import pytest
 
 from dev.lab import Lab
+from dev.waiting import eventually
 from tests.node.conftest import SUBNET
-from tests.node.members import VERSION, Members, credentials, eventually
+from tests.node.members import VERSION, Members, credentials
 from tests.node.reuse import reused
 
 pytestmark = pytest.mark.feature("install")

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from dev.waiting import eventually
 from tests.node.conftest import Cluster
-from tests.node.members import Members, credentials, eventually, killed_at, program
+from tests.node.members import Members, credentials, killed_at, program
 
 pytestmark = pytest.mark.feature("create")
 

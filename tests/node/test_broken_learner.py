@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from dev.waiting import eventually
 from tests.node.conftest import SUBNET, Cluster
-from tests.node.members import SHORT_WAITS, Members, change, credentials, eventually
+from tests.node.members import SHORT_WAITS, Members, change, credentials
 
 pytestmark = [pytest.mark.feature("members"), pytest.mark.slow]
 

@@ -10,6 +10,7 @@ from datetime import datetime
 import pytest
 
 from dev.lab.releases import VERSIONS
+from dev.waiting import eventually
 from tests.node.conftest import Cluster
 from tests.node.defragmentation import (
     JOURNAL,
@@ -24,7 +25,7 @@ from tests.node.defragmentation import (
     on_request,
     spans_in,
 )
-from tests.node.members import Members, credentials, eventually, in_parallel
+from tests.node.members import Members, credentials, in_parallel
 
 pytestmark = pytest.mark.feature("defrag")
 

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
+from dev.waiting import eventually
 from tests.dependents import follow_fixes
-from tests.node.members import eventually
 
 pytestmark = pytest.mark.feature("other-units")
 

@@ -17,9 +17,10 @@ from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.x509.oid import NameOID
 
 from dev.authority import pem_of
+from dev.waiting import eventually
 from tests.node.conftest import Cluster
 from tests.node.installation import LISTEN, find_traces
-from tests.node.members import Members, eventually
+from tests.node.members import Members
 
 pytestmark = [pytest.mark.feature("monitoring"), pytest.mark.slow]
 

@@ -4,8 +4,8 @@ import re
 
 import pytest
 
+from dev.waiting import eventually
 from etcd_component import render
-from tests.node.members import eventually
 
 pytestmark = [pytest.mark.feature("other-units"), pytest.mark.slow]
 

@@ -6,8 +6,9 @@ import pytest
 
 from dev.clients.writer import Writer
 from dev.lab import Lab
+from dev.waiting import eventually
 from tests.node.conftest import Cluster
-from tests.node.members import SHORT_WAITS, Members, credentials, eventually, in_parallel
+from tests.node.members import SHORT_WAITS, Members, credentials, in_parallel
 
 pytestmark = pytest.mark.feature("create", "members")
 

@@ -5,8 +5,9 @@ from __future__ import annotations
 import pytest
 
 from dev.lab import Lab
+from dev.waiting import eventually
 from tests.node.conftest import Cluster
-from tests.node.members import SHORT_WAITS, Members, eventually, in_parallel
+from tests.node.members import SHORT_WAITS, Members, in_parallel
 
 pytestmark = pytest.mark.feature("members")
 

@@ -9,8 +9,9 @@ import time
 
 import pytest
 
+from dev.waiting import eventually
 from tests.node.conftest import SUBNET, Cluster
-from tests.node.members import PASSWORD, Members, credentials, eventually
+from tests.node.members import PASSWORD, Members, credentials
 
 pytestmark = [pytest.mark.feature("guards"), pytest.mark.slow]
 

@@ -9,8 +9,9 @@ from collections.abc import Iterator
 
 import pytest
 
+from dev.waiting import eventually
 from tests.node.conftest import Cluster
-from tests.node.members import Members, eventually
+from tests.node.members import Members
 
 pytestmark = [pytest.mark.feature("guards"), pytest.mark.slow]
 

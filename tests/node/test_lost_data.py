@@ -4,16 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from dev.waiting import eventually
 from tests.node.conftest import Cluster
-from tests.node.members import (
-    Done,
-    Members,
-    credentials,
-    eventually,
-    in_parallel,
-    killed_at,
-    program,
-)
+from tests.node.members import Done, Members, credentials, in_parallel, killed_at, program
 from tests.unit.helpers.agent_calls import facts_in
 
 pytestmark = pytest.mark.feature("lost-members")

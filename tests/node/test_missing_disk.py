@@ -5,7 +5,8 @@ import re
 
 import pytest
 
-from tests.node.members import credentials, eventually
+from dev.waiting import eventually
+from tests.node.members import credentials
 
 pytestmark = pytest.mark.feature("disks")
 

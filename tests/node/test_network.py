@@ -3,8 +3,9 @@
 import pytest
 
 from dev.nodes import network_faults as faults
+from dev.waiting import eventually
 from etcd_component.shared.diagnosis import network
-from tests.node.members import credentials, eventually, in_parallel
+from tests.node.members import credentials, in_parallel
 from tests.unit.helpers.agent_calls import facts_in
 
 pytestmark = [pytest.mark.feature("status"), pytest.mark.slow]

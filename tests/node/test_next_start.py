@@ -5,7 +5,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from tests.node.members import PASSWORD, credentials, eventually, in_parallel
+from dev.waiting import eventually
+from tests.node.members import PASSWORD, credentials, in_parallel
 from tests.unit.helpers.agent_calls import facts_in
 
 pytestmark = pytest.mark.feature("lost-members", "settings")

@@ -15,11 +15,12 @@ import pytest
 
 from dev import authority
 from dev.lab import Lab
+from dev.waiting import eventually
 from etcd_component.model import Login
 from etcd_component.remote_agent import agent_file, command_line
 from etcd_component.ssh import client, config, dial, host_keys, probe, trial
 from etcd_component.ssh.errors import LoginError
-from tests.node.members import OWNER, PASSWORD, Members, eventually, in_parallel, program
+from tests.node.members import OWNER, PASSWORD, Members, in_parallel, program
 
 pytestmark = [pytest.mark.feature("install"), pytest.mark.slow]
 

@@ -6,8 +6,9 @@ from dataclasses import dataclass, field
 
 import pytest
 
+from dev.waiting import eventually
 from tests.node.conftest import SUBNET, Cluster
-from tests.node.members import Members, eventually, in_parallel, without_slow_disk
+from tests.node.members import Members, in_parallel, without_slow_disk
 
 pytestmark = [pytest.mark.feature("preflight"), pytest.mark.slow]
 

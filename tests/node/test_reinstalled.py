@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from dev.waiting import eventually
 from tests.node.conftest import Cluster
-from tests.node.members import Members, credentials, eventually, in_parallel
+from tests.node.members import Members, credentials, in_parallel
 
 pytestmark = [pytest.mark.feature("lost-members"), pytest.mark.slow]
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from dev.lab.releases import OLDEST, VERSIONS
+from dev.waiting import eventually
 from etcd_component.etcd_api import versions
 from tests.node.authentication import (
     assert_refuses_only_revoked_certificates,
@@ -12,7 +13,7 @@ from tests.node.authentication import (
 )
 from tests.node.conftest import Cluster
 from tests.node.defragmentation import encoded, hanging_defragmentation, on_request
-from tests.node.members import Members, credentials, eventually
+from tests.node.members import Members, credentials
 from tests.node.metrics import assert_exports_the_used_metrics
 
 pytestmark = [pytest.mark.feature("versions"), pytest.mark.slow]

@@ -7,15 +7,10 @@ import pytest
 from dev.authority import Authority
 from dev.clients.writer import Writer
 from dev.lab import Lab
+from dev.waiting import eventually
 from etcd_component import render
 from tests.node.conftest import SUBNET, Cluster
-from tests.node.members import (
-    SHORT_WAITS,
-    Members,
-    change,
-    eventually,
-    in_parallel,
-)
+from tests.node.members import SHORT_WAITS, Members, change, in_parallel
 
 pytestmark = pytest.mark.feature("settings")
 

@@ -2,7 +2,8 @@
 
 import pytest
 
-from tests.node.members import eventually, killed_at
+from dev.waiting import eventually
+from tests.node.members import killed_at
 
 pytestmark = pytest.mark.feature("lost-state")
 

@@ -2,12 +2,12 @@
 
 import pytest
 
+from dev.waiting import eventually
 from etcd_component.model import BackupTarget
 from etcd_component.shared.machine.node_services import SERVICES
 from etcd_component.shared.machine.paths import UNITS, Paths
 from etcd_component.status.collect import desired
 from tests.node.installation import find_traces
-from tests.node.members import eventually
 from tests.unit.helpers.agent_calls import facts_in
 from tests.unit.helpers.model.services import call_of, with_all_services
 from tests.unit.helpers.program.recording import cluster as plain

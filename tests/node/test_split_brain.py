@@ -2,7 +2,8 @@
 
 import pytest
 
-from tests.node.members import eventually, in_parallel
+from dev.waiting import eventually
+from tests.node.members import in_parallel
 from tests.split_brain import restore_by_hand
 
 pytestmark = pytest.mark.feature("lost-members")

@@ -7,13 +7,14 @@ import hashlib
 
 import pytest
 
+from dev.waiting import eventually
 from etcd_component import render
 from etcd_component.etcd_api.connection import dial
 from etcd_component.remote_agent import agent_file, command_line
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.status.collect.members import query_cluster, query_member
 from tests.node.conftest import Cluster
-from tests.node.members import PASSWORD, Members, eventually, in_parallel
+from tests.node.members import PASSWORD, Members, in_parallel
 from tests.unit.helpers.agent_calls import facts_in
 
 pytestmark = [pytest.mark.feature("status"), pytest.mark.slow]

@@ -7,8 +7,9 @@ import signal
 
 import pytest
 
+from dev.waiting import eventually
 from tests.node.defragmentation import JOURNAL, absences_in, alarm, on_request
-from tests.node.members import change, credentials, eventually, in_parallel, program
+from tests.node.members import change, credentials, in_parallel, program
 
 pytestmark = pytest.mark.feature("settings", "defrag")
 

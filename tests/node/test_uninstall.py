@@ -7,9 +7,10 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from dev.lab import Lab
+from dev.waiting import eventually
 from tests.node.conftest import SUBNET, Cluster
 from tests.node.installation import find_traces
-from tests.node.members import Members, eventually
+from tests.node.members import Members
 
 pytestmark = pytest.mark.feature("destroy")
 

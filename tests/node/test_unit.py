@@ -7,8 +7,9 @@ import re
 
 import pytest
 
+from dev.waiting import eventually
 from tests.node.conftest import SUBNET, Cluster
-from tests.node.members import Members, eventually
+from tests.node.members import Members
 
 pytestmark = [pytest.mark.feature("create"), pytest.mark.slow]
 

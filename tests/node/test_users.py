@@ -14,8 +14,9 @@ import pytest
 
 from dev.authority import token_keys
 from dev.lab.releases import VERSIONS
+from dev.waiting import eventually
 from tests.node.conftest import Cluster
-from tests.node.members import Done, Members, credentials, eventually
+from tests.node.members import Done, Members, credentials
 
 pytestmark = pytest.mark.feature("users")
 

@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.node.members import SHORT_WAITS, Members, eventually, in_parallel, program
+from dev.waiting import eventually
+from tests.node.members import SHORT_WAITS, Members, in_parallel, program
 
 pytestmark = pytest.mark.feature("versions")
 

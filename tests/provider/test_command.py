@@ -13,6 +13,7 @@ from standin.command import CommandProvider
 from standin.output import Output
 from standin.wire import UNKNOWN, secret
 
+from dev.waiting import eventually
 from tests.ports import free_port
 
 from .commands import COPY, LOCAL, REMOTE, create, failure, run, urn
@@ -226,8 +227,9 @@ def test_a_command_is_not_repeated_after_a_lost_connection() -> None:
         async with plugin_and_host() as (plugin, node):
             properties = {"connection": node.connection(), "create": "echo begun; sleep 30"}
             task = asyncio.create_task(failure(create(plugin, properties)))
-            while "begun" not in plugin.engine.status():
-                await asyncio.sleep(0.02)
+            await asyncio.to_thread(
+                eventually, "it has begun", lambda: "begun" in plugin.engine.status(), 240
+            )
             node.connections[0].abort()
             _, text = await task
             assert text.startswith("wait: remote command exited without exit status or exit signal")
@@ -327,8 +329,12 @@ def test_a_connection_without_limit_is_retried_until_the_host_is_up() -> None:
                 "create": "echo up",
             }
             task = asyncio.create_task(create(plugin, properties))
-            while "Dial 2/inf failed: retrying" not in plugin.engine.status():
-                await asyncio.sleep(0.02)
+            await asyncio.to_thread(
+                eventually,
+                "two dials",
+                lambda: "Dial 2/inf failed: retrying" in plugin.engine.status(),
+                240,
+            )
 
             async def forward(reader: Any, writer: Any) -> None:
                 far_reader, far_writer = await asyncio.open_connection("127.0.0.1", node.port)
@@ -533,8 +539,9 @@ def test_after_cancel_a_command_runs_to_its_end_in_silence(tmp_path: Path, statu
             script = f"echo begun; {wait}; echo ended; exit {status}"
             made = create(plugin, {"connection": node.connection(), "create": script})
             task = asyncio.create_task(failure(made) if status else made)
-            while "begun" not in plugin.engine.status():
-                await asyncio.sleep(0.02)
+            await asyncio.to_thread(
+                eventually, "it has begun", lambda: "begun" in plugin.engine.status(), 240
+            )
             await plugin.call("Cancel", {})
             (tmp_path / "go").touch()
             assert "begun\nended" in (await task)[1 if status else "stdout"]
@@ -550,8 +557,7 @@ def test_cancel_ends_connection_retries() -> None:
             connection = node.connection(port=free_port(), dialErrorLimit=-1)
             made = create(plugin, {"connection": connection, "create": "true"})
             task = asyncio.create_task(failure(made))
-            while not plugin.engine.status():
-                await asyncio.sleep(0.02)
+            await asyncio.to_thread(eventually, "a failed dial", plugin.engine.status, 240)
             await plugin.call("Cancel", {})
             assert (await task)[0] is grpc.StatusCode.CANCELLED
 

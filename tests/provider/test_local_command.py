@@ -10,6 +10,7 @@ import pytest
 from standin.command import CommandProvider
 from standin.wire import UNKNOWN, secret
 
+from dev.waiting import eventually
 from tests.waiting import has_ended
 
 from .commands import COPY, LOCAL, REMOTE, create, failure, run, urn
@@ -162,12 +163,12 @@ def test_cancelling_kills_only_the_process_waits_for_its_child_and_starts_no_oth
             script = f"(until [ -e {gate} ]; do sleep 0.02; done; echo child) & echo $$; wait"
             task = asyncio.create_task(failure(create(plugin, {"create": script}, LOCAL)))
             try:
-                while not plugin.engine.status():
-                    await asyncio.sleep(0.02)
+                await asyncio.to_thread(eventually, "the shell's ID", plugin.engine.status, 240)
                 (pid,) = plugin.engine.status()
                 await plugin.call("Cancel", {})
-                while not has_ended(int(pid)):
-                    await asyncio.sleep(0.02)
+                await asyncio.to_thread(
+                    eventually, "the shell ends", lambda: has_ended(int(pid)), 240
+                )
             finally:
                 gate.touch()
             assert (await task)[1] == f'signal: killed: running "{script}":\n{pid}\nchild\n'

@@ -11,6 +11,7 @@ import grpc  # type: ignore[import-untyped]
 import pytest
 from standin.command import CommandProvider
 
+from dev.waiting import eventually
 from tests import sshd
 
 from .support import served, with_sorted_output
@@ -121,8 +122,7 @@ def test_cancel_lets_a_command_go_on(connection: dict[str, Any], folder: Path) -
             script = f"touch {marker}; while [ -e {marker} ]; do sleep 0.02; done; echo ended"
             request = {"urn": URN, "properties": {"connection": connection, "create": script}}
             task = asyncio.ensure_future(plugin.call("Create", request))
-            while not marker.exists():
-                await asyncio.sleep(0.02)
+            await asyncio.to_thread(eventually, "it has begun", marker.exists, 240)
             await plugin.call("Cancel", {})
             marker.unlink()
             assert (await task)["properties"]["stdout"] == "ended"

@@ -8,10 +8,10 @@ import os
 import signal
 import subprocess
 import sys
-import time
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
+from dev.waiting import eventually
 from tests.scripts.conftest import Backend, Project
 
 
@@ -96,10 +96,7 @@ def test_an_update_succeeds_after_a_killed_run(project: Project) -> None:
     )
     run = project.start_up()
     try:
-        deadline = time.monotonic() + 60
-        while not waiting.exists() and time.monotonic() < deadline:
-            time.sleep(0.05)
-        assert waiting.exists(), "the program never started"
+        eventually("the program starts", waiting.exists)
         os.kill(run.pid, signal.SIGKILL)
         run.wait()
     finally:

@@ -167,9 +167,9 @@ def test_only_ctrl_c_gets_the_advice_to_update_again(on_sshd, transport):
 
     action.write_text(f"echo step-has-begun; while [ -s {action} ]; do sleep 0.1; done")
     with stack.started("up", "--yes", "--skip-preview") as run:
-        assert run.until(lambda text: "step-has-begun" in text), run.text
+        assert run.read_until(lambda text: "step-has-begun" in text), run.text
         os.killpg(run.pid, signal.SIGINT)
-        assert run.until(lambda text: "^C received" in text), run.text
+        assert run.read_until(lambda text: "^C received" in text), run.text
         action.write_text("")
         assert advice in run.wait().text.partition("Diagnostics:")[2], run.text
     print(run.text)

@@ -2,27 +2,31 @@
 
 from __future__ import annotations
 
-import time
-
+from dev.driver.run import Outcome
+from dev.waiting import TimedOut, eventually
 from dev.walk import advice, invariants
-from dev.walk.invariants import ADVICE, SETTLED, Violation, eventually
+from dev.walk.invariants import ADVICE, SETTLED, Violation, require_soon
 from dev.walk.model import Cluster
 from dev.walk.site import Site
 
 
 def follow_status(site: Site, before: Cluster, after: Cluster) -> Cluster:
     """If `etcd-cluster status` reports a problem, make the edit that it advises instead."""
-    deadline, previous = time.monotonic() + SETTLED, before
-    while (status := site.stack.status()).status:
-        advised = advice.edited(before, status.text, site.addresses)
+    advised = before
+
+    def is_conclusive(status: Outcome) -> bool:
+        nonlocal advised
+        if not status.status:
+            return True
+        previous, advised = advised, advice.edited(before, status.text, site.addresses)
         # A member that has just been started has not yet failed.
-        if advised == previous != before:
-            return advised
-        if time.monotonic() > deadline:
-            raise Violation(ADVICE, f"status advises no edit:\n{status.text}")
-        previous = advised
-        time.sleep(3)
-    return after
+        return advised == previous != before
+
+    try:
+        status = eventually("advice", site.stack.status, SETTLED, accept=is_conclusive, pause=3)
+    except TimedOut as timeout:
+        raise Violation(ADVICE, f"status advises no edit:\n{timeout.last.text}") from None
+    return advised if status.status else after
 
 
 def lose_writes(site: Site, before: Cluster, after: Cluster, seq: int) -> Cluster:
@@ -39,15 +43,15 @@ def lose_writes(site: Site, before: Cluster, after: Cluster, seq: int) -> Cluste
     kill = f"systemctl kill -s KILL etcd; {stop}"
     # In this order the others reach a higher term, so the holder cannot become their leader.
     site.shell(rolled_back, f"{stop}; cp -a /data/etcd/member /root/older; {start}")
-    eventually(lambda: write(rolled_back))
+    require_soon(lambda: write(rolled_back))
     site.shell(behind, stop)
     for _ in range(20):
-        eventually(lambda: write(holder))
+        require_soon(lambda: write(holder))
     site.shell(holder, kill)
     site.shell(rolled_back, f"{kill}; rm -r /data/etcd/member; mv /root/older /data/etcd/member")
     for node in (rolled_back, behind):
         site.shell(node, start)
-    eventually(lambda: write(behind))
+    require_soon(lambda: write(behind))
     site.shell(holder, start)
     invariants.status_says(site, "ONLY COPY")
     return follow_status(site, before, after)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import nullcontext
 
 from dev.walk import invariants, remains
-from dev.walk.invariants import ADVICE, Violation, eventually, is_refused, require
+from dev.walk.invariants import ADVICE, Violation, is_refused, require, require_soon
 from dev.walk.model import Cluster
 from dev.walk.site import Site
 
@@ -33,7 +33,7 @@ def replace_resource(
 def update_one(site: Site, _before: Cluster, after: Cluster, urn: str) -> Cluster:
     """Run `pulumi up --target URN`, which may be refused, but must leave the cluster healthy."""
     site.run("up", "--target", urn)
-    eventually(lambda: invariants.is_healthy(site))
+    require_soon(lambda: invariants.is_healthy(site))
     return after
 
 
@@ -47,8 +47,8 @@ def destroy_one(site: Site, before: Cluster, after: Cluster, seq: int, urn: str)
         elif outcome.status:
             raise Violation("destroyed member", outcome.text)
     remaining = before if before.guarded else before.without(seq)
-    eventually(lambda: invariants.members_are(site, remaining), 20)
-    eventually(lambda: invariants.users_are(site, before), 20)
+    require_soon(lambda: invariants.members_are(site, remaining), 20)
+    require_soon(lambda: invariants.users_are(site, before), 20)
     if uninstalls and (node := before.hosts[seq].node) in site.foreign:
         # The former tool's files are back, and a new member rightly refuses to overwrite them.
         site.renew(node)

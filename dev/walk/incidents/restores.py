@@ -8,7 +8,7 @@ from collections.abc import Sequence
 
 from dev.walk import advice, invariants
 from dev.walk.damage import number_of
-from dev.walk.invariants import ADVICE, Violation, eventually, is_refused, require
+from dev.walk.invariants import ADVICE, Violation, is_refused, require, require_soon
 from dev.walk.model import Cluster
 from dev.walk.site import Site
 
@@ -48,7 +48,7 @@ def bring_back(site: Site, before: Cluster, after: Cluster, how: str) -> Cluster
             _stop_as_advised(site, nodes, text)
         for node in nodes:
             site.lab.heal(number_of(node))
-        eventually(lambda: _are_down(site, nodes))
+        require_soon(lambda: _are_down(site, nodes))
     for _ in range(_WATCHED):
         time.sleep(1)
         _are_down(site, nodes)

@@ -13,7 +13,7 @@ from dev.clients.gateway import Member, encoded
 from dev.driver.run import Outcome
 from dev.walk import advice, faults, invariants
 from dev.walk.damage import number_of
-from dev.walk.invariants import ADVICE, Violation, eventually, require
+from dev.walk.invariants import ADVICE, Violation, require, require_soon
 from dev.walk.model import Cluster
 from dev.walk.site import Site
 from dev.walk.watcher import COMPACTED, watching
@@ -62,7 +62,7 @@ def defragment(
         if fault:
             with interrupted(site, before, **fault):
                 _run(site, command)
-            eventually(lambda: invariants.is_healthy(site))
+            require_soon(lambda: invariants.is_healthy(site))
         if (outcome := _run(site, command)).status:
             raise Violation("defragmentation", outcome.text)
         reason = watch.follow(_mark(site))
@@ -93,7 +93,7 @@ def fill_up(site: Site, before: Cluster, after: Cluster, content: str, cure: str
     keys = itertools.repeat(0) if content == "history" else itertools.count()
     require("a full database", _write(site, itertools.islice(keys, 20 * quota)), False)
     if cure == "timers":
-        eventually(lambda: require("cure by rule", site.etcdctl("alarm", "list"), ""), _TIMERS)
+        require_soon(lambda: require("cure by rule", site.etcdctl("alarm", "list"), ""), _TIMERS)
     elif not before.defrag:
         invariants.status_says(site, "NOSPACE")
     _follow_advice(site, after, raises_quota=cure == "more quota")
@@ -123,7 +123,7 @@ def _follow_advice(site: Site, roomy: Cluster, *, raises_quota: bool) -> None:
             _update(site, roomy)
         text = _run(site, cure.command).text
     try:
-        eventually(lambda: require(ADVICE, site.stack.status().status, 0), 20)
+        require_soon(lambda: require(ADVICE, site.stack.status().status, 0), 20)
     except Violation:
         raise Violation(ADVICE, f"{text}\n{site.stack.status().text}") from None
 
@@ -167,7 +167,7 @@ def _write(site: Site, keys: Iterable[int]) -> bool:
     with closing(Member(access.urls[0], access)) as member:
         for key in keys:
             body = {"key": encoded(f"{_PREFIX}{key}"), "value": _VALUE}
-            eventually(put)
+            require_soon(put)
             if is_full:
                 return False
     return True

@@ -8,9 +8,10 @@ from pathlib import Path
 
 import pytest
 
+from dev.waiting import eventually
 from etcd_component.agent.system import process
 from tests.unit.agent.fake_machine import IMPORT_AGENT
-from tests.waiting import NEVER, has_ended, until, written_pid
+from tests.waiting import NEVER, has_ended, written_pid
 
 
 def run(script: str, **more: str) -> subprocess.CompletedProcess[str]:
@@ -131,7 +132,7 @@ def test_timeout_of_a_program_also_kills_its_child_processes(tmp_path, monkeypat
     line = f"echo x; sleep {NEVER} & echo $! >{pid_file}; wait"
     done = process.run("sh", "-c", line, seconds=0.5)
     assert (done.status, done.out) == (-9, "x\n")
-    until(lambda: has_ended(written_pid(pid_file)))
+    eventually("the process ends", lambda: has_ended(written_pid(pid_file)), NEVER, pause=0.01)
 
 
 @pytest.mark.parametrize("signal", ["SIGINT", "SIGTERM"])

@@ -10,11 +10,12 @@ from dataclasses import replace
 
 import pytest
 
+from dev.waiting import eventually
 from etcd_component.model.login import AUTHORITY
 from etcd_component.ssh import client, launcher, sharing
 from tests.integration.ssh.openssh import configure, folder, login, public, server, step
 from tests.ports import closed_port
-from tests.waiting import NEVER, until
+from tests.waiting import NEVER
 
 __all__ = ["configure", "folder", "login", "server"]
 
@@ -263,9 +264,9 @@ def test_a_shared_connection_ends_unless_it_is_kept_open(configure, login, monke
     kept = sharing.log_in(login, NEVER, NEVER)
     with sharing.kept_open(kept):
         idle = sharing.log_in(replace(login, host="other"), NEVER, NEVER)
-        until(lambda: not idle.exists())
+        eventually("the idle connection is closed", lambda: not idle.exists(), NEVER, pause=0.01)
         assert kept.exists()
-    until(lambda: not kept.exists())
+    eventually("the kept connection is closed", lambda: not kept.exists(), NEVER, pause=0.01)
 
 
 def test_a_login_is_read_back_from_the_arguments(login):

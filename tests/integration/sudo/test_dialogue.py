@@ -10,12 +10,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from dev.waiting import eventually
 from etcd_component.manual import topics
 from etcd_component.ssh import launcher, launcher_log, sharing
 from etcd_component.ssh.sudo_password import ASKPASS, RUN
 from tests.integration.sudo.fake_site import RIGHT, WRONG, login, site, step
 from tests.terminal import converse
-from tests.waiting import has_ended, until, written_pid
+from tests.waiting import NEVER, has_ended, written_pid
 
 __all__ = ["site"]
 
@@ -170,7 +171,9 @@ def test_a_launcher_that_is_killed_at_the_prompt_costs_no_attempt(site):
         program = written_pid(site.folder / "pid")
         os.killpg(process.pid, signal.SIGKILL)
     os.kill(program, signal.SIGKILL)
-    until(lambda: has_ended(written_pid(site.folder / "pids")))
+    eventually(
+        "the process ends", lambda: has_ended(written_pid(site.folder / "pids")), NEVER, pause=0.01
+    )
     assert (site.lines("answered"), (site.folder / "ran").exists()) == ([], False)
 
 
@@ -178,7 +181,7 @@ def test_a_launcher_that_is_killed_in_its_attempt_ends_the_attempts(site):
     site.edit_launcher("-lt 400", "-lt 3")
     (site.folder / "node.frozen").touch()
     with started() as process:
-        until(lambda: site.lines("answered"))
+        eventually("the prompt is answered", lambda: site.lines("answered"), NEVER, pause=0.01)
         os.killpg(process.pid, signal.SIGKILL)
     assert problem(step("other")).startswith("sudo on node has neither accepted nor refused")
 

@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 
 from dev.authority import Authority
+from dev.waiting import eventually
 from etcd_component.etcd_api import connection as module
 from etcd_component.etcd_api.connection import Connection, dial
 from etcd_component.etcd_api.errors import (
@@ -35,7 +36,7 @@ from etcd_component.etcd_api.errors import (
 from etcd_component.shared.pki import certificates
 from tests.ports import closed_port
 from tests.unit.agent.https_server import ERROR, HANG_UP, OK, Server
-from tests.waiting import NEVER, until
+from tests.waiting import NEVER
 
 # ---- the connection
 
@@ -161,7 +162,7 @@ def test_a_request_is_not_repeated_after_a_timeout(server: Server, member: Conne
         member.call("x", {}, seconds=0.3)
     assert time.monotonic() - begun > 0.2
     assert line.gettimeout() <= 0.3
-    until(lambda: len(server.requests) > 1)
+    eventually("a second request", lambda: len(server.requests) > 1, NEVER, pause=0.01)
     server.silent = False
     assert member.call("x", {}) == {}
     assert (server.connections, len(server.requests)) == (2, 3)

@@ -23,6 +23,7 @@ import pytest
 from cryptography import x509
 
 from dev.authority import Authority
+from dev.waiting import eventually
 from etcd_component.agent.system import download
 from etcd_component.agent.system.download import FLOOR, DownloadWatch, fetch
 from etcd_component.agent.system.waits import Waits
@@ -435,8 +436,8 @@ def test_download_progress_is_printed(
     def slowly(answer: Handler) -> None:
         answer.head(Content_Length=str(len(CONTENT)))
         answer.send(CONTENT[: len(CONTENT) // 2])
-        while mock.call("fetched 0.5 of 1.0 MB") not in say.mock_calls and not answer.wait(0.02):
-            pass
+        half = mock.call("fetched 0.5 of 1.0 MB")
+        eventually("a report", lambda: half in say.mock_calls or answer.wait(0), NEVER, pause=0.02)
         answer.send(CONTENT[len(CONTENT) // 2 :])
 
     server.answer = slowly

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from dev.waiting import eventually
 from etcd_component.resources.engine import run
 from etcd_component.resources.engine.open_connections import OpenConnections
 from etcd_component.ssh import sharing
@@ -16,7 +17,7 @@ from etcd_component.ssh.errors import NoLoginError
 from etcd_component.state.last_update import parse
 from tests.unit.helpers.program.recording import cluster, record
 from tests.unit.helpers.state.transports import updated, with_openssh
-from tests.waiting import NEVER, until
+from tests.waiting import NEVER
 
 MODEL = with_openssh(cluster(2))
 FIRST, SECOND = (each.node.login for each in MODEL.instances)
@@ -75,7 +76,7 @@ def test_a_failed_login_fails_no_step_and_is_made_up_for(master, monkeypatch):
     loop = asyncio.new_event_loop()
     loop.run_until_complete(program())
     master.accept()[0].close()
-    until(lambda: not attempts[1].is_alive())
+    eventually("the attempt ends", lambda: not attempts[1].is_alive(), NEVER, pause=0.01)
     loop.close()
 
 
