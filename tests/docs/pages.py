@@ -7,13 +7,15 @@ import functools
 import re
 from pathlib import Path
 
+from tests.unit.helpers.source_code import parsed, walk
+
 ROOT = Path(__file__).parents[2]
 PAGES = sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")])
 
 
 def strings(source: str) -> list[str]:
     """The constants in source code, without its docstrings."""
-    nodes = list(ast.walk(ast.parse(source)))
+    nodes = walk(parsed(source))
     docstrings = {node.value for node in nodes if isinstance(node, ast.Expr)}
     return [str(n.value) for n in nodes if isinstance(n, ast.Constant) and n not in docstrings]
 

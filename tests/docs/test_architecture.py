@@ -1,6 +1,5 @@
 """The resources, folders and modules on the architecture page are those of the code."""
 
-import ast
 import dataclasses
 import re
 from typing import get_args
@@ -14,7 +13,7 @@ from etcd_component.shared.machine.node_services import SERVICES
 from etcd_component.shared.protocol.result import Result
 from tests.docs.pages import ROOT
 from tests.unit.helpers.program import recording
-from tests.unit.helpers.source_code import PACKAGE
+from tests.unit.helpers.source_code import PACKAGE, parsed
 from tests.unit.helpers.state.states import after
 
 PAGE = (ROOT / "docs/contributing/architecture.md").read_text()
@@ -72,7 +71,7 @@ def test_each_function_on_its_way_is_in_the_named_file():
     assert len(STOPS) > 10
     for function, file in STOPS:
         (name,), (path,) = quoted(function), quoted(file)
-        node = ast.parse((PACKAGE / path).read_text())
+        node = parsed((PACKAGE / path).read_text())
         for part in name.split("."):
             node = {getattr(each, "name", ""): each for each in node.body}.get(part)
             assert node, f"{path} has no {name}"

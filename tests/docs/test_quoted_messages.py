@@ -14,6 +14,7 @@ import pytest
 
 from etcd_component.cli.arguments import COMMANDS
 from tests.docs.pages import PAGES, ROOT
+from tests.unit.helpers.source_code import parsed, walk
 
 LISTS = tomllib.loads(Path(__file__).with_name("foreign_quotes.toml").read_text())
 FOREIGN = {quote for quotes in LISTS["quotes"].values() for quote in quotes}
@@ -44,7 +45,7 @@ def quotes(page: str) -> list[str]:
 
 def strings(source: str) -> list[str]:
     """Return the string literals. A comment or a docstring may outlive its message."""
-    nodes = [*ast.walk(ast.parse(source))]
+    nodes = walk(parsed(source))
     docstrings = {node.value for node in nodes if isinstance(node, ast.Expr)}
     values = (n.value for n in nodes if isinstance(n, ast.Constant) and n not in docstrings)
     return [value for value in values if isinstance(value, str)]

@@ -179,5 +179,6 @@ def test_dev_has_one_driver_of_pulumi_and_one_recorder_of_writes():
 def test_nothing_imports_from_a_test_file():
     """Helpers that tests share belong in a module that is named for their subject."""
     files = [file for part in ("tests", "dev") for file in (PACKAGE.parent / part).rglob("*.py")]
-    found = [(file, name) for file in files for name in imports(file)]
+    naming = [file for file in files if re.search(r"\btest_(?<!def test_)", file.read_text())]
+    found = [(file, name) for file in naming for name in imports(file)]
     assert not [(file, name) for file, name in found if re.search(r"\btest_", name)]

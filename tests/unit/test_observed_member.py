@@ -12,6 +12,7 @@ from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.verdict import Refuse
 from etcd_component.shared.protocol.space import decode_member, encode_member
 from etcd_component.shared.space import defrag
+from tests.unit.helpers.source_code import parsed, walk
 
 PACKAGE = Path(etcd_component.__file__).parent
 ONE, TWO, THREE = (ObservedMember.of(Member(n, f"etcd-{n}", ("p",), ("c",))) for n in (1, 2, 3))
@@ -27,7 +28,7 @@ def nodes_of_files_with(*words):
         text = path.read_text()
         if any(word in text for word in words):
             name = str(path.relative_to(PACKAGE))
-            yield from ((name, node) for node in ast.walk(ast.parse(text)))
+            yield from ((name, node) for node in walk(parsed(text)))
 
 
 def test_one_class_holds_the_health_of_a_member():

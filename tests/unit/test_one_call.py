@@ -7,7 +7,7 @@ import pytest
 from etcd_component.agent.commands import COMMANDS
 from etcd_component.agent.runtime.parsing import parse
 from etcd_component.remote_agent.call_table import CALLS
-from tests.unit.helpers.source_code import PACKAGE, imports, sources
+from tests.unit.helpers.source_code import PACKAGE, imports, sources, walk
 
 THE_WAY = "remote_agent/calls.py"
 RELAY = "status/collect/relay.py"
@@ -30,7 +30,7 @@ def users(module, *names):
 
     def used(path, tree):
         yield from imports(PACKAGE / path)
-        for node in ast.walk(tree):
+        for node in walk(tree):
             if isinstance(node, ast.Attribute) and node.attr in names:
                 yield f".{ast.unparse(node)}"
 
@@ -64,7 +64,7 @@ def test_no_caller_names_the_instance_by_hand():
     callers = users("calls", "Agent")
     assert "cli/commands/defrag.py" in callers
     for path in callers:
-        words = {n.value for n in ast.walk(sources()[path]) if isinstance(n, ast.Constant)}
+        words = {n.value for n in walk(sources()[path]) if isinstance(n, ast.Constant)}
         assert not words & {"--cluster", "--name", "--instance", "--owner"}, path
 
 

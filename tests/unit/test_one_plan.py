@@ -8,7 +8,7 @@ import pytest
 
 from etcd_component.plan import build
 from tests.unit.helpers.program.recording import cluster, record, recorded
-from tests.unit.helpers.source_code import PACKAGE, faults, imports, sources
+from tests.unit.helpers.source_code import PACKAGE, faults, imports, sources, walk
 from tests.unit.helpers.state.exported import state_after
 
 NO_STEPS = {
@@ -42,7 +42,7 @@ def steps():
 
 
 def uses_of_records(tree):
-    for node in ast.walk(tree):
+    for node in walk(tree):
         if isinstance(node, ast.Attribute) and node.attr.lstrip("_") == "previous":
             yield node, "reads a record"
         elif isinstance(node, ast.ImportFrom | ast.Import):
@@ -58,7 +58,7 @@ def questions_about_restore_or_destroy(tree):
         ast.Compare | ast.Set: r"Operation\.(DESTROY|RESTORE)\b",
         ast.Attribute: r"(previous|record)\S*\.restor(ed|ing)$",
     }
-    for node in ast.walk(tree):
+    for node in walk(tree):
         for kind, pattern in patterns.items():
             if isinstance(node, kind) and re.search(pattern, ast.unparse(node)):
                 yield node, "use `plan.restore` or `plan.unfinished_destroy`"

@@ -9,7 +9,7 @@ from etcd_component.model import resource_types
 from etcd_component.state import steps
 from etcd_component.state.decoding.stack import stack_record
 from etcd_component.state.last_update import parse
-from tests.unit.helpers.source_code import PACKAGE, called, imports, sources
+from tests.unit.helpers.source_code import PACKAGE, called, imports, sources, walk
 
 OTHER_CONNECTIONS = {
     "etcd_api/connection.py": ["address"],
@@ -33,7 +33,7 @@ def with_text(pattern):
     return {
         path
         for path, tree in program().items()
-        for node in ast.walk(tree)
+        for node in walk(tree)
         if isinstance(node, ast.Constant) and re.fullmatch(pattern, str(node.value))
     }
 
@@ -77,7 +77,7 @@ def test_one_module_dials_ssh_ports():
     targets = {
         path: found
         for path, tree in program().items()
-        if (found := [ast.unparse(n.args[0]) for n in ast.walk(tree) if called(n) in opening])
+        if (found := [ast.unparse(n.args[0]) for n in walk(tree) if called(n) in opening])
     }
     assert targets.pop("ssh/dial.py")
     assert targets == OTHER_CONNECTIONS

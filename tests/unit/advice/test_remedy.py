@@ -9,7 +9,7 @@ from etcd_component.advice.remedy import DEFRAG, UP, Action, Edit, Remedy, by_ha
 from etcd_component.advice.text import Text, capitalised, in_argument_terms
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.status.results import Finding
-from tests.unit.helpers.source_code import called, faults, sources
+from tests.unit.helpers.source_code import called, faults, sources, walk
 
 REPAIR = Remedy("set {repair}", repair=Edit("etcd_repair", 2, "etcd-1"), up=UP)
 CHOOSE = by_hand(Action.DECIDE, Text("choose its {host}"))
@@ -57,7 +57,7 @@ def test_a_remedy_with_more_words_is_a_remedy():
 
 def other_forms(tree):
     """Steps outside a remedy, and remedies that are only prose."""
-    for node in ast.walk(tree):
+    for node in walk(tree):
         if called(node) == "Remedy" and not node.keywords and ast.unparse(node) != "Remedy('')":
             yield node, "this remedy has no step; use by_hand"
         for keyword in node.keywords if called(node) == "Text" else ():

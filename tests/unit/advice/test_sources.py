@@ -10,7 +10,7 @@ from etcd_component.advice.terms import Terms, argument_name
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import KEYS
 from tests.unit.advice.flow import Flow
-from tests.unit.helpers.source_code import PACKAGE, called, faults, sources
+from tests.unit.helpers.source_code import PACKAGE, called, faults, sources, walk
 
 DECLARED = {*PARAMETERS, *KEYS}
 ONLY_INVENTORIES = (
@@ -69,7 +69,7 @@ def is_term(name, written):
 
 
 def wrong_templates(tree):
-    for node in ast.walk(tree):
+    for node in walk(tree):
         arguments = node.args[called(node) == "Coded" :] if called(node) else ()
         first = arguments[0] if arguments else None
         template = first.value if isinstance(first, ast.Constant) else None

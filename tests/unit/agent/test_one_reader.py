@@ -5,7 +5,7 @@ import ast
 import pytest
 
 from etcd_component.shared.machine import paths
-from tests.unit.helpers.source_code import PACKAGE
+from tests.unit.helpers.source_code import PACKAGE, parsed, walk
 
 AGENT = PACKAGE / "agent"
 NO_MARKERS = {
@@ -25,15 +25,15 @@ PROBES = {"exists", "is_file", "stat", "read_text", "read_bytes", "has_content",
 
 def uses(source):
     """Where a source takes the path of a marker for more than to name it in a message."""
-    tree, named = ast.parse(source), set()
-    for node in ast.walk(tree):
+    tree, named = parsed(source), set()
+    for node in walk(tree):
         if isinstance(node, ast.FormattedValue):
             named.add(node.value)
         elif isinstance(node, ast.Call) and ast.unparse(node.func) in {"str", "Text"}:
             named.update(node.args, (keyword.value for keyword in node.keywords))
     return [
         f"{node.lineno}: {ast.unparse(node)}"
-        for node in ast.walk(tree)
+        for node in walk(tree)
         if isinstance(node, ast.Attribute) and node.attr in MARKERS and node not in named
         if is_paths(node.value)
     ]
@@ -82,8 +82,8 @@ def test_the_reader_reads_every_marker():
 def test_no_writer_probes_a_marker_except_to_copy_it():
     probing = {
         function.name
-        for function in ast.parse((AGENT / "runtime/markers.py").read_text()).body
-        for node in ast.walk(function)
+        for function in parsed((AGENT / "runtime/markers.py").read_text()).body
+        for node in walk(function)
         if isinstance(node, ast.Attribute) and node.attr in PROBES
     }
     assert probing == {"begin_takeover"}

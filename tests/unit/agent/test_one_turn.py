@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from etcd_component import agent
+from tests.unit.helpers.source_code import parsed, walk
 
 ROOT = Path(agent.__file__).parent
 STOPS = re.compile(
@@ -33,13 +34,16 @@ EXEMPT = {
 """Functions by their reason. A name that ends with a dot stands for all that begin with it."""
 NAMES = " ".join(EXEMPT.values()).split()
 
-FUNCTIONS = {
-    ".".join((*path.relative_to(ROOT).with_suffix("").parts, node.name)): node
-    for path in ROOT.rglob("*.py")
-    if path.parent.name != "decide"
-    for node in ast.walk(ast.parse(path.read_text()))
-    if isinstance(node, ast.FunctionDef)
-}
+
+@functools.cache
+def functions():
+    return {
+        ".".join((*path.relative_to(ROOT).with_suffix("").parts, node.name)): node
+        for path in ROOT.rglob("*.py")
+        if path.parent.name != "decide"
+        for node in walk(parsed(path.read_text()))
+        if isinstance(node, ast.FunctionDef)
+    }
 
 
 def calls(node, *, in_turn=False):
@@ -52,11 +56,13 @@ def calls(node, *, in_turn=False):
         yield from calls(child, in_turn=in_turn)
 
 
-CALLS = [
-    (name, ast.unparse(call.func), call, in_turn)
-    for name, node in FUNCTIONS.items()
-    for call, in_turn in calls(node)
-]
+@functools.cache
+def all_calls():
+    return [
+        (name, ast.unparse(call.func), call, in_turn)
+        for name, node in functions().items()
+        for call, in_turn in calls(node)
+    ]
 
 
 @functools.cache
@@ -67,7 +73,7 @@ def callers(function):
     spellings |= {name} if re.match("[a-z]+_", name) else set()
     return [
         (caller, in_turn)
-        for caller, called, _, in_turn in CALLS
+        for caller, called, _, in_turn in all_calls()
         if called in spellings
         or (caller.startswith(f"{module}.") and called in {name, f"self.{name}"})
     ]
@@ -86,7 +92,7 @@ def open_ways(exempt):
 
     stoppers = {
         name
-        for name, _, call, in_turn in CALLS
+        for name, _, call, in_turn in all_calls()
         for each in call.args
         if isinstance(each, ast.Constant) and STOPS.fullmatch(str(each.value)) and not in_turn
     }
@@ -124,6 +130,6 @@ def test_each_exemption_is_needed():
     ],
 )
 def test_the_turn_is_taken_before_the_look_and_confirmed_before_the_stop(function, steps):
-    remaining = (called for caller, called, _, _ in CALLS if caller == function)
+    remaining = (called for caller, called, _, _ in all_calls() if caller == function)
     for step in steps.split():
         assert any(called.endswith(step) for called in remaining), step

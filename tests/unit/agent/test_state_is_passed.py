@@ -3,7 +3,7 @@
 import ast
 
 from etcd_component.agent.commands import COMMANDS
-from tests.unit.helpers.source_code import PACKAGE
+from tests.unit.helpers.source_code import PACKAGE, parsed
 
 AGENT = PACKAGE / "agent"
 READ = "node_state.read"
@@ -72,6 +72,6 @@ def test_the_state_is_read_only_at_the_start_or_after_an_action_or_a_wait():
         f"{'.'.join(file.relative_to(AGENT).with_suffix('').parts)}:{name}"
         for file in AGENT.rglob("*.py")
         if "node_state" in (source := file.read_text())
-        for name in readers(ast.parse(source).body)
+        for name in readers(parsed(source).body)
     }
     assert found - ENTRIES == {*FIRST_READS, *READS_AFTER}, "take `state: NodeState` as an argument"

@@ -18,6 +18,7 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.shared.diagnosis.network_causes import CUT_OFF
 from etcd_component.status.analysis import analyze
 from etcd_component.status.results import Finding
+from tests.unit.helpers.source_code import parsed, walk
 from tests.unit.status.observations import members, plain_certificates
 
 __all__ = ["plain_certificates"]
@@ -77,7 +78,7 @@ def test_each_update_that_a_message_advises_becomes_a_valid_command():
     for file in Path(main.__file__).parents[1].rglob("*.py"):
         # That file has the input of a step, which must not change.
         if file.name != "release_0_1.py" and "pulumi" in (source := file.read_text()):
-            nodes = [*ast.walk(ast.parse(source))]
+            nodes = walk(parsed(source))
             docstrings = {each.value for each in nodes if isinstance(each, ast.Expr)}
             texts |= {str(e.value) for e in {*nodes} - docstrings if isinstance(e, ast.Constant)}
     advice = [each for each in texts if re.search(r"(?s).pulumi (up|preview)\b", each)]

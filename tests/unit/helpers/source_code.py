@@ -20,10 +20,22 @@ FLOOR = {name: number for number, layer in enumerate(LAYERS) for name in layer}
 
 
 @functools.cache
+def parsed(source):
+    """Return the syntax tree of a text. All tests share it, so none may change it."""
+    return ast.parse(source)
+
+
+@functools.cache
+def walk(tree):
+    """Return what `ast.walk` yields. Walking a tree takes about as long as parsing it."""
+    return tuple(ast.walk(tree))
+
+
+@functools.cache
 def imports(file: Path) -> tuple[str, ...]:
     """The modules that a file imports, with their whole names."""
     names: list[str] = []
-    for node in ast.walk(ast.parse(file.read_text())):
+    for node in walk(parsed(file.read_text())):
         if isinstance(node, ast.Import):
             names += (alias.name for alias in node.names)
         elif isinstance(node, ast.ImportFrom) and node.module:
@@ -35,7 +47,7 @@ def imports(file: Path) -> tuple[str, ...]:
 def sources():
     """The syntax tree of each module, by its path in the package."""
     paths = sorted(PACKAGE.rglob("*.py"))
-    return {path.relative_to(PACKAGE).as_posix(): ast.parse(path.read_text()) for path in paths}
+    return {path.relative_to(PACKAGE).as_posix(): parsed(path.read_text()) for path in paths}
 
 
 def faults(find, paths):

@@ -22,7 +22,7 @@ from etcd_component.plan.problem import Problem
 from etcd_component.resources.review import phases
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster
-from tests.unit.helpers.source_code import called, sources
+from tests.unit.helpers.source_code import called, sources, walk
 
 PROBLEM, LIST = f"{Problem.__module__}.Problem", f"{checked.__module__}.CHECKS"
 NOT_LISTED = {
@@ -60,7 +60,7 @@ def definitions(trees):
         module = f"etcd_component/{path[:-3]}".removesuffix("/__init__").replace("/", ".")
         names = {
             each.asname or each.name: f"{node.module}.{each.name}"
-            for node in ast.walk(tree)
+            for node in walk(tree)
             if isinstance(node, ast.ImportFrom)
             for each in node.names
         }
@@ -74,13 +74,13 @@ def definitions(trees):
 
 def references(node, names):
     """Yield the full names that the code refers to. A local variable hides a name of the module."""
-    local = {each.arg for each in ast.walk(node) if isinstance(each, ast.arg)} | {
+    local = {each.arg for each in walk(node) if isinstance(each, ast.arg)} | {
         each.id
-        for each in ast.walk(node)
+        for each in walk(node)
         if isinstance(each, ast.Name) and isinstance(each.ctx, ast.Store)
     }
     names = {name: full for name, full in names.items() if name not in local}
-    for each in ast.walk(node):
+    for each in walk(node):
         match each:
             case ast.Attribute(ast.Name(name), attribute) if name in names:
                 yield f"{names[name]}.{attribute}"
@@ -110,7 +110,7 @@ def unlisted(trees):
         short(name)
         for name, (node, names) in defined.items()
         if name not in reached
-        for each in ast.walk(node)
+        for each in walk(node)
         if (part := getattr(each, "func", None) or getattr(each, "returns", None))
         if PROBLEM in references(part, names)
     }
@@ -161,7 +161,7 @@ def test_no_check_drops_the_problems_of_another():
     dropping = {
         short(name)
         for name in checks
-        for each in ast.walk(defined[name][0])
+        for each in walk(defined[name][0])
         if isinstance(each, ast.Expr) and isinstance(each.value, ast.Call)
         if {PROBLEM, *checks} & {*references(each.value.func, defined[name][1])}
     }
@@ -188,7 +188,7 @@ def test_no_check_reads_an_observation_that_is_made_after_its_stage():
         early = {
             (short(name), each.attr)
             for name in reachable(defined, references(entries, names))
-            for each in ast.walk(defined[name][0])
+            for each in walk(defined[name][0])
             if isinstance(each, ast.Attribute) and each.attr in later
             if getattr(each.value, "attr", None) == "observed"
         }
@@ -202,7 +202,7 @@ def test_no_other_code_refuses_an_update_with_a_configuration_error():
         short(name)
         for name, (node, _) in definitions(trees).items()
         if name != PROBLEM
-        if {"InvalidInventory", "ConfigurationError"} & {*map(called, ast.walk(node))}
+        if {"InvalidInventory", "ConfigurationError"} & {*map(called, walk(node))}
     }
     assert found == {*MAY_RAISE}, "yield a Problem from a listed check instead"
 
@@ -233,7 +233,7 @@ def test_a_review_runs_every_stage(monkeypatch):
     assert stages == [*CheckStage][: len(stages)]
     later = {
         ast.unparse(argument)
-        for node in ast.walk(sources()["resources/review/phases.py"])
+        for node in walk(sources()["resources/review/phases.py"])
         if called(node) in {"checked", "_check"}
         for argument in node.args
     }

@@ -4,13 +4,13 @@ import ast
 
 import pytest
 
-from tests.unit.helpers.source_code import called, sources
+from tests.unit.helpers.source_code import called, sources, walk
 
 
 def declared_as_coded(trees):
     """Return the functions and fields whose annotation promises a `Coded` text."""
     found = set()
-    for node in (node for tree in trees for node in ast.walk(tree)):
+    for node in (node for tree in trees for node in walk(tree)):
         match node:
             case ast.FunctionDef(name, returns=kind) | ast.AnnAssign(ast.Name(name), kind):
                 if kind and "Coded" in ast.unparse(kind):
@@ -36,7 +36,7 @@ def is_coded(node, function, declared):
 
 def bindings(name, function):
     """Yield the values of a variable. The annotation of an argument counts as a call of it."""
-    for node in ast.walk(function):
+    for node in walk(function):
         match node:
             case ast.Assign([ast.Name(own)], value) | ast.NamedExpr(ast.Name(own), value):
                 if own == name:
@@ -51,9 +51,9 @@ def without_code(trees):
     return [
         f"{path}:{node.lineno}"
         for path, tree in trees.items()
-        for function in ast.walk(tree)
+        for function in walk(tree)
         if isinstance(function, ast.FunctionDef)
-        for node in ast.walk(function)
+        for node in walk(function)
         if called(node) == "Problem" and not is_coded(node.args[1], function, declared)
     ]
 

@@ -20,6 +20,7 @@ from etcd_component.agent.system import privileges, process, service_account, sy
 from etcd_component.shared.io import files
 from etcd_component.shared.machine import paths
 from tests.unit.agent.fake_machine import Machine, machine
+from tests.unit.helpers.source_code import parsed, walk
 
 __all__ = ["machine"]
 
@@ -264,9 +265,9 @@ EXCUSED = {
 def unflushed(source: str) -> dict[str, str]:
     """The functions that change the file system after their last flush, with such a call."""
     found = {}
-    for function in ast.walk(ast.parse(source)):
+    for function in walk(parsed(source)):
         if isinstance(function, ast.FunctionDef):
-            calls = [node for node in ast.walk(function) if isinstance(node, ast.Call)]
+            calls = [node for node in walk(function) if isinstance(node, ast.Call)]
             for call in sorted(calls, key=lambda call: call.lineno):
                 text = ast.unparse(call)
                 if FLUSH.search(text):

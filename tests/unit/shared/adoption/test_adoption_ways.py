@@ -16,7 +16,7 @@ from etcd_component.shared.adoption import (
 )
 from etcd_component.shared.adoption.adoption_ways import MOVE
 from tests.advised_ways import pattern_of
-from tests.unit.helpers.source_code import PACKAGE, called
+from tests.unit.helpers.source_code import PACKAGE, called, parsed, walk
 
 WAYS = [
     way
@@ -31,7 +31,7 @@ _EDIT = re.compile(r"\{etcd_|\{host\}|\{leave\}|\{enough\}|\bEdit\(|\{add\}|\bei
 
 def fixes(source):
     """The expressions that may be the fix of a finding."""
-    for node in ast.walk(ast.parse(source)):
+    for node in walk(parsed(source)):
         match node:
             case (
                 ast.Call(func=ast.Name("MachineFinding"), args=[_, fix])
@@ -48,7 +48,7 @@ def unfollowed(source):
 
 
 def test_every_way_is_followed_on_nodes():
-    tree = ast.parse((PACKAGE.parent / "tests/node/test_adoption_ways.py").read_text())
+    tree = parsed((PACKAGE.parent / "tests/node/test_adoption_ways.py").read_text())
     tests = (each for each in tree.body if getattr(each, "name", "").startswith("test_"))
     marks = (mark for test in tests for mark in test.decorator_list if called(mark) == "follows")
     assert {way.attr for mark in marks for way in mark.args} == {way.__name__ for way in WAYS}

@@ -12,7 +12,7 @@ from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation
 from etcd_component.status.findings.finders import FINDERS, FinderStage
 from etcd_component.status.findings.operations.unfinished import UNFINISHED
 from etcd_component.status.results import Finding, RemedyKind
-from tests.unit.helpers.source_code import PACKAGE, called, imports, sources
+from tests.unit.helpers.source_code import PACKAGE, called, imports, sources, walk
 
 
 def trees(*folders):
@@ -33,7 +33,7 @@ def used_names(trees):
     return {
         getattr(node, "id", None) or node.attr
         for tree in trees
-        for node in ast.walk(tree)
+        for node in walk(tree)
         if isinstance(node, (ast.Name, ast.Attribute)) and isinstance(node.ctx, ast.Load)
     }
 
@@ -56,7 +56,7 @@ def test_a_stage_is_run_and_its_functions_have_the_same_parameters(stage):
     run = {
         ast.unparse(argument)
         for tree in trees("status/").values()
-        for node in ast.walk(tree)
+        for node in walk(tree)
         if called(node) in {"find", "_find"}
         for argument in node.args
     }
@@ -76,7 +76,7 @@ def test_no_finding_is_made_outside_the_folder_of_findings():
     makers = {
         path
         for path, tree in users_of_findings().items()
-        if any(called(node) in {"Finding", "repairable", "rejoinable"} for node in ast.walk(tree))
+        if any(called(node) in {"Finding", "repairable", "rejoinable"} for node in walk(tree))
     }
     assert makers
     assert makers <= {*trees("status/findings/")}
@@ -84,7 +84,7 @@ def test_no_finding_is_made_outside_the_folder_of_findings():
 
 def test_every_type_is_a_constant_with_its_own_key_and_is_used():
     found = trees("status/", "shared/diagnosis/").values()
-    calls = [node for tree in found for node in ast.walk(tree) if called(node) == "FindingType"]
+    calls = [node for tree in found for node in walk(tree) if called(node) == "FindingType"]
     keys = [call.args[0].value for call in calls if isinstance(call.args[0], ast.Constant)]
     assert sorted(keys) == sorted({each.key for each in declared_types()})
     constants = {
@@ -122,8 +122,8 @@ def test_only_the_json_output_reads_the_key_of_a_finding():
     readers = {
         node.name
         for tree in users_of_findings().values()
-        for node in ast.walk(tree)
+        for node in walk(tree)
         if isinstance(node, ast.FunctionDef)
-        and any(isinstance(each, ast.Attribute) and each.attr == "key" for each in ast.walk(node))
+        and any(isinstance(each, ast.Attribute) and each.attr == "key" for each in walk(node))
     }
     assert readers == {"_finding_json", "_member_json"}

@@ -22,7 +22,7 @@ from etcd_component.status.analysis import analyze
 from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.output import formats
 from etcd_component.status.triage import fix
-from tests.unit.helpers.source_code import PACKAGE
+from tests.unit.helpers.source_code import PACKAGE, parsed, walk
 from tests.unit.status.observations import (
     NO_LEADER,
     NOW,
@@ -320,7 +320,7 @@ def test_every_problem_in_the_source_has_a_remedy():
         (path.name, ast.unparse(call.args[0]))
         for path in (PACKAGE / "status").rglob("*.py")
         if "status.results import" in path.read_text()
-        for call in ast.walk(ast.parse(path.read_text()))
+        for call in walk(parsed(path.read_text()))
         if isinstance(call, ast.Call) and getattr(call.func, "id", "") == "Finding"
         if len(call.args) < 3
         and {"note", "remedy", "alternative"}.isdisjoint(each.arg for each in call.keywords)
