@@ -20,6 +20,7 @@ from pathlib import Path
 
 from dev.clients.patroni_layouts import DIRECTORY, LAYOUTS, Layout
 from dev.lab import Lab
+from dev.lab.errors import LabError
 from dev.lab.postgres import older_patroni
 from dev.nodes.inspection import shell
 from dev.waiting import eventually
@@ -345,6 +346,14 @@ class Pair:
     def wait_for_vip_on(self, name: str) -> None:
         """Wait until only this node has the virtual IP."""
         self.eventually(f"the address on {name}", lambda: self.nodes_with_vip() == [name])
+
+    def sql_on(self, number: int, statement: str) -> str:
+        """Run a statement on a server; return the output with errors, or nothing if it is down."""
+        psql = "timeout 30 /usr/lib/postgresql/15/bin/psql -U postgres -qAt 2>&1"
+        try:
+            return shell(self.lab, number, psql, stdin=statement, check=False)
+        except LabError:
+            return ""
 
     def sql(self, statement: str) -> str:
         """Run a statement on the leader, through the virtual IP; return the output."""

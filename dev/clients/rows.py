@@ -9,51 +9,59 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
 from dev.clients.patroni import Pair
-from dev.lab.errors import LabError
-from dev.nodes.inspection import shell
+
+
+class Rows:
+    """Inserts on both servers each second, from construction to `stop`."""
+
+    def __init__(self, pair: Pair) -> None:
+        """The pair must have a primary."""
+        self._pair = pair
+        self.committed: dict[str, str] = {}
+        """The server that has committed each row."""
+        self._stopped = threading.Event()
+        self._on_primary("create table if not exists written (id text)")
+        self._insert()
+        assert self.committed, "the primary takes no row"
+        self._pool = ThreadPoolExecutor(1)
+        self._writer = self._pool.submit(self._write)
+
+    def lost(self) -> set[str]:
+        """Return the committed rows that the primary lacks, as it does after two primaries."""
+        expected = set(self.committed)
+        return expected.difference(self._on_primary("select id from written").split())
+
+    def stop(self) -> None:
+        """Stop writing. Raises the error that has ended the writer early, if any."""
+        self._stopped.set()
+        self._pool.shutdown()
+        self._writer.result()
+
+    def _on_primary(self, statement: str) -> str:
+        leader = self._pair.leader
+        assert leader, self._pair.journals()
+        return self._pair.sql_on(self._pair.lab.naming.number(leader), statement)
+
+    def _insert(self) -> None:
+        for number in self._pair.numbers:
+            row = uuid.uuid4().hex
+            statement = f"insert into written values ('{row}') returning id"  # noqa: S608
+            # A commit that no synchronous standby has confirmed comes with a warning.
+            if self._pair.sql_on(number, statement) == row:
+                self.committed[row] = f"node{number}"
+
+    def _write(self) -> None:
+        while not self._stopped.wait(1):
+            self._insert()
 
 
 @contextmanager
 def writing_rows(pair: Pair) -> Iterator[dict[str, str]]:
-    """Insert on both servers each second. Yields the server that has committed each row.
-
-    At the end the primary must have all these rows, which it cannot if there were two primaries.
-    """
-    rows: dict[str, str] = {}
-    stopped = threading.Event()
-
-    def sql(number: int, statement: str) -> str:
-        # A commit that no synchronous standby has confirmed comes with a warning.
-        psql = "timeout 30 psql -U postgres -qAt 2>&1"
-        try:
-            return shell(pair.lab, number, psql, stdin=statement, check=False)
-        except LabError:
-            return ""  # The server is down.
-
-    def on_primary(statement: str) -> str:
-        leader = pair.leader
-        assert leader, pair.journals()
-        return sql(pair.lab.naming.number(leader), statement)
-
-    def insert() -> None:
-        for number in pair.numbers:
-            row = uuid.uuid4().hex
-            if sql(number, f"insert into written values ('{row}') returning id") == row:  # noqa: S608
-                rows[row] = f"node{number}"
-
-    def write() -> None:
-        while not stopped.wait(1):
-            insert()
-
-    on_primary("create table if not exists written (id text)")
-    insert()
-    assert rows, "the primary takes no row"
-    with ThreadPoolExecutor(1) as pool:
-        writer = pool.submit(write)
-        try:
-            yield rows
-        finally:
-            stopped.set()
-        writer.result()
-    lost = rows.keys() - on_primary("select id from written").split()
-    assert not lost, f"{len(lost)} of {len(rows)} rows are lost:\n{pair.journals()}"
+    """Yield `Rows.committed`. At the end, the primary must have all these rows."""
+    rows = Rows(pair)
+    try:
+        yield rows.committed
+    finally:
+        rows.stop()
+    lost = rows.lost()
+    assert not lost, f"{len(lost)} of {len(rows.committed)} rows are lost:\n{pair.journals()}"
