@@ -23,6 +23,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="walk", description=sys.modules["dev.walk"].__doc__)
     parser.add_argument("--minutes", type=float, default=10, help="for new steps (default: 10)")
     parser.add_argument("--seed", type=int, default=secrets.randbelow(10**6))
+    parser.add_argument("--patroni", action="store_true", help="with Patroni, OpenSSH and sudo")
     parser.add_argument("--replay", type=Path, metavar="FILE", help="a walk.json to repeat")
     parser.add_argument("--shrink", type=float, default=20, metavar="MINUTES", help="(default: 20)")
     parser.add_argument(
@@ -54,7 +55,13 @@ def _walk(lab: Lab, options: argparse.Namespace) -> int:
     else:
         say(f"seed {options.seed}")
         deadline = time.monotonic() + 60 * options.minutes
-        result = explore(lab, options.seed, lambda: time.monotonic() < deadline, everything=True)
+        result = explore(
+            lab,
+            options.seed,
+            lambda: time.monotonic() < deadline,
+            everything=True,
+            patroni=options.patroni,
+        )
     if result.violation is None:
         shutil.rmtree(result.directory)
         return 0

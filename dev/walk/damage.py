@@ -32,6 +32,8 @@ mv /root/older {_DATA}/member
 
 REPORTED = ("wiped", "emptied", "edited settings", "edited unit", "disabled unit", "deleted agent")
 """Kinds that `status` must report before they are repaired."""
+HARMLESS = ("edited unit", "deleted agent")
+"""Kinds that leave etcd running, and so excuse no change of PostgreSQL's primary."""
 
 
 def number_of(node: int) -> int:

@@ -15,7 +15,6 @@ from typing import Self
 from dev.driver.run import Run, command_line
 from dev.driver.stack import Stack
 from dev.lab import Lab
-from dev.walk.damage import number_of
 
 Revert = Callable[[], object]
 
@@ -25,9 +24,9 @@ class Fault:
     """One fault during one update."""
 
     kind: str
-    """A key of `KINDS`."""
+    """A key of `KINDS`, or of `dev.walk.postgres.acts.DURING`."""
     node: int | None
-    """Position of its machine, None for the leader's; without meaning for faults of Pulumi."""
+    """Position of its machine, None for the leader's; only those `OF_MACHINES` use it."""
     after: float
     """Seconds from the start of the update."""
     lasting: float
@@ -168,24 +167,17 @@ KINDS: Mapping[str, Callable[[Scene], Revert | None]] = {
 
 
 @contextmanager
-def happening(
-    fault: Fault | None, stack: Stack, run: Run, leader: Callable[[], int]
-) -> Iterator[None]:
-    """Cause a fault during this context, and revert it afterwards.
+def happening(fault: Fault, cause: Callable[[], Revert | None]) -> Iterator[None]:
+    """Call `cause` at the fault's time in this context, and revert it afterwards.
 
-    `leader` returns the lab's number of the leader's machine. Raises the error of a fault
-    that could not be caused or reverted.
+    Raises the error of a fault that could not be caused or reverted.
     """
-    if fault is None:
-        yield
-        return
     ended = threading.Event()
 
     def happen() -> None:
         if ended.wait(fault.after):
             return
-        number = leader() if fault.node is None else number_of(fault.node)
-        if revert := KINDS[fault.kind](Scene(stack, number, run)):
+        if revert := cause():
             ended.wait(fault.lasting)
             revert()
 

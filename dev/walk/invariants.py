@@ -17,9 +17,12 @@ from dev.walk import defragmentations
 from dev.walk.clients import Clients, Report
 from dev.walk.election import Election
 from dev.walk.model import GUEST, Cluster
+from dev.walk.postgres.on_call import OnCall
 from dev.walk.site import Site
 
 ADVICE = "advice leads to a healthy cluster"
+SAME_PRIMARY = "the primary changes only with an excuse"
+NO_ROW_LOST = "no row is lost"
 SETTLED = 60
 """Seconds in which a cluster must be healthy again after a fault has ended."""
 
@@ -159,6 +162,24 @@ def has_one_holder(election: Election) -> int:
     require("no lease lost without a fault", outcome.losses, [])
     require("contenders get answers", outcome.stuck, [])
     return outcome.terms
+
+
+def keeps_postgres(on_call: OnCall) -> int:
+    """After the advised steps, the primary is the same or excused, and has all rows.
+
+    Returns their number.
+    """
+    database = on_call.database
+    try:
+        on_call.finish()
+    except AssertionError as error:
+        raise Violation(ADVICE, str(error)) from error
+    finally:
+        # If PostgreSQL has not recovered, such a change is the cause to report.
+        database.history.end_step()
+        require(SAME_PRIMARY, database.history.unexcused, [])
+    require(NO_ROW_LOST, len(database.rows.lost()), 0)
+    return len(database.rows.committed)
 
 
 def is_scraped(site: Site, cluster: Cluster) -> None:

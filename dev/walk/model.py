@@ -6,13 +6,19 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Self
 
+from dev.clients.patroni_layouts import DEBIAN
+
 WRITER = "writer"
 """The client whose reads and writes are checked."""
 GUEST = "guest"
 """The client whose certificates are revoked."""
+PATRONI = "pg-main"
+"""The client of the database servers, if the walk has them."""
 
 MONITOR = -1
 """Position of the monitor's machine."""
+SERVERS = (11, 12)
+"""Positions of the database servers."""
 
 Variables = Mapping[str, Any]
 
@@ -39,8 +45,9 @@ class Host:
         return {"etcd_seq": seq} | {name: value for name, value in variables.items() if value}
 
 
-def initial_variables(version: str) -> dict[str, Any]:
-    """Settings of a new cluster, with the clients that every walk has."""
+def initial_variables(version: str, *, patroni: bool = False) -> dict[str, Any]:
+    """Settings of a new cluster, with the clients that every walk has, and perhaps Patroni."""
+    database = {"kind": "patroni", "prefix": "/pg/main/", "config": DEBIAN.argument}
     return {
         "etcd_cluster": "etcd",
         "etcd_version": version,
@@ -49,6 +56,7 @@ def initial_variables(version: str) -> dict[str, Any]:
         "etcd_clients": {
             WRITER: {"kind": "generic", "prefix": "/walk/"},
             GUEST: {"kind": "generic", "prefix": "/guest/"},
+            **({PATRONI: database} if patroni else {}),
         },
     }
 
@@ -102,6 +110,11 @@ class Cluster:
     def guarded(self) -> bool:
         """Whether the safeguard is on."""
         return bool(self.variables.get("etcd_safeguard"))
+
+    @property
+    def has_patroni(self) -> bool:
+        """Whether it serves Patroni on `SERVERS`, and is managed over OpenSSH with sudo."""
+        return PATRONI in self.variables.get("etcd_clients", {})
 
     @property
     def keeps_data(self) -> bool:
@@ -175,8 +188,12 @@ class Cluster:
     def config(self, addresses: Mapping[int, str]) -> dict[str, Any]:
         """The stack's configuration, given the address of each machine."""
         hosts = {addresses[host.node]: host.parameters(seq) for seq, host in self.hosts.items()}
-        group = {"hosts": hosts, "vars": dict(self.variables)}
-        config: dict[str, Any] = {"inventory": {"etcd": group}}
+        variables = dict(self.variables)
+        config: dict[str, Any] = {"inventory": {"etcd": {"hosts": hosts, "vars": variables}}}
+        if self.has_patroni:
+            clients, servers = variables["etcd_clients"], [addresses[each] for each in SERVERS]
+            variables["etcd_clients"] = clients | {PATRONI: clients[PATRONI] | {"hosts": servers}}
+            config |= {"sshTransport": "openssh", "sshUser": "admin"}
         if self.own_ca:
             config["etcd_ca_cert"] = f"<certificate {self.own_ca} for etcd_ca_key>"
         if self.watched:

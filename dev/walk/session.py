@@ -18,7 +18,7 @@ from dev.walk.shrink import shrink
 from dev.walk.site import Site
 from dev.walk.steps import Step, Walk
 from dev.walk.story import story
-from dev.walk.walker import Walker
+from dev.walk.walker import Tally, Walker
 
 Choose = Callable[[Cluster], Step | None]
 """The next step for a cluster; None ends the walk."""
@@ -32,6 +32,7 @@ class Result:
     violation: Violation | None
     directory: Path
     """With the walk as a file and as text; after a violation also with logs and histories."""
+    tally: Tally
 
 
 def say(line: str) -> None:
@@ -42,7 +43,7 @@ def say(line: str) -> None:
 def go(lab: Lab, walk: Walk, choose: Choose) -> Result:
     """Begin as `walk` does, and take the chosen steps until one violates an invariant."""
     directory = Path(tempfile.mkdtemp(prefix=f"etcd-walk-{walk.seed}-"))
-    site = Site(lab, directory)
+    site = Site(lab, directory, patroni=walk.patroni)
     walker = Walker(site, walk.cluster, say)
     steps: list[Step] = []
     violation = None
@@ -73,10 +74,17 @@ def go(lab: Lab, walk: Walk, choose: Choose) -> Result:
         walk.write(directory / "walk.json")
         (directory / "walk.txt").write_text(story(walk, site.addresses))
     say(str(walker.tally))
-    return Result(walk, violation, directory)
+    return Result(walk, violation, directory, walker.tally)
 
 
-def explore(lab: Lab, seed: int, more: Callable[[], bool], *, everything: bool = False) -> Result:
+def explore(
+    lab: Lab,
+    seed: int,
+    more: Callable[[], bool],
+    *,
+    everything: bool = False,
+    patroni: bool = False,
+) -> Result:
     """Draw one step after another, as long as `more` returns True.
 
     With `everything` also adoptions, defragmentations and full databases.
@@ -86,6 +94,8 @@ def explore(lab: Lab, seed: int, more: Callable[[], bool], *, everything: bool =
     extras = Random(f"adoptions {seed}") if everything else None  # noqa: S311 - no secret
     if extras:
         walk = walk.perhaps_adopted(extras)
+    if patroni:
+        walk = walk.with_patroni()
     return go(lab, walk, lambda cluster: Step.draw(cluster, random, extras) if more() else None)
 
 

@@ -11,7 +11,8 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from dev.clients.etcdctl import EtcdctlClient, unpack_etcdctl
-from dev.driver.run import Outcome
+from dev.driver.person import environment_of_person
+from dev.driver.run import SECONDS, Outcome, Run
 from dev.driver.stack import Project
 from dev.lab import Lab, monitor
 from dev.lab.naming import FIRST_NUMBER
@@ -21,9 +22,13 @@ from dev.walk.authority import OwnAuthority
 from dev.walk.clients import Clients
 from dev.walk.election import Election
 from dev.walk.faults import Fault
-from dev.walk.model import GUEST, MONITOR, WRITER, Cluster
+from dev.walk.model import GUEST, MONITOR, SERVERS, WRITER, Cluster
 from dev.walk.operations.base import Damage
+from dev.walk.postgres import acts, database
+from dev.walk.postgres.on_call import OnCall
 
+_DISCOVERY = 2 * 330
+"""Seconds for which an update may wait until Patroni knows other members."""
 _LOGS = """journalctl -q --no-pager -o short-precise
 etcd-node status
 systemctl status etcd --no-pager
@@ -40,7 +45,7 @@ for stage in (CheckStage.REPLACEMENT, CheckStage.PRECONDITION, CheckStage.EDIT):
 class Site:
     """One walk's stack, state and clients, on new machines."""
 
-    def __init__(self, lab: Lab, directory: Path) -> None:
+    def __init__(self, lab: Lab, directory: Path, *, patroni: bool = False) -> None:
         """`directory` is empty. Everything that is printed and recorded stays there."""
         self.lab = lab
         self.directory = directory
@@ -49,11 +54,20 @@ class Site:
             MONITOR: lab.naming.address(monitor.NUMBER),
             **{node: lab.address(node) for node in range(len(machine.numbers_of(lab)))},
         }
+        self._pair = database.install(lab) if patroni else None
+        self.on_call: OnCall | None = None
+        """Looks after PostgreSQL, once that runs."""
+        self._seconds = SECONDS + _DISCOVERY * patroni
         self._program = clients.build(directory)
         self._etcdctl = unpack_etcdctl(lab, directory)
         self.project = Project.make(directory, lab)
-        (directory / "site.yaml").write_text(machine.site_without_monitor(lab))
-        self.project.environment["ETCD_SITE"] = str(directory / "site.yaml")
+        settings = machine.site_without_monitor(lab)
+        if patroni:
+            self.addresses |= {node: lab.address(node) for node in SERVERS}
+            self.project.environment |= environment_of_person(lab, directory, settings)
+        else:
+            (directory / "site.yaml").write_text(settings)
+            self.project.environment["ETCD_SITE"] = str(directory / "site.yaml")
         self.stack = self.project.stack({"inventory": {}})
         self.clients: Clients | None = None
         self.election: Election | None = None
@@ -131,7 +145,13 @@ class Site:
 
     def run(self, command: str, *options: str) -> Outcome:
         """`pulumi up` or `pulumi destroy` with options; it may fail."""
-        outcome = self.stack.pulumi(command, "--yes", "--skip-preview", *options, check=False)
+        if self.on_call and command == "up":
+            self.on_call.before_update(
+                self.stack, *(e for e in options if e != "--continue-on-error")
+            )
+        outcome = self.stack.pulumi(
+            command, "--yes", "--skip-preview", *options, check=False, seconds=self._seconds
+        )
         self.lab.say(f"    {command} {' '.join(options)}: exit {outcome.status}, {outcome.changed}")
         return outcome
 
@@ -170,14 +190,29 @@ class Site:
 
     def up(self, fault: Fault | None = None) -> Outcome:
         """`pulumi up` during a fault. Cleans up after a killed run, as `make up` does."""
-        if fault is None:
-            return self.stack.up(check=False)
-        self.expect_fault()
+        if self.on_call:
+            self.on_call.before_update(self.stack)
+        outcome = (
+            self._up_during(fault) if fault else self.stack.up(check=False, seconds=self._seconds)
+        )
+        if self.on_call:
+            self.on_call.after_update(self.stack, outcome)
+        return outcome
+
+    def _cause(self, fault: Fault, run: Run) -> faults.Revert | None:
+        if fault.kind in acts.DURING:
+            assert self.on_call
+            return self.on_call.act(fault.kind)
+        number = self.leader() if fault.node is None else damage.number_of(fault.node)
+        self.expect_fault(fault.kind if fault.kind in faults.OF_MACHINES else "")
+        return faults.KINDS[fault.kind](faults.Scene(self.stack, number, run))
+
+    def _up_during(self, fault: Fault) -> Outcome:
         with (
             self.stack.started("up", "--yes", "--skip-preview") as run,
-            faults.happening(fault, self.stack, run, self.leader),
+            faults.happening(fault, partial(self._cause, fault, run)),
         ):
-            outcome = run.wait()
+            outcome = run.wait(self._seconds)
         self.project.new_file("up").write_text(outcome.text)
         self.stack.recover()
         if outcome.status == 0:
@@ -198,6 +233,8 @@ class Site:
         generation = self.stack.config["inventory"]["etcd"]["vars"]["etcd_clients"][GUEST]
         self.guests[generation.get("cert_generation", 1)] = outputs[GUEST]
         self.serve_as(outputs[WRITER])
+        if self._pair and not self.on_call:
+            self.on_call = OnCall(database.Database(self._pair), self.stack, self.up)
 
     def serve_as(self, output: Mapping[str, Any]) -> None:
         """The same with this entry of the stack output `clients`."""
@@ -211,8 +248,13 @@ class Site:
         self.clients = Clients(self._program, directory, output)
         self.election = Election(directory, output)
 
-    def expect_fault(self) -> None:
-        """The clients may lose their leases in this step."""
+    def expect_fault(self, of_machine: str) -> None:
+        """The clients may lose their leases in this step.
+
+        If `of_machine` names a fault of a machine or the network, the primary may change too.
+        """
+        if self.on_call and of_machine:
+            self.on_call.database.history.excuse(of_machine)
         if self.election:
             self.election.excuse()
 
@@ -226,7 +268,7 @@ class Site:
 
     def damage(self, what: Damage) -> None:
         """Damage a machine."""
-        self.expect_fault()
+        self.expect_fault("" if what.kind in damage.HARMLESS else what.kind)
         damage.inflict(self.lab, what.kind, what.node)
         if what.kind == "wiped":
             machine.prepare(self.lab, damage.number_of(what.node))
@@ -239,7 +281,14 @@ class Site:
         machine.prepare(self.lab, damage.number_of(node))
 
     def close(self) -> None:
-        """Stop the clients."""
+        """Stop all clients, and remove the database servers."""
+        self.stop_clients()
+        if self.on_call:
+            self.on_call.database.rows.stop()
+        machine.remove_servers(self.lab)
+
+    def stop_clients(self) -> None:
+        """Stop the clients whose history a restore would break. Patroni goes on."""
         if self.clients:
             self.clients.stop()
             self.clients = None

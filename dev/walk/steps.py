@@ -11,9 +11,10 @@ from typing import Any, Self
 
 from dev.lab.releases import ASCENDING
 from dev.walk.faults import Fault
-from dev.walk.model import Cluster, initial_variables
+from dev.walk.model import PATRONI, Cluster, initial_variables
 from dev.walk.operations import BY_NAME, SPACE
 from dev.walk.operations.base import Plan
+from dev.walk.postgres import acts
 from etcd_component.etcd_api.versions import minor_of
 
 _FAULTY = 0.4
@@ -24,6 +25,12 @@ _SPACE = 0.25
 """Part of all steps that are operations of `SPACE`, where they are drawn."""
 _REGROWTH = 0.85
 """Part of the steps below three voters that lead back to three, where faults show more."""
+_CREDENTIALS = 0.25
+"""Part of all steps that change Patroni's password or certificate, and so outdate its files."""
+_AT_SERVERS = 0.5
+"""Part of all faults that are acts on the database servers, if there are any."""
+_WITH_OPENSSH = "0.7"
+"""The first release that can create the cluster of a walk with Patroni."""
 
 
 @dataclass(frozen=True)
@@ -34,6 +41,8 @@ class Step:
     """A key of `BY_NAME`."""
     arguments: Mapping[str, Any] = field(default_factory=dict)
     fault: Fault | None = None
+    acts: tuple[str, ...] = ()
+    """What happens to the database servers before the edit; keys of `acts.KINDS`."""
 
     @classmethod
     def draw(cls, cluster: Cluster, random: Random, extras: Random | None = None) -> Self:
@@ -42,6 +51,20 @@ class Step:
         Only `extras` draws the loss of the state and the operations of `SPACE`, so that they change
         no choice of `random`.
         """
+        step = cls._draw_edit(cluster, random, extras)
+        if not cluster.has_patroni:
+            return step
+        if not cluster.just_restored and random.random() < _CREDENTIALS:
+            (name,) = random.choices(("change-client-password", "revoke-certificate"), (3, 1))
+            step = cls(name, {"name": PATRONI}, step.fault)
+        fault = step.fault
+        if fault and random.random() < _AT_SERVERS:
+            # Only a fault that outlasts Patroni's `ttl` leads to a failover.
+            fault = Fault(random.choice([*acts.DURING]), None, fault.after, 4 * fault.lasting)
+        return replace(step, fault=fault, acts=acts.draw(random))
+
+    @classmethod
+    def _draw_edit(cls, cluster: Cluster, random: Random, extras: Random | None) -> Self:
         if not (cluster.survives(1) or cluster.left_behind) and random.random() < _REGROWTH:
             return cls._regrowth(cluster, random)
         if extras and extras.random() < _STATE_LOST and cls("lose-state").plan(cluster):
@@ -80,7 +103,8 @@ class Step:
     def as_json(self) -> dict[str, Any]:
         """For the file."""
         fault = asdict(self.fault) if self.fault else None
-        return {"do": self.operation, "with": dict(self.arguments), "fault": fault}
+        before = {"acts": self.acts} if self.acts else {}
+        return {"do": self.operation, "with": dict(self.arguments), "fault": fault, **before}
 
 
 @dataclass(frozen=True)
@@ -102,6 +126,8 @@ class Walk:
     own_ca: bool = False
     adopted: bool = False
     """Whether Pigsty creates the cluster, and the first update adopts it."""
+    patroni: bool = False
+    """See `Cluster.has_patroni`."""
 
     @classmethod
     def begin(cls, seed: int, random: Random, *, watchable: bool) -> Self:
@@ -128,11 +154,18 @@ class Walk:
         is_drawn = adoptions.random() < _ADOPTED
         return replace(self, adopted=True, release="", own_ca=False) if is_drawn else self
 
+    def with_patroni(self) -> Self:
+        """Return this walk with database servers, which need a cluster of ours to begin with."""
+        return replace(self, patroni=True, adopted=False, release=self.release and _WITH_OPENSSH)
+
     @property
     def cluster(self) -> Cluster:
         """The first inventory."""
         empty = Cluster(
-            {}, initial_variables(self.version), watchable=self.watchable, own_ca=int(self.own_ca)
+            {},
+            initial_variables(self.version, patroni=self.patroni),
+            watchable=self.watchable,
+            own_ca=int(self.own_ca),
         )
         return empty.adding(*range(self.size)).using(
             etcd_backup=self.backups or None, etcd_safeguard=self.safeguard or None
@@ -143,7 +176,8 @@ class Walk:
         """From its file."""
         values = json.loads(path.read_text())
         steps = tuple(
-            Step(step["do"], step["with"], _fault(step["fault"])) for step in values["steps"]
+            Step(step["do"], step["with"], _fault(step["fault"]), tuple(step.get("acts", ())))
+            for step in values["steps"]
         )
         return cls(**values | {"fault": _fault(values["fault"]), "steps": steps})
 

@@ -11,6 +11,7 @@ import yaml
 from dev.walk import incidents
 from dev.walk.model import Cluster
 from dev.walk.operations.base import Plan
+from dev.walk.postgres import acts
 from dev.walk.steps import Step, Walk
 
 _ADOPTION = (
@@ -27,11 +28,14 @@ def story(walk: Walk, addresses: Mapping[int, str]) -> str:
         lines += ["", f"pulumi up with release {walk.release}, then with the working tree"]
     if walk.adopted:
         lines += ["", "Pigsty creates the cluster.", _ADOPTION]
+    if walk.patroni:
+        lines += ["", "Start Patroni in synchronous mode. Follow each preview's advice for it."]
     for number, step in enumerate(walk.steps, start=1):
         plan = step.plan(cluster)
         if plan is None:
             continue
         lines += ["", f"{number}. {step.operation}", ""]
+        lines += [f"on the database servers: {kind}" for kind in step.acts]
         lines += _losses(plan, addresses)
         lines += _difference(cluster, plan.after, addresses)
         if incident := plan.incident:
@@ -80,6 +84,8 @@ def _update(step: Step, addresses: Mapping[int, str]) -> Iterator[str]:
     yield "pulumi up"
     if fault := step.fault:
         where = "the leader" if fault.node is None else addresses[fault.node]
+        if fault.kind in acts.DURING:
+            where = "PostgreSQL"
         yield f"  after {fault.after} s: {fault.kind} ({where}), for {fault.lasting} s at most"
         yield (
             "pulumi up, if that one failed, with the edits that it and `etcd-cluster status` advise"

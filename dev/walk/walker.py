@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from dev.driver.release import with_release
@@ -40,6 +40,9 @@ class Tally:
     reads: int = 0
     terms: int = 0
     """How often a contender of the election has held the key."""
+    rows: int = 0
+    acts: dict[str, int] = field(default_factory=dict)
+    """How often each act on the database servers has had an effect."""
 
 
 class Walker:
@@ -109,6 +112,9 @@ class Walker:
             return
         self.tally.steps += 1
         advised = self.tally.advised
+        for kind in step.acts:
+            assert self.site.on_call
+            self.site.on_call.act(kind)
         try:
             self._carry_out(self._prepare(plan), step.fault)
         except Violation as violation:
@@ -166,8 +172,8 @@ class Walker:
         site, after = self.site, plan.after
         credentials = site.credentials()
         if incident := plan.incident:
-            if incident.arguments.get("fault"):
-                site.expect_fault()
+            if during := incident.arguments.get("fault"):
+                site.expect_fault(during["kind"])
             after = incidents.KINDS[incident.kind](site, self.cluster, after, **incident.arguments)
             self.tally.advised += after is not plan.after
         if plan.restores and not plan.restores.is_newest:
@@ -227,7 +233,7 @@ class Walker:
         """Stop the clients before their data is replaced or deleted."""
         assert self.site.clients
         self._count(invariants.history_is_linearizable(self.site.clients))
-        self.site.close()
+        self.site.stop_clients()
         self._counted = 0, 0
 
     def _destroy(self, *, revives: bool) -> None:
@@ -277,6 +283,9 @@ class Walker:
         """All invariants."""
         site, cluster = self.site, self.cluster
         require_soon(lambda: invariants.is_healthy(site))
+        if site.on_call:
+            self.tally.rows = invariants.keeps_postgres(site.on_call)
+            self.tally.acts = dict(site.on_call.acts)
         require_soon(lambda: invariants.members_are(site, cluster), 5)
         require("the same cluster", invariants.cluster_id(site), self._id)
         remains.are_not_reused(site, cluster)

@@ -28,4 +28,8 @@ def test_short_random_walk_violates_no_invariant(nodes: Lab) -> None:
 
 @pytest.mark.parametrize("file", SAVED, ids=lambda file: file.stem)
 def test_saved_walk_violates_no_invariant(file: Path, nodes: Lab) -> None:
-    assert_no_violation(repeat(nodes, Walk.read(file)))
+    walk = Walk.read(file)
+    result = repeat(nodes, walk)
+    assert_no_violation(result)
+    assert result.tally.acts.keys() >= {kind for step in walk.steps for kind in step.acts}
+    assert bool(result.tally.rows) == walk.patroni

@@ -41,6 +41,7 @@ def lose_writes(site: Site, before: Cluster, after: Cluster, seq: int) -> Cluste
 
     stop, start = "systemctl stop etcd", "systemctl start --no-block etcd"
     kill = f"systemctl kill -s KILL etcd; {stop}"
+    site.expect_fault("a rolled back disk")
     # In this order the others reach a higher term, so the holder cannot become their leader.
     site.shell(rolled_back, f"{stop}; cp -a /data/etcd/member /root/older; {start}")
     require_soon(lambda: write(rolled_back))

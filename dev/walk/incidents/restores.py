@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dev.walk import advice, invariants
 from dev.walk.damage import number_of
 from dev.walk.invariants import ADVICE, Violation, is_refused, require, require_soon
-from dev.walk.model import Cluster
+from dev.walk.model import SERVERS, Cluster
 from dev.walk.site import Site
 
 _WATCHED = 8
@@ -38,9 +38,11 @@ def try_wrong_source(site: Site, before: Cluster, after: Cluster, mistake: str) 
 def bring_back(site: Site, before: Cluster, after: Cluster, how: str) -> Cluster:
     """Power on the machines that missed the restore; they must not serve. Follow any advice."""
     nodes = [before.hosts[seq].node for seq in before.left_behind]
+    # The manual says to keep a second cluster away from Patroni.
+    others = [*(host.node for host in before.members.values()), *(SERVERS * before.has_patroni)]
     for node in nodes:
-        for member in before.members.values() if how != "connected" else ():
-            site.lab.cut(number_of(node), number_of(member.node))
+        for other in others if how != "connected" else ():
+            site.lab.cut(number_of(node), number_of(other))
         site.lab.start(number_of(node))
     if how != "connected":
         text = invariants.status_says(site, "TWO CLUSTERS")

@@ -74,11 +74,12 @@ class RevokeCertificate(Operation):
         return {}
 
     def plan(self, cluster: Cluster, arguments: Arguments) -> Plan | None:
-        client = cluster.variables["etcd_clients"][GUEST]
+        name = arguments.get("name", GUEST)
+        client = cluster.variables["etcd_clients"][name]
         old = client.get("cert_generation", 1)
         revoked = [*client.get("revoked", []), old]
         entry = client | {"cert_generation": old + 1, "revoked": revoked}
-        return Plan(edited(cluster, "etcd_clients", GUEST, entry))
+        return Plan(edited(cluster, "etcd_clients", name, entry))
 
 
 class ChangeRootPassword(Operation):

@@ -121,7 +121,7 @@ class Destroy(Operation):
         return {"keep_data": keep_data, "revive": revive}
 
     def plan(self, cluster: Cluster, arguments: Arguments) -> Plan | None:
-        if cluster.dead or cluster.learners:
+        if cluster.dead or cluster.learners or cluster.has_patroni:
             return None
         return Plan(
             cluster.using(etcd_rm_data=not arguments["keep_data"], etcd_restore=None),

@@ -4,15 +4,19 @@ from dataclasses import replace
 from random import Random
 
 from dev.lab.naming import Naming
+from dev.walk.model import SERVERS
 from dev.walk.steps import Step, Walk
 
-ADDRESSES = {node: Naming("walk", "10.10.9").address(10 + node) for node in range(-1, 5)}
+ADDRESSES = {
+    node: Naming("walk", "10.10.9").address(10 + node) for node in (*range(-1, 5), *SERVERS)
+}
 
 
-def walked(seed, count, extras=None):
+def walked(seed, count, extras=None, *, patroni=False):
     """Yield the cluster before each step, the step and its plan."""
     random = Random(seed)
-    cluster = Walk.begin(seed, random, watchable=True).cluster
+    walk = Walk.begin(seed, random, watchable=True)
+    cluster = (walk.with_patroni() if patroni else walk).cluster
     for _ in range(count):
         step = Step.draw(cluster, random, extras)
         plan = step.plan(cluster)

@@ -51,7 +51,7 @@ def inventories(site, plan):
 @pytest.mark.parametrize("seed", [902811, *range(30)])
 def test_every_inventory_of_a_walk_loads(seed):
     site = SiteWithoutLab()
-    for _, _, plan in walked(seed, 40, Random(f"adoptions {seed}")):
+    for _, _, plan in walked(seed, 40, Random(f"adoptions {seed}"), patroni=seed % 5 == 0):
         for cluster in () if plan.refused else inventories(site, plan):
             site.write(cluster)
             inventory.load(site.stack.config.get, {}, offline=True)

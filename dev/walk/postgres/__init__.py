@@ -1,0 +1,1 @@
+"""PostgreSQL under Patroni, as a client of the cluster of a walk."""

@@ -1,0 +1,90 @@
+"""What people, playbooks and faults do to the database servers.
+
+An act returns whether it has happened, or how it is reverted. A pause and a silence last until
+`OnCall` ends them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from functools import partial
+from random import Random
+
+from dev.walk.postgres.database import Database
+
+Act = Callable[[Database], bool | Callable[[], None]]
+
+_PRIMARY, _STANDBY = 0, 1
+
+
+def _put_back(database: Database, *, is_first: bool, servers: int = 2) -> bool:
+    """If no update has changed the file yet, the playbook writes the same again."""
+    earlier = database.files[:-1] or database.files
+    for number in database.servers()[:servers]:
+        database.write_file(number, earlier[0 if is_first else -1])
+    database.is_overwritten = True
+    return len(database.files) > 1
+
+
+def _silence(database: Database, role: int) -> bool:
+    """Patroni still reaches etcd and its peer, so this excuses nothing."""
+    number = database.servers()[role]
+    database.pair.lab.cut(number, host=True)
+    database.silent.add(number)
+    return True
+
+
+def _switch_over(database: Database) -> bool:
+    if database.is_paused:
+        return False
+    leader, candidate = (f"node{number}" for number in database.servers())
+    with database.history.excusing("a switchover"):
+        database.patronictl("switchover", "--leader", leader, "--candidate", candidate, "--force")
+        database.pair.eventually("a primary after the switchover", database.primaries, 180)
+        return [each.server for each in database.primaries()] == [candidate]
+
+
+def _kill(database: Database, role: int) -> bool | Callable[[], None]:
+    if database.is_paused:
+        return False  # Nothing would start PostgreSQL again.
+    lab, number = database.pair.lab, database.servers()[role]
+    if role == _PRIMARY:
+        database.history.excuse("its machine is killed")
+    lab.kill(number)
+    return partial(lab.start, number)
+
+
+def _isolate_primary(database: Database) -> Callable[[], None]:
+    lab, number = database.pair.lab, database.servers()[_PRIMARY]
+    database.history.excuse("its machine is cut off")
+    lab.cut(number)
+    return partial(lab.heal, number)
+
+
+_PLAYBOOKS: Mapping[str, Act] = {
+    "previous file": partial(_put_back, is_first=False),
+    "previous file on the primary": partial(_put_back, is_first=False, servers=1),
+    "first file": partial(_put_back, is_first=True),
+}
+_SILENCES: Mapping[str, Act] = {
+    "silent primary": partial(_silence, role=_PRIMARY),
+    "silent standby": partial(_silence, role=_STANDBY),
+}
+DURING: Mapping[str, Act] = {
+    "switchover": _switch_over,
+    "pause": Database.pause,
+    **_SILENCES,
+    "kill primary": partial(_kill, role=_PRIMARY),
+    "kill standby": partial(_kill, role=_STANDBY),
+    "cut primary from all": _isolate_primary,
+}
+"""The acts that can be the fault of an update. The manual forbids a playbook at that time."""
+KINDS: Mapping[str, Act] = {**DURING, **_PLAYBOOKS}
+
+_BEFORE = ((["switchover"], 0.15), (["pause"], 0.2), ([*_PLAYBOOKS], 0.4), ([*_SILENCES], 0.2))
+"""Each choice with its part of all steps. `patronictl` comes first, as it needs a good file."""
+
+
+def draw(random: Random) -> tuple[str, ...]:
+    """Choose the acts before a step."""
+    return tuple(random.choice(kinds) for kinds, part in _BEFORE if random.random() < part)

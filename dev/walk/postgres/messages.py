@@ -1,0 +1,51 @@
+"""Reads what a preview or an update says about Patroni."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from typing import Self
+
+from dev.walk.advice import UPDATE
+
+_DEMOTION = r"(demotes?|loses?) (its|the) primary"
+_AVERTED = r"if the pause ends too early|waits \d+ s, because"
+"""The walk keeps such a pause and lets the update wait, so these warnings excuse nothing."""
+
+
+@dataclass(frozen=True)
+class Advice:
+    """The warnings and the steps in the output of one command."""
+
+    demotions: tuple[str, ...] = ()
+    """The warnings that say that the primary is at risk."""
+    pause: bool = False
+    restart: bool = False
+    """Patroni needs a restart after the update."""
+    restart_if_cut_off: bool = False
+    correct_file: bool = False
+    """A person must put the endpoints and the login back into Patroni's file."""
+    deliver_first: bool = False
+    """An update without the edit must reach all servers first."""
+    update_again: bool = False
+
+    @classmethod
+    def read(cls, output: str) -> Self:
+        """Read Pulumi's output, in which a warning ends at a line that is not indented further."""
+        warnings = re.findall(r"^( *)warning: (.*(?:\n\1 +.*)*)", output, flags=re.MULTILINE)
+        texts = dict.fromkeys(" ".join(text.split()) for _, text in warnings)
+
+        def says(pattern: str) -> bool:
+            return bool(re.search(pattern, " ".join(output.split()), flags=re.IGNORECASE))
+
+        return cls(
+            tuple(e for e in texts if re.search(_DEMOTION, e) and not re.search(_AVERTED, e)),
+            pause=says("run `patronictl pause --wait`|pause it first"),
+            restart=says(
+                "`systemctl restart patroni`|Patroni: restart it on each|restart it after the"
+            ),
+            restart_if_cut_off=says("If Patroni is cut off, restart it"),
+            correct_file=says("back into its `etcd3` section"),
+            deliver_first=says(f"take back this edit.*?{UPDATE}"),
+            update_again=says(f"run {UPDATE} (again|until)"),
+        )

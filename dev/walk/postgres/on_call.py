@@ -1,0 +1,115 @@
+"""The person who reads each preview, and takes the steps that messages give for Patroni."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable
+
+from dev.driver.run import Outcome
+from dev.driver.stack import Stack
+from dev.waiting import TimedOut
+from dev.walk.postgres import acts
+from dev.walk.postgres.database import Database
+from dev.walk.postgres.messages import Advice
+
+_PREVIEWS = 4
+"""One for each kind of advice, and one that has none."""
+
+
+class OnCall:
+    """Looks after one database."""
+
+    def __init__(self, database: Database, stack: Stack, update: Callable[[], Outcome]) -> None:
+        """The stack's file is applied. `update` calls `before_update` and `after_update`."""
+        self.database = database
+        self.acts: Counter[str] = Counter()
+        """How often each act has happened."""
+        self._update, self._say = update, database.pair.lab.say
+        self._applied = stack.file.read_text()
+        self._is_behind = False
+        self._advice: list[Advice] = []
+        """That of the updates since the last `finish`."""
+
+    def act(self, kind: str) -> Callable[[], None] | None:
+        """Cause one of `acts.KINDS`. Returns what reverts it, unless `finish` does."""
+        result = acts.KINDS[kind](self.database)
+        self._say(f"    {kind}{'' if result else ': without effect'}")
+        self.acts.update([kind] if result else [])
+        return result if callable(result) else None
+
+    def before_update(self, stack: Stack, *options: str) -> None:
+        """Follow the previews. Only the warnings of the last one excuse a change of the primary."""
+        for _ in range(_PREVIEWS):
+            preview = stack.pulumi("preview", *options, check=False)
+            advice = Advice.read(preview.text)
+            if not self._follow(stack, advice, is_refused=bool(preview.status)):
+                break
+        if not preview.status:
+            self._advice.append(advice)
+            for warning in advice.demotions:
+                self._say(f"    warned: {warning[:300]}")
+                self.database.history.excuse("a warning")
+
+    def _follow(self, stack: Stack, advice: Advice, *, is_refused: bool) -> bool:
+        """Take one step; False if there is none."""
+        database = self.database
+        lacks_pause = advice.pause and not database.is_paused
+        if advice.correct_file:
+            self._say("    as advised: correct Patroni's file")
+            for number in database.pair.numbers:
+                database.write_file(number, database.files[-1])
+        elif lacks_pause and database.pause():
+            self._say("    as advised: pause")
+        # A pause fails while the file of `patronictl` has a wrong login.
+        elif is_refused and (advice.deliver_first or (lacks_pause and database.is_overwritten)):
+            return self._deliver_without_edit(stack)
+        else:
+            return False
+        return True
+
+    def _deliver_without_edit(self, stack: Stack) -> bool:
+        if (edited := stack.file.read_text()) == self._applied:
+            return False
+        self._say("    as advised: first an update without the edit")
+        stack.file.write_text(self._applied)
+        self._deliver()
+        stack.file.write_text(edited)
+        return True
+
+    def _deliver(self) -> None:
+        self.database.reconnect()
+        outcome = self._update()
+        assert outcome.status == 0, outcome.text
+
+    def after_update(self, stack: Stack, outcome: Outcome) -> None:
+        """Note what a whole update leaves to do."""
+        if outcome.status == 0:
+            self._applied, advice = stack.file.read_text(), Advice.read(outcome.text)
+            self._advice.append(advice)
+            self._is_behind, self.database.is_overwritten = advice.update_again, False
+
+    def finish(self) -> None:
+        """Take the steps that are left. Raises AssertionError unless PostgreSQL then recovers."""
+        database = self.database
+        database.reconnect()
+        if self._is_behind or database.is_overwritten:
+            self._say("    as advised: another update")
+            self._deliver()
+        advice, self._advice = self._advice, []
+        may_be_cut_off = any(each.restart_if_cut_off for each in advice)
+        if any(each.restart for each in advice) or (may_be_cut_off and self._is_cut_off()):
+            self._say("    as advised: restart Patroni")
+            for number in database.servers():
+                database.pair.restart_patroni(f"node{number}")
+        # A pause that has timed out may have been stored all the same.
+        if database.is_paused or "Maintenance mode: on" in database.patronictl("list"):
+            database.resume()
+        database.await_recovery()
+        database.await_row()
+
+    def _is_cut_off(self) -> bool:
+        try:
+            self.database.pair.wait_for_contact()
+        except TimedOut:
+            return True
+        return False

@@ -1,0 +1,177 @@
+"""A walk with Patroni fails for a lost row, and for each change of the primary without excuse."""
+
+from dataclasses import replace
+from random import Random
+from types import SimpleNamespace
+from unittest import mock
+
+import pytest
+
+from dev.clients.rows import Rows
+from dev.driver.run import Outcome
+from dev.walk import faults
+from dev.walk.faults import Fault
+from dev.walk.invariants import ADVICE, NO_ROW_LOST, SAME_PRIMARY, Violation, keeps_postgres
+from dev.walk.operations import BY_NAME
+from dev.walk.postgres import acts
+from dev.walk.postgres.database import Database
+from dev.walk.postgres.history import History, Primary
+from dev.walk.postgres.on_call import OnCall
+from dev.walk.site import Site
+from dev.walk.steps import Walk
+from tests.unit.dev.walk.drawing import ADDRESSES, walked
+
+FIRST, SECOND = Primary("node21", 1, "10:00"), Primary("node22", 2, "10:01")
+AGAIN = replace(FIRST, timeline=2, started="10:05")
+WARNING = "    warning: cluster etcd: Patroni demotes its primary in scope main"
+
+
+class DatabaseInMemory(Database):
+    def __init__(self):
+        self.present, self.table = [FIRST], []
+        self.pair = mock.Mock(numbers=(21, 22), leader="node21", sql_on=self.sql_on)
+        self.is_paused, self.is_overwritten, self.silent = False, False, set()
+        self.files = [["old"] * 2, ["new"] * 2]
+        self.history, self.rows = History(self.primaries, print), Rows(self.pair)
+        self.rows.stop()
+
+    def sql_on(self, number, statement):
+        if "pg_is_in_recovery" in statement:
+            own = (each for each in self.present if each.server == f"node{number}")
+            return "".join(f"{each.timeline:08X}|{each.started}" for each in own)
+        if statement.startswith("insert"):
+            if number != 21:
+                return "ERROR:  cannot execute INSERT in a read-only transaction"
+            self.table.append(statement.split("'")[1])
+            return self.table[-1]
+        return "\n".join(self.table)
+
+    def patronictl(self, command, *_):
+        if command == "switchover":
+            self.present = [SECOND]
+        return "Success"
+
+
+@pytest.fixture
+def on_call():
+    return OnCall(DatabaseInMemory(), mock.Mock(), lambda: Outcome(0, ""))
+
+
+def violated(on_call, *primaries):
+    """End a step with these primaries. Return the invariant that fails, if any."""
+    on_call.database.present = primaries
+    try:
+        keeps_postgres(on_call)
+    except Violation as violation:
+        return violation.invariant
+    return None
+
+
+def preview(on_call, *texts, status=0):
+    outcomes = [Outcome(status, text) for text in texts]
+    on_call.before_update(SimpleNamespace(pulumi=mock.Mock(side_effect=outcomes)))
+
+
+def test_the_same_primary_with_all_rows_passes(on_call):
+    assert keeps_postgres(on_call) == len(on_call.database.table) > 0
+
+
+@pytest.mark.parametrize(
+    "primaries",
+    [[SECOND], [], [FIRST, SECOND], [replace(FIRST, timeline=2)], [replace(FIRST, started="11")]],
+    ids=["another", "none", "two", "timeline", "restart"],
+)
+def test_any_change_needs_an_excuse(on_call, primaries):
+    assert violated(on_call, *primaries) == SAME_PRIMARY
+
+
+def test_nothing_excuses_a_lost_row(on_call):
+    on_call.act("kill primary")
+    on_call.database.table.pop()
+    assert violated(on_call, SECOND) == NO_ROW_LOST
+
+
+@pytest.mark.parametrize("kind", acts.KINDS)
+def test_of_the_acts_only_a_fault_of_the_primary_excuses_a_later_change(on_call, kind):
+    on_call.act(kind)
+    is_excused = kind in {"kill primary", "cut primary from all"}
+    assert violated(on_call, AGAIN) == (None if is_excused else SAME_PRIMARY)
+
+
+@pytest.mark.parametrize(("kind", "expected"), [("kill node", None), ("kill pulumi", SAME_PRIMARY)])
+def test_a_fault_of_a_machine_excuses_and_an_interruption_does_not(on_call, kind, expected):
+    site = Site.__new__(Site)
+    site.on_call, site.election, site.stack = on_call, None, mock.Mock()
+    site._cause(Fault(kind, 0, 0, 0), mock.Mock())
+    assert violated(on_call, SECOND) == expected
+
+
+def test_a_switchover_excuses_its_own_change(on_call):
+    on_call.act("switchover")
+    assert violated(on_call, SECOND) is None
+
+
+def test_a_warning_excuses_one_step(on_call):
+    preview(on_call, f"{WARNING} if it cannot log in again")
+    assert violated(on_call, SECOND) is None
+    assert violated(on_call, AGAIN) == SAME_PRIMARY
+
+
+def test_a_warning_excuses_no_earlier_change(on_call):
+    on_call.database.present = []
+    preview(on_call, WARNING)
+    assert violated(on_call, AGAIN) == SAME_PRIMARY
+
+
+def test_the_output_of_the_update_itself_comes_too_late(on_call):
+    on_call.after_update(mock.Mock(), Outcome(0, WARNING))
+    assert violated(on_call, AGAIN) == SAME_PRIMARY
+
+
+@pytest.mark.parametrize(
+    ("text", "status"),
+    [
+        (WARNING, 1),
+        (f"{WARNING} if the pause ends too early, because none of the endpoints stays", 0),
+        ("    warning: the removal waits 300 s, because without one it loses its primary", 0),
+        ("    warning: a server does not answer\n    Patroni demotes its primary at times", 0),
+    ],
+    ids=["refused", "paused", "waiting", "no warning"],
+)
+def test_other_words_about_the_primary_excuse_nothing(on_call, text, status):
+    preview(on_call, text, status=status)
+    assert violated(on_call, AGAIN) == SAME_PRIMARY
+
+
+def test_a_warning_that_an_advised_pause_has_ended_excuses_nothing(on_call):
+    preview(on_call, f"{WARNING}.\n      Run `patronictl pause --wait` before the update", "")
+    assert on_call.database.is_paused
+    assert violated(on_call, AGAIN) == SAME_PRIMARY
+    assert not on_call.database.is_paused
+
+
+def test_postgres_must_recover_even_with_an_excuse(on_call):
+    on_call.act("kill primary")
+    on_call.database.pair.eventually.side_effect = AssertionError("no primary")
+    assert violated(on_call) == ADVICE
+
+
+def test_walks_with_patroni_draw_every_act_and_fault_and_all_operations_but_the_destroy():
+    steps = [
+        e for seed in range(40) for _, e, _ in walked(seed, 100, Random(-seed - 1), patroni=True)
+    ]
+    during = {step.fault.kind for step in steps if step.fault}
+    assert {step.operation for step in steps} == BY_NAME.keys() - {"destroy"}
+    assert during == {*faults.KINDS, *acts.DURING}
+    assert {kind for step in steps for kind in step.acts} | during >= acts.KINDS.keys()
+
+
+def test_the_file_of_a_walk_keeps_its_set_up_and_its_acts(tmp_path):
+    steps = tuple(step for _, step, _ in walked(5, 30, patroni=True))
+    walk = replace(Walk.begin(5, Random(5), watchable=False).with_patroni(), steps=steps)
+    walk.write(tmp_path / "walk.json")
+    assert Walk.read(tmp_path / "walk.json") == walk
+    config = walk.cluster.config(ADDRESSES)
+    assert (config["sshTransport"], config["sshUser"]) == ("openssh", "admin")
+    client = config["inventory"]["etcd"]["vars"]["etcd_clients"]["pg-main"]
+    assert client["hosts"] == ["10.10.9.21", "10.10.9.22"]
