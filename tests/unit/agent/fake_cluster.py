@@ -321,9 +321,9 @@ def connected(cluster, monkeypatch):
     machine, read_text = cluster.machine, files.read_text
 
     def read(path):
-        is_command = str(path) == f"/proc/{PID}/cmdline"
-        ours = [f"{machine.paths.current}/bin/etcd"]
-        return "\0".join(machine.command or ours) if is_command else read_text(path)
+        if str(path) != f"/proc/{PID}/cmdline":
+            return read_text(path)
+        return "\0".join(machine.command or [f"{machine.paths.current}/bin/etcd"])
 
     def request(connection, _verb, path, body, header, _seconds):
         return cluster.request(connection.url, path, body, header)

@@ -1,11 +1,13 @@
 """Makes an effect of each system call that changes a file. Only for a forked process."""
 
 import builtins
+import contextlib
 import io
 import itertools
 import os
 import stat
 import tempfile
+from collections.abc import Iterator
 from pathlib import Path
 
 from tests.unit.sweep.effects import disk_error, effect, is_recorded
@@ -43,7 +45,7 @@ _CALLS = {
     **dict.fromkeys(("setxattr", "removexattr", "utime"), ("set attributes of", 0, _always)),
     "copy_file_range": ("write", 1, _always),
 }
-_open = io.open
+_open, _scandir = io.open, os.scandir
 
 
 def _path(target, directory=None):
@@ -89,11 +91,25 @@ def _open_file(file, mode="r", buffering=-1, *text, closefd=True, opener=None, *
     return buffered if "b" in mode else io.TextIOWrapper(buffered, *text, **options)
 
 
+class _SortedEntries(contextlib.AbstractContextManager, Iterator):
+    """`os.scandir` in an order that does not depend on the file system or its history."""
+
+    def __init__(self, path="."):
+        self._entries = iter(sorted(_scandir(path), key=lambda entry: entry.name))
+
+    def __next__(self):
+        return next(self._entries)
+
+    def __exit__(self, *_):
+        pass
+
+
 def intercept(root):
     """Record changes below a directory from now on, and fail for any other."""
     for name in _CALLS.keys() & vars(os).keys():
         setattr(os, name, _recorded(getattr(os, name), root, *_CALLS[name]))
     builtins.open = io.open = _open_file
-    # Effects keep their names in a replay.
+    # Effects keep their order and their names in a replay.
+    os.scandir = _SortedEntries
     names = (f"{number:08}" for number in itertools.count())
     tempfile._get_candidate_names = lambda: names

@@ -23,7 +23,7 @@ EXIT = "exit"
 """The last effect of every run: a stop before it means that the caller never hears the result."""
 
 
-class Failed(Exception):
+class Failed(Exception):  # noqa: N818
     """The command has reported a failure in its regular way. Any other error is a crash."""
 
 
@@ -78,7 +78,7 @@ class Difference(NamedTuple):
 
     def __str__(self):
         texts = repr(self.expected), repr(self.found)
-        skipped = max(len(os.path.commonprefix(texts)) - 40, 0)
+        skipped = max(len(os.path.commonprefix(texts)) - 40, 0)  # noqa: RUF071 - no paths
         expected, found = (text[skipped:][:200] for text in texts)
         return f"{self.key} differs\n  unbroken: {expected}\n  found:    {found}"
 
@@ -208,7 +208,7 @@ class Sweep:
             return function(*arguments), ""
         except Failed as failure:
             return None, f"a run without a fault fails: {failure}"
-        except BaseException:
+        except BaseException:  # noqa: BLE001 - the parent reports it
             return None, traceback.format_exc(limit=-5)
 
 

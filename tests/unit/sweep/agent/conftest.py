@@ -3,6 +3,8 @@
 import json
 import os
 import tempfile
+from functools import lru_cache
+from pathlib import PurePath
 from types import SimpleNamespace
 
 import pytest
@@ -56,6 +58,8 @@ def node(joined, etcd, monkeypatch):
         (private_start, "_RUN", paths.RUN),
         (tempfile, "tempdir", str(made.root / "tmp")),
         (os, "geteuid", lambda: 0),
+        # Joining the same paths again would take a quarter of the time.
+        (PurePath, "__truediv__", lru_cache(None, typed=True)(PurePath.__truediv__)),
         # Effects must come in the same order in every run.
         (parallel, "for_each", lambda function, items: [*map(function, items)]),
     ):

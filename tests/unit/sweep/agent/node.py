@@ -29,7 +29,7 @@ _QUERIES = {
 _NEW_OUTPUT = {"last": "ready", "doing": "starting", "lines": 0, "terms": "", "warnings": ()}
 
 
-class _ProgramFailed(Exception):
+class _ProgramError(Exception):
     pass
 
 
@@ -46,7 +46,7 @@ class Node(World):
         """Functions that return more of the state, and that assert more after each run."""
         self.pids, self._next_pid = set(), itertools.count(PID + 1)
         self.systemd.on_start[self.paths.unit] = self._start_etcd
-        self.systemd.on_stop[self.paths.unit] = lambda: etcd.running.clear()
+        self.systemd.on_stop[self.paths.unit] = etcd.running.clear
 
     def command(self, line, stdin=ROOT, program=NODE):
         return Command(f"{program.name} {line.split()[0]}", partial(self.run, line, stdin, program))
@@ -74,9 +74,9 @@ class Node(World):
         text = " ".join(argv).replace(f"{self.root}/", "")
         is_query = self.queries & {name, *argv}
         try:
-            with unrecorded() if is_query else effect(text, failure=_ProgramFailed()):
+            with unrecorded() if is_query else effect(text, failure=_ProgramError()):
                 return self.programs.get(name, self.system._run_program)(*argv, **options)
-        except _ProgramFailed:
+        except _ProgramError:
             return Done(1, "", f"{name}: Input/output error")
 
     def state(self):
