@@ -26,6 +26,7 @@ from tests.unit.helpers.state.operations import (
     NAMES,
     RECOVERIES,
     STARTS,
+    edited,
     update,
 )
 
@@ -56,6 +57,19 @@ def preview(previous, model):
     plan = stack_plan_of(previous, model, now=NOW)
     leaving = [*removals.leaving(stack_of(previous), plan.clusters)]
     return planned(plan, leaving).text
+
+
+@pytest.mark.sampled(1)
+@pytest.mark.parametrize("operation", EDITS, ids=lambda each: each.value)
+def test_both_transports_are_interrupted_at_the_same_steps(operation):
+    builtin, openssh = (update(start, operation)[1] for start in ("created", "openssh"))
+    assert openssh.keys() == builtin.keys()
+
+
+def test_an_update_in_which_no_step_is_found_fails_its_test():
+    state = exported(CREATED)
+    with pytest.raises(AssertionError, match="runs no step"):
+        interrupted(state, state)
 
 
 @each_operation
@@ -116,12 +130,12 @@ def test_each_other_edit_goes_on_or_waits_with_advice_that_works(start, operatio
     waiting = set()
     for asked, edit in (EDITS | RECOVERIES).items():
         for point, state in points.items():
-            for problem in conflicts.must_wait(plan_of(state, edit(model))):
+            for problem in conflicts.must_wait(plan_of(state, edited(model, edit))):
                 waiting.add(asked)
                 assert steps(problem.remedy), (point, asked)
-            assert preview(state, edit(model))
+            assert preview(state, edited(model, edit))
         # The advice: the same update again, which goes on, and then this edit.
-        assert [*conflicts.must_wait(plan_of(finished, edit(model)))] == [], asked
+        assert [*conflicts.must_wait(plan_of(finished, edited(model, edit)))] == [], asked
     assert waiting == REFUSED.get(operation, set())
 
 

@@ -25,6 +25,7 @@ from etcd_component import EtcdCluster, Monitor, MonitorArgs
 from etcd_component.model import Cluster, Instance, Login, Node, Settings
 from etcd_component.model import Monitor as MonitorModel
 from etcd_component.remote_agent import agent_file, mock_run
+from etcd_component.render import crl, csr
 from etcd_component.resources.engine import ordering, random_values
 from etcd_component.resources.engine.run import EngineRun
 from etcd_component.state import former_inputs
@@ -264,17 +265,20 @@ def record(
     program: Callable[[], object] = lambda: None,
     opts: Callable[[], pulumi.ResourceOptions | None] = lambda: None,
     plan=None,
+    provider=None,
 ) -> Recording:
     """Run the component for each model and wait until all resources are registered.
 
     `owner` is the ID of a new stack, and `before` the state after the last update. With `waits`,
     what a resource waits for is recorded as a dependency too. `opts` makes a cluster's options.
+    A `provider` answers in place of the usual mocks, with real keys and certificates.
     """
     recording = Recording() if recording is None else recording
     shared = run_after(before)
     shared.reviewed = set() if review else {model.name for model in models}
     shared.saved_plan = plan
-    provider = _Provider(preview=preview, state=state)
+    can_sign = provider is not None
+    provider = provider or _Provider(preview=preview, state=state)
     mocks.set_mocks(
         provider,
         project="etcd",
@@ -328,8 +332,8 @@ def record(
 
     # The mocked CAs and keys are not PEM, so they cannot sign.
     with (
-        mock.patch("etcd_component.render.crl.signed", signed_crl),
-        mock.patch("etcd_component.render.csr.request", signing_request),
+        mock.patch.object(crl, "signed", crl.signed if can_sign else signed_crl),
+        mock.patch.object(csr, "request", csr.request if can_sign else signing_request),
         mock.patch.object(
             random_values, "identifier", lambda random: random.apply(lambda _: owner)
         ),

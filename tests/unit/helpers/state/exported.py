@@ -16,7 +16,7 @@ from cryptography.hazmat.primitives.serialization import Encoding
 
 from etcd_component.model import resource_types
 from etcd_component.remote_agent import mock_run
-from etcd_component.state import last_update
+from etcd_component.state import last_update, steps
 from etcd_component.state.decoding.stack import stack_record
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.records.stack import UNAVAILABLE
@@ -117,9 +117,9 @@ def _resource(resource: Registered, stdout: str, *, revealed: bool) -> dict[str,
         names = ("privateKeyPem", "publicKeyPem", "certPem")
         pems = {name: f"{name} of {resource.name}\n" for name in names}
         exported["outputs"] = {**exported["inputs"], **pems, "privateKeyPem": ENCRYPTED}
-    if resource.type == "command:remote:Command":
+    if steps.kind_of(exported) is steps.StepKind.COMMAND:
         exported["outputs"] = {**exported["inputs"], "stdout": stdout, "stderr": ""}
-    if resource.type == "command:local:Command":
+    elif resource.type == "command:local:Command":
         exported["outputs"] = dict(exported["inputs"])
         if ":serials-" in resource.name:
             # That of a former generation has no command line, and keeps its output.

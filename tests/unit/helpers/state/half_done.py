@@ -2,7 +2,7 @@
 
 from etcd_component.model import resource_types
 from etcd_component.state.last_update import parse
-from etcd_component.state.steps import REMOTE_COMMAND
+from etcd_component.state.steps import StepKind, kind_of
 from tests.unit.helpers.program.recording import recorded
 from tests.unit.helpers.state.exported import export
 
@@ -25,14 +25,21 @@ def begun(before, after):
 
 
 def interrupted_exports(before, after):
-    """The same as `interrupted`, with exports. The engine deletes last."""
+    """The same as `interrupted`, with exports. Without a point, a loop would check nothing."""
+    points = [*_points(before, after)]
+    assert points, "the update runs no step, so it cannot be interrupted"
+    return iter(points)
+
+
+def _points(before, after):
+    """The engine deletes last."""
     old, new, done = _by_urn(before), _by_urn(after), _registered_at_once(after)
     for urn, resource in new.items():
         done[urn] = resource
-        if _is_step(resource) and resource["inputs"] != old.get(urn, {}).get("inputs"):
+        if is_step(resource) and resource["inputs"] != old.get(urn, {}).get("inputs"):
             yield f"after {urn.rpartition('::')[2]}", _merged(done, old)
     for urn in reversed([urn for urn in old if urn not in new]):
-        if _is_step(old.pop(urn)):
+        if is_step(old.pop(urn)):
             yield f"without {urn.rpartition('::')[2]}", _merged(done, old)
 
 
@@ -48,8 +55,9 @@ def _merged(done, old):
     return {"deployment": {"resources": resources}}
 
 
-def _is_step(resource):
-    return resource["type"] == REMOTE_COMMAND
+def is_step(resource):
+    """Whether an exported resource is a Command on a node, with either transport."""
+    return kind_of(resource) is StepKind.COMMAND
 
 
 def _by_urn(state):
