@@ -13,7 +13,7 @@ the targets (`trial.py`) and installs a timer. Each run of it takes these steps,
 4. Verify (`verify.py`): if that is due, a temporary etcd starts from the copy that was read back.
    A node cannot decrypt, so for an encrypted backup it uses the snapshot of step 2.
 5. Prune (`shared/backups/storing.py`): what the retention no longer keeps is deleted. A target that
-   may be full is also pruned before step 2.
+   may be full is also pruned before step 2. A node prunes nothing during its restore.
 6. Record (`record.py`): the node keeps the result for the metrics and the status (`report.py`,
    `status/findings/backups/outdated.py`).
 

@@ -29,7 +29,7 @@ from etcd_component.etcd_api.members import Member, parse_status
 from etcd_component.shared.backups.backup import is_due, is_first_due, patience
 from etcd_component.shared.backups.backup_names import BackupName, StoredBackup
 from etcd_component.shared.backups.manifest import Manifest, verification
-from etcd_component.shared.backups.stores import StoreError, is_pruned
+from etcd_component.shared.backups.stores import AlreadyThere, StoreError, is_pruned
 from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import (
@@ -42,6 +42,7 @@ from etcd_component.shared.io.output import (
     say,
     warn,
 )
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.protocol.backup_settings import BackupSettings
 from etcd_component.shared.space.disk import floor, make_room_for_backups
 from etcd_component.shared.values.sizes import described_size
@@ -229,6 +230,8 @@ class BackupJob:
         """What the stores get: the snapshot, or its encrypted copy."""
         self._record = BackupRecord.load(instance.paths.backup_record)
         self._errors: list[str] = []
+        self._name_taken: dict[str, AlreadyThere] = {}
+        """The targets that have another snapshot under the name of the last attempt."""
 
     def do(self, *, scheduled: bool = False) -> tuple[bool, list[str]]:
         """Look, take, store, verify, prune, and note how it went. If `scheduled`, only where due.
@@ -259,7 +262,9 @@ class BackupJob:
         elif due or not any(target.error for target in record.targets.values()):
             record.failures = 0
         try:
-            record.save(instance.paths.backup_record)
+            # The removal of the backups, or of the node, does not wait for a backup on request.
+            if self._before_restore or instance.paths.backup_settings.exists():
+                record.save(instance.paths.backup_record)
         except (Refusal, OSError) as error:
             # On a full disk, the errors before this one say more.
             self._errors.append(str(error))
@@ -283,11 +288,24 @@ class BackupJob:
                 target.prune_first(self._settings.keep)
 
     def _may_prune(self, target: Target) -> bool:
-        """Before a restore, pruning might delete the backup that is restored next."""
-        return not self._before_restore and is_pruned(self._settings.targets[target.name])
+        """Pruning might delete the source of a restore, which each attempt fetches again."""
+        under_way = node_state.read(self._instance.paths).under_way
+        is_restoring = self._before_restore or Operation.RESTORE in under_way
+        return not is_restoring and is_pruned(self._settings.targets[target.name])
 
     def _back_up(self, targets: list[Target]) -> bool:
         """Whether any of the targets has got a new backup."""
+        is_stored = self._attempt(targets)
+        # Names count seconds, and another member may have taken a backup in the same one.
+        if again := [each for each in targets if self._name_taken.pop(each.name, None)]:
+            local_copy.await_new_name()
+            is_stored |= self._attempt(again)
+        for name, error in self._name_taken.items():
+            self._fail(name, error)
+        return is_stored
+
+    def _attempt(self, targets: list[Target]) -> bool:
+        """Take one snapshot, and return whether any of the targets has stored it."""
         begun = time.monotonic()
         try:
             with files.scratch_directory(self._work):
@@ -399,6 +417,9 @@ class BackupJob:
             if self._verification_is_due(held.newest_restorable):
                 self._verify(target, backup, copy)
             files.remove(copy)
+        except AlreadyThere as error:
+            self._name_taken[target.name] = error
+            return False
         except (StoreError, NotRestorable, Refusal, OSError) as error:
             # One target's failure is not that of the others.
             self._fail(target.name, error)

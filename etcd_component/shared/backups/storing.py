@@ -51,19 +51,26 @@ class Target:
         return listing(self.cluster, self.store.files(), self.stack)
 
     def add(self, backup: StoredBackup, stored: Path, manifest: Manifest, work: Path) -> Path:
-        """Store a backup; the copy that was read back. Raises StoreError.
+        """Store a backup; the copy that was read back. Raises AlreadyThere, StoreError.
 
         The manifest comes last: only what was read back unchanged is a backup.
         """
         doing(f"storing the backup in {self}")
+        was_there = False
         try:
             self.store.put(backup.snapshot, stored)
         except AlreadyThere:
-            warn(f"{self} has {backup.snapshot} already; it is compared, not replaced")
+            # It may be this file, if the answer to its upload was lost.
+            was_there = True
         doing(f"reading the backup back from {self}")
         copy = self._get(backup.snapshot, work / f"{self.name}.copy")
         if files.sha256_of(copy) != manifest.stored_sha256:
             files.remove(copy)
+            if was_there:
+                raise AlreadyThere(
+                    f"{self.store.where} has another snapshot with the name {backup.snapshot}; take"
+                    " the backup again"
+                )
             raise StoreError(
                 f"{backup.snapshot} is not what was stored; delete it there, and look at who writes"
                 " to this target"
