@@ -51,6 +51,8 @@ class Observed:
     """Its data was moved aside for a restore of the cluster, which it joins as a new member."""
     restore_is_open: bool = False
     """The stack has counted a restore that this member has neither finished nor given up."""
+    was_switching: bool = False
+    """That restore has begun to switch here, and may have set the former data aside."""
     has_copy: bool = False
     """The data was already moved aside for the current value of etcd_rejoin."""
     # On the command line.
@@ -138,6 +140,8 @@ def decide(seen: Observed) -> Decision:
     """What an instance must do to become a running member."""
     if seen.holds_member and not seen.has_left:
         return JoinStep.DISCARD_BLANK if seen.is_blank else _with_data(seen)
+    if seen.was_switching:
+        return JoinStep.GIVE_UP_RESTORE
     if seen.reports is None:
         return JoinStep.ASK_PEERS
     if seen.split:

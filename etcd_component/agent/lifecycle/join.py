@@ -121,8 +121,8 @@ def _decide(
             seen = _observe(run, instance)
         elif decision is JoinStep.GIVE_UP_RESTORE:
             restore.give_up(run, instance, state, session.client)
-            if not instance.holds_member:
-                # It had no other data than the restored data.
+            if not (seen.holds_member and instance.holds_member):
+                # It has its former data back, or had no other data than the restored data.
                 return _decide(run, instance, session)
             seen = replace(seen, restore_is_open=False)
         else:
@@ -150,6 +150,7 @@ def _observe(run: Run[JoinOptions], instance: Instance) -> Observed:
         rejoin_done=state.rejoin_done,
         was_reset=state.restore_done > 0 and not state.has_membership,
         restore_is_open=not state.is_past_restore(options.restored),
+        was_switching=state.is_switching_to_restore(options.restored),
         has_copy=rejoin.copy_kept(state, options.rejoin) is not None,
         founders=options.founders,
         is_new=options.new or bool(options.founders),
