@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -19,7 +18,6 @@ from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, doing, refuse
-from etcd_component.shared.machine.paths import RUN
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -118,12 +116,11 @@ def _decrypted(stored: Path, secrets: Mapping[str, Any], work: Path) -> Path:
     doing("decrypting the backup")
     snapshot = work / "snapshot.db"
     snapshot.touch(0o600)
-    # In memory only, and only as long as it takes.
-    RUN.mkdir(mode=0o755, parents=True, exist_ok=True)
-    with files.private_file(RUN, "identity.") as (descriptor, _):
-        os.write(descriptor, "\n".join(secrets["identities"]).encode())
-        key = Path(f"/proc/{os.getpid()}/fd/{descriptor}")
-        done = process.run("age", "-d", "-i", str(key), "-o", str(snapshot), str(stored))
+    # A killed run would leave a file with the key behind.
+    keys = "\n".join(secrets["identities"]).encode()
+    done = process.run(
+        "age", "-d", "-i", "/dev/stdin", "-o", str(snapshot), str(stored), stdin=keys
+    )
     if not done.ok:
         refuse(f"age cannot decrypt {stored.name}: {done.err.strip()}. No changes were made")
     return snapshot

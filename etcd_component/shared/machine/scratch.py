@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import os
+import re
 import tempfile
+from pathlib import Path
 
+from etcd_component.shared.io import files
 from etcd_component.shared.machine import paths
 
 
@@ -14,5 +17,16 @@ def directory(prefix: str) -> tempfile.TemporaryDirectory[str]:
     A timer's service can write only to the agent's own directory, which a new machine lacks. Users
     other than root, who run this code on their own machines, get their usual temporary directory.
     """
-    writable = (each for each in (paths.RUN, paths.RUN.parent) if os.access(each, os.W_OK))
-    return tempfile.TemporaryDirectory(prefix=prefix, dir=next(writable, None))
+    writable = [each for each in (paths.RUN, paths.RUN.parent) if os.access(each, os.W_OK)]
+    if not writable:
+        return tempfile.TemporaryDirectory(prefix=prefix)
+    for parent in writable:
+        _discard_abandoned(parent, prefix)
+    return tempfile.TemporaryDirectory(prefix=f"{prefix}{os.getpid()}.", dir=writable[0])
+
+
+def _discard_abandoned(parent: Path, prefix: str) -> None:
+    """Delete what killed runs have left, such as a key or a decrypted backup."""
+    for path in files.matching(parent, rf"{re.escape(prefix)}\d+\.[a-z0-9_]{{8}}"):
+        if not Path("/proc", path.stem.removeprefix(prefix)).exists():
+            files.discard(path)
