@@ -23,6 +23,7 @@ FIRST_READS = {
 """The observations with which a command begins."""
 READS_AFTER = {
     "backup.run:BackupJob.do": "a failed backup, during which an update may have begun",
+    "backup.run:BackupJob._may_prune": "an upload, during which a restore may have begun",
     "defrag.at_start:clean_up": "a restart",
     "defrag.at_start:restart": "the wait for its turn",
     "defrag.job:DefragJob.defragment": "the waits for the voters and at the gate",

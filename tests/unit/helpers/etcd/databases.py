@@ -18,13 +18,14 @@ def leaf(entries):
     return struct.pack("<QHHI", 0, 2, len(entries), 0) + elements + data
 
 
-def database(revision=7, index=9, pages=4, transaction=1, members=(), keys=None):
-    """The content of a member's `db` file."""
+def database(revision=7, index=9, pages=4, transaction=1, members=(), keys=None, **more):
+    """The content of a member's `db` file. `more` has the entries of further buckets."""
     meta = struct.pack("<16x4I5Q", 0xED0CDAED, 2, PAGE, 0, 2, 0, 0, pages, transaction)
     buckets = {
         b"key": bytes(16) + leaf({struct.pack(">QcQ", revision, b"_", 0): b""}),
         b"meta": bytes(16) + leaf({b"consistent_index": struct.pack(">Q", index)}),
     }
+    buckets |= {name.encode(): bytes(16) + leaf(entries) for name, entries in more.items()}
     if members:
         entries = {b"%x" % at: json.dumps(each).encode() for at, each in enumerate(members)}
         buckets[b"members"] = bytes(16) + leaf(entries)
