@@ -5,12 +5,11 @@ dependencies, protection, ignored changes and secrets. The live tests cover what
 and etcd do.
 """
 
-import asyncio
 import json
 import logging
 import zlib
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields, is_dataclass
 from types import MappingProxyType
 from typing import Any
 from unittest import mock
@@ -18,7 +17,7 @@ from unittest import mock
 import pulumi
 from google.protobuf.json_format import MessageToDict  # type: ignore[import-untyped]
 from pulumi.runtime import mocks
-from pulumi.runtime.proto import resource_pb2, source_pb2
+from pulumi.runtime.proto import resource_pb2
 from pulumi.runtime.rpc import UNKNOWN
 
 from etcd_component import EtcdCluster, Monitor, MonitorArgs
@@ -33,6 +32,7 @@ from etcd_component.state.decoding.stack import stack_record
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.records.stack import UNAVAILABLE
 from etcd_component.testing import EtcdMocks
+from tests.unit.helpers.program import quick_sdk
 
 FAILED = {"stdout": UNKNOWN}
 """The outputs of a Command that has failed."""
@@ -293,20 +293,8 @@ def record(
     def signed_crl(ca_cert: str, ca_key: str, serials: Iterable[int]) -> bytes:
         return f"{ca_cert.strip()}, {ca_key.strip()}: {sorted(serials)}".encode()
 
-    def call_at_once(
-        loop: asyncio.AbstractEventLoop, _: object, function: Callable[..., Any], *arguments: Any
-    ) -> asyncio.Future[Any]:
-        done = loop.create_future()
-        try:
-            done.set_result(function(*arguments))
-        except Exception as error:  # noqa: BLE001 - the future raises it
-            done.set_exception(error)
-        return done
-
     def depending(resources: Any, opts: Any = None) -> pulumi.ResourceOptions:
         return pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(depends_on=[*resources]))
-
-    def ignore(*_: object, **__: object) -> None: ...
 
     @pulumi.runtime.test  # type: ignore[untyped-decorator]
     def run() -> pulumi.Output[Any]:
@@ -340,18 +328,8 @@ def record(
         mock.patch("etcd_component.resources.engine.run.current", return_value=shared),
         # States that tests export have the hash of the real file.
         mock.patch("etcd_component.resources.steps.agent_delivery._pack", agent_file.put),
-        # Taking stack traces is slow. Newer SDKs have the second function in place of the first.
-        mock.patch.multiple(
-            "pulumi.runtime.resource",
-            create=True,
-            _get_stack_trace=source_pb2.StackTrace,
-            _get_stack_trace_and_source_position=lambda: (source_pb2.StackTrace(), None),
-        ),
         mock.patch("time.time", return_value=now),
-        # The SDK waits for each answer of the engine in a thread. The mocks answer at once.
-        mock.patch("asyncio.base_events.BaseEventLoop.run_in_executor", call_at_once),
-        # The program does the same: see `disable_debug_log`.
-        mock.patch("pulumi.log.debug", ignore),
+        quick_sdk.shortcuts(),
         mock.patch.object(ordering, "after", depending if waits else ordering.after),
     ):
         run()
@@ -359,6 +337,15 @@ def record(
         kind, name = recording.duplicates[0]
         raise DuplicateResourceError(f"duplicate resource {name} of type {kind}")
     return recording
+
+
+def _all_fields(value):
+    """Return a form of a model that also compares the fields which `==` ignores."""
+    if is_dataclass(value):
+        return type(value), [_all_fields(getattr(value, each.name)) for each in fields(value)]
+    if isinstance(value, Mapping):
+        return {key: _all_fields(each) for key, each in value.items()}
+    return [*map(_all_fields, value)] if isinstance(value, tuple) else value
 
 
 _RECORDED: list[tuple[Any, Recording]] = []
@@ -369,7 +356,7 @@ def recorded(*models: Cluster, **options: Any) -> Recording:
 
     A test must not change it, and must not patch anything that the program uses.
     """
-    arguments = (models, options)
+    arguments = (_all_fields((*models, options.get("monitor"))), record.__kwdefaults__ | options)
     for known_arguments, recording in _RECORDED:
         if known_arguments == arguments:
             return recording

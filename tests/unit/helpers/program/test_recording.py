@@ -1,9 +1,14 @@
 """The recorder of resources refuses what the engine refuses."""
 
+import contextlib
+from dataclasses import asdict, replace
+
 import pulumi
 import pytest
 
-from tests.unit.helpers.program.recording import DuplicateResourceError, cluster, record
+from etcd_component.advice.terms import Terms
+from tests.unit.helpers.program import quick_sdk
+from tests.unit.helpers.program.recording import DuplicateResourceError, cluster, record, recorded
 
 
 def test_two_resources_of_one_type_and_name_are_refused() -> None:
@@ -14,3 +19,17 @@ def test_two_resources_of_one_type_and_name_are_refused() -> None:
 def test_resources_of_one_name_may_have_different_types() -> None:
     found = record(cluster(1))
     assert len({kind for kind, name in found.resources if name == "etcd-1"}) > 1
+
+
+@pytest.mark.parametrize("preview", [False, True])
+def test_the_shortcuts_in_the_sdk_change_nothing_that_is_recorded(monkeypatch, preview) -> None:
+    quick = record(cluster(1), preview=preview)
+    monkeypatch.setattr(quick_sdk, "shortcuts", contextlib.nullcontext)
+    assert asdict(record(cluster(1), preview=preview)) == asdict(quick)
+
+
+def test_models_that_are_equal_but_not_the_same_share_no_recording() -> None:
+    of_program = replace(cluster(1), terms=Terms.ARGUMENTS)
+    assert of_program == cluster(1)
+    assert recorded(of_program) is not recorded(cluster(1))
+    assert recorded(cluster(1), preview=False) is recorded(cluster(1))

@@ -3,6 +3,7 @@
 So the tests of code that reads a state use what the program writes. Live tests cover real exports.
 """
 
+import functools
 import hashlib
 import json
 from collections.abc import Callable, Mapping
@@ -146,5 +147,11 @@ def _revealed(name: str, value: Any) -> Any:
         }
     if _SECRET_KEY in value:
         content = Path(value["path"]).read_bytes()
-        return {**value, "hash": hashlib.sha256(content).hexdigest()}
+        return {**value, "hash": _sha256(content)}
     return {key: _revealed(name, each) for key, each in value.items()}
+
+
+@functools.lru_cache(maxsize=8)
+def _sha256(content):
+    """Each node of each export has the agent's archive."""
+    return hashlib.sha256(content).hexdigest()

@@ -3,14 +3,13 @@
 import copy
 from dataclasses import replace
 
-from etcd_component.advice.terms import Terms
 from etcd_component.model import Cluster, Login, resource_names, resource_types
 from etcd_component.model.login import OWN_PORT, OWN_USER, Transport
 from etcd_component.remote_agent import mock_run
 from etcd_component.state import steps
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.values import revealed
-from tests.unit.helpers.program.recording import record, recorded
+from tests.unit.helpers.program.recording import recorded
 from tests.unit.helpers.state.exported import export
 
 NEW = {"deployment": {"resources": []}}
@@ -102,14 +101,7 @@ def _complete_step(resource, registered, kind, former):
 def updated(*models, before=NEW, **more):
     """The state after an update to these models."""
     previous = LastUpdate() if before is NEW else parse(before)
-    # Models that differ only in these are equal, so they must not share a recording.
-    is_usual = all(
-        each.terms is Terms.INVENTORY and (login.is_personal or login.uses_openssh)
-        for each in models
-        for login in [each.instances[0].node.login]
-    )
-    register = recorded if is_usual else record
-    return real_export(register(*models, before=previous, waits=False, **more), before)
+    return real_export(recorded(*models, before=previous, waits=False, **more), before)
 
 
 def steps_of(state):
