@@ -150,6 +150,7 @@ def pytest_runtest_logfinish() -> None:
     """Collect garbage now: during a test, the pause would stop its servers but no time limit."""
     if gc.get_count()[0] > 200_000:
         gc.collect(0)
+        gc.freeze()  # Hypothesis starts full collections, which would search all caches.
 
 
 def pytest_sessionfinish() -> None:

@@ -10,6 +10,8 @@ _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 _PASS_ON = {"str", "sorted", "list", "tuple", "filter", "next", "fromkeys"}
 _PASS_ON |= {"join_words", "agreeing", "sentence", "in_both", "hint"}
 """Functions whose result has the terms of their arguments."""
+_OWN_TEXT = object()
+"""The key of a text that comes from no name."""
 
 
 class Flow:
@@ -17,30 +19,33 @@ class Flow:
 
     def __init__(self, trees):
         """`trees` are the modules by their dotted names."""
-        self._names, self._origins, self._arguments, self._texts = {}, {}, {}, set()
+        self._names, self._origins, self._arguments, self._texts = {}, {}, {}, {_OWN_TEXT}
         nodes = {module: [*_scoped(tree, "")] for module, tree in trees.items()}
         for module in trees:
             self._declare(module, nodes[module])
         self.nodes = nodes
         bindings = [
-            (key, value, module, scope)
+            (key, {*self._sources(value, module, scope)})
             for module in trees
             for node, scope in nodes[module]
+            if not isinstance(node, (ast.Name, ast.Attribute))
             for key, value in self._bindings(node, module, scope)
         ]
-        while found := {
-            key for key, *value in bindings if key not in self._texts and self.is_text(*value)
-        }:
+        while found := {key for key, sources in bindings if sources & self._texts} - self._texts:
             self._texts |= found
 
     def is_text(self, node, module, scope):
         """Whether an expression in the function `scope` may be a text, or hold some."""
+        return not self._texts.isdisjoint(self._sources(node, module, scope))
+
+    def _sources(self, node, module, scope):
+        """The keys of the names whose texts an expression passes on."""
         parts = []
         match node:
             case ast.Call(ast.Name(name)) if name in _MAKERS:
-                return self._key(node.func, module, "")[0].endswith(
-                    ("advice.text", "advice.codes", "advice.remedy")
-                )
+                origin, _, _ = self._key(node.func, module, "")
+                if origin.endswith(("advice.text", "advice.codes", "advice.remedy")):
+                    yield _OWN_TEXT
             case ast.Call(ast.Name(name) | ast.Attribute(attr=name)) if name in _RENDERERS:
                 pass
             case ast.Call(ast.Name(name) | ast.Attribute(attr=name), parts) if name in _PASS_ON:
@@ -50,16 +55,17 @@ class Flow:
             case ast.Call(value) | ast.Starred(value) | ast.NamedExpr(_, value):
                 parts = [value]
             case ast.Attribute(attr=name) if name in _MESSAGE_FIELDS:
-                return True
+                yield _OWN_TEXT
             case ast.Name() | ast.Attribute():
-                return self._key(node, module, scope) in self._texts
+                yield self._key(node, module, scope)
             case ast.IfExp(_, first, second) | ast.BinOp(first, ast.Add(), second):
                 parts = [first, second]
             case ast.ListComp(value) | ast.GeneratorExp(value) | ast.Subscript(value):
                 parts = [value]
             case ast.BoolOp(_, parts) | ast.List(parts) | ast.Tuple(parts) | ast.Dict(_, parts):
                 pass
-        return any(self.is_text(part, module, scope) for part in parts)
+        for part in parts:
+            yield from self._sources(part, module, scope)
 
     def _declare(self, module, nodes):
         names = self._names[module] = set()
@@ -120,8 +126,9 @@ class Flow:
 
 
 def _scoped(node, scope):
-    """Each node, with the name of the outermost function around it."""
+    """Each node but literals and contexts, with the name of the outermost function around it."""
     yield node, scope
     inner = scope or (node.name if isinstance(node, _FUNCTIONS) else "")
     for child in ast.iter_child_nodes(node):
-        yield from _scoped(child, inner)
+        if not isinstance(child, (ast.Constant, ast.expr_context)):
+            yield from _scoped(child, inner)

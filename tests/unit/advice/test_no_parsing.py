@@ -135,7 +135,8 @@ def readers(trees):
             visit(each, path, within, is_read=True)
         is_field = is_read and isinstance(node, (ast.JoinedStr, ast.FormattedValue))
         for child in () if own else ast.iter_child_nodes(node):
-            visit(child, path, within, is_read=is_field)
+            if not isinstance(child, ast.expr_context):
+                visit(child, path, within, is_read=is_field)
 
     for path, tree in trees.items():
         visit(tree, path, "")

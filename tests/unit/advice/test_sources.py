@@ -69,8 +69,8 @@ def is_term(name, written):
 
 
 def wrong_templates(tree):
-    for node in walk(tree):
-        arguments = node.args[called(node) == "Coded" :] if called(node) else ()
+    for node in filter(called, walk(tree)):
+        arguments = node.args[called(node) == "Coded" :]
         first = arguments[0] if arguments else None
         template = first.value if isinstance(first, ast.Constant) else None
         if called(node) in {"Text", "Coded", "Remedy"} and isinstance(first, ast.JoinedStr):

@@ -56,5 +56,6 @@ def faults(find, paths):
 
 def called(node):
     """The name of the function that a node calls, without its module or object."""
-    function = node.func if isinstance(node, ast.Call) else None
-    return getattr(function, "id", None) or getattr(function, "attr", None)
+    if not isinstance(node, ast.Call):
+        return None
+    return getattr(node.func, "id", None) or getattr(node.func, "attr", None)
