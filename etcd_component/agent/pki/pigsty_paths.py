@@ -93,9 +93,16 @@ def outdated(paths: Paths) -> tuple[str, ...]:
 
 def uninstall(paths: Paths) -> None:
     """Remove the files, and put the originals back. It can be run again after an interruption."""
-    if not is_installed(paths):
-        return
     provided = [CONFIGURATIONS / name for name in NAMES]
+    if is_installed(paths):
+        _put_back(provided)
+        files.remove(_note(paths))
+    if not any(is_installed(Paths(cluster)) for cluster in clusters()):
+        # Only after the note: with it, a file without an original counts as ours.
+        files.remove(*(_original(path) for path in provided if _is_original(path)))
+
+
+def _put_back(provided: list[Path]) -> None:
     for path in provided:
         if _original(path).exists():
             _copy(_original(path), path)
@@ -103,7 +110,10 @@ def uninstall(paths: Paths) -> None:
             files.remove(path)
     if files.link_target(SYSTEM_ETCDCTL) == str(ETCDCTL):
         files.remove(SYSTEM_ETCDCTL)
-    files.remove(_note(paths), *map(_original, provided))
+
+
+def _is_original(path: Path) -> bool:
+    return files.sha256_of(path) == files.sha256_of(_original(path))
 
 
 def _refuse_taken(paths: Paths, state: NodeState) -> None:
@@ -154,8 +164,5 @@ def _copy(source: Path, target: Path) -> None:
     """Replace a file with a copy that has the same owner and mode; a link is copied as a link."""
     if source.is_symlink():
         files.replace_link(target, files.link_target(source))
-        return
-    status = source.stat()
-    files.atomic_write(target, source.read_bytes(), status.st_mode & 0o777)
-    os.chown(target, status.st_uid, status.st_gid, follow_symlinks=False)
-    files.synchronize(target)
+    else:
+        former_files.write_like(target, source.read_bytes(), source.stat())

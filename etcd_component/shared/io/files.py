@@ -200,13 +200,27 @@ def scratch_directory(path: Path) -> Iterator[Path]:
         shutil.rmtree(path, ignore_errors=True)
 
 
+@contextlib.contextmanager
+def replacing_among_others(path: Path) -> Iterator[int]:
+    """Yield the descriptor of a `private_file`, which then replaces `path`. Raises OSError.
+
+    What a killed run has left of one is deleted, so only one run at a time may write the file.
+    """
+    for left in matching(path.parent, rf"{re.escape(path.name)}\.[a-z0-9_]{{8}}"):
+        status, names = left.lstat(), {each.name for each in left.glob("*")}
+        if (status.st_uid, status.st_mode & 0o777) == (os.geteuid(), PRIVATE) and names <= {"new"}:
+            discard(left)
+    with private_file(path.parent, f"{path.name}.") as (new, inside):
+        yield new
+        os.replace("new", path, src_dir_fd=inside)
+
+
 def atomic_write_among_others(path: Path, content: str) -> None:
     """Replace a world-readable file in a directory that other users can write. Raises OSError."""
-    with private_file(path.parent, f"{path.name}.") as (new, inside):
+    with replacing_among_others(path) as new:
         os.fchmod(new, 0o644)
         with open(new, "w", encoding="utf-8", closefd=False) as stream:
             stream.write(content)
-        os.replace("new", path, src_dir_fd=inside)
 
 
 def replace_link(path: Path, target: str) -> None:

@@ -67,13 +67,12 @@ def copy(source: Path, path: Path) -> None:
 
 def write_like(path: Path, content: bytes, model: os.stat_result) -> None:
     """Replace a file, with the owner and mode of another one. Raises OSError."""
-    with files.private_file(path.parent, f"{path.name}.") as (new, inside):
+    with files.replacing_among_others(path) as new:
         with open(new, "wb", closefd=False) as stream:
             stream.write(content)
         os.fchown(new, model.st_uid, model.st_gid)
         os.fchmod(new, stat.S_IMODE(model.st_mode))
         os.fsync(new)
-        os.replace("new", path, src_dir_fd=inside)
     files.synchronize(path.parent)
 
 

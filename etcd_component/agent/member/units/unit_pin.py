@@ -67,8 +67,8 @@ def write(paths: Paths, unit: str) -> None:
 
 
 def ensure(paths: Paths, unit: str) -> None:
-    """The same, and reload systemd, unless the drop-in is intact. Raises Refusal."""
-    if not is_intact(paths, unit):
+    """The same, and reload systemd, unless it has the intact drop-in. Raises Refusal."""
+    if not is_intact(paths, unit) or systemd.show(unit).needs_reload:
         write(paths, unit)
         systemd.require("daemon-reload")
 
