@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice import codes
 from etcd_component.agent.decide.monitor_claim import Holding, decide
-from etcd_component.agent.monitor import data_disk, preflight
+from etcd_component.agent.monitor import data_disk, own_files, preflight
 from etcd_component.agent.monitor.options import PlaceOptions, RemovalOptions
 from etcd_component.agent.runtime import formats, install_program
 from etcd_component.agent.system import locking
@@ -33,8 +33,10 @@ def authorize(run: Run[Options]) -> Verdict:
     """Whether the command may run on this machine."""
     options = run.options
     removal = options if isinstance(options, RemovalOptions) else RemovalOptions()
+    # The directory proves nothing, because it stays for the files of others.
+    is_there = OWNER.exists() or DATA.exists() or bool(own_files.names())
     return decide(
-        Holding(CONFIGURATION.is_dir(), recorded(OWNER), recorded(DATA)),
+        Holding(is_there, recorded(OWNER), recorded(DATA)),
         owner=options.owner,
         removes=run.command.removes,
         remove_data=removal.remove_data,

@@ -45,10 +45,10 @@ def run(run: Run[FilesOptions]) -> None:
     desired = parse(run.stdin)
     if kind == "config" and not run.options.data:
         refuse("`files --kind config` needs --data")
-    make_user(USER, "etcd-monitor")
     # They are listed before they are written, so that those of an interrupted run are known too.
     installed = own_files.names() | (desired.keys() - {STORE, ALERTS})
     own_files.record(installed)
+    make_user(USER, "etcd-monitor")
     for name, text in desired.items():
         _put(name, text, kind)
     # Removes the targets and keys of deleted clusters.

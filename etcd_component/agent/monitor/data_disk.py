@@ -41,7 +41,8 @@ def require_at_start(data: Path) -> None:
     links = [path for path in map(Path, host.way_to(data)) if path.is_symlink()]
     needed = [*(str(link.parent) for link in links), os.path.realpath(data)]
     text = _DROP_IN.format(paths=" ".join(f'"{path}"' for path in needed).replace("%", "%%"))
-    if files.read_text(drop_in()) == (text if links else ""):
+    is_written = files.read_text(drop_in()) == (text if links else "")
+    if is_written and not systemd.show(STORE).needs_reload:
         return
     if links:
         drop_ins.write(drop_in(), text)

@@ -43,10 +43,11 @@ def run(run: Run[RemovalOptions]) -> None:
     _remove_units()
     doing("removing files")
     kept = _remove_data(remove=run.options.remove_data)
-    _remove_configuration()
-    # The remaining data belongs to this user.
-    if not kept and service_account.exists(USER) and not process.run("userdel", USER).ok:
+    # Remaining data belongs to this user. Without the records, an earlier run may have kept some.
+    is_unused = not kept and (INSTALLED.exists() or REAL_DATA.exists())
+    if is_unused and service_account.exists(USER) and not process.run("userdel", USER).ok:
         warn(f"the user {USER} cannot be removed")
+    _remove_configuration()
     files.remove(PROGRAM, *RUN.glob("*.started"))
     locking.forget(RUN, "software", "monitor")
     say(f"the monitor was removed from this machine.{kept}{kept_files([CONFIGURATION])}")
@@ -85,5 +86,5 @@ def _remove_configuration() -> None:
     for folders in own_files.FOLDERS.values():
         files.remove_if_empty(*(CONFIGURATION / folder for folder in folders))
     files.discard_temporary(CONFIGURATION, ".apt-")
-    files.remove(INSTALLED, INSTALLING, DATA, REAL_DATA, MADE_PARENT, FORMAT, OWNER)
+    files.remove(INSTALLED, INSTALLING, REAL_DATA, DATA, MADE_PARENT, FORMAT, OWNER)
     files.remove_if_empty(CONFIGURATION)
