@@ -12,7 +12,7 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.backup import encryption, local_copy
 from etcd_component.agent.backup.record import BackupRecord
 from etcd_component.agent.backup.targets import open_store
-from etcd_component.agent.backup.verify import require_space, verify
+from etcd_component.agent.backup.verify import remove_leftovers, require_space, verify
 from etcd_component.agent.etcd import election, snapshot_file
 from etcd_component.agent.etcd.client import SHORT, EtcdClient
 from etcd_component.agent.member.checks import split_brain
@@ -241,6 +241,9 @@ class BackupJob:
         # Members come first, also when a person requests a backup.
         os.nice(_NICENESS)
         instance, record = self._instance, self._record
+        # A killed run leaves unencrypted copies, and the next backups may be up to other members.
+        files.discard(self._work)
+        remove_leftovers(instance.paths)
         targets = [
             Target(name, instance.cluster, open_store(arguments), self._settings.stack)
             for name, arguments in self._settings.targets.items()
