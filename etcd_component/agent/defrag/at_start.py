@@ -96,9 +96,10 @@ def clean_up(paths: Paths) -> None:
     text = files.read_text(paths.configuration)
     if _ADDED not in text:
         return
-    files.atomic_write(paths.configuration, without_threshold(text))
-    state = node_state.read(paths)
+    text, state = without_threshold(text), node_state.read(paths)
     inputs = f"{start.start_inputs(paths)}\n"
     # The start has recorded an edited configuration, for which the next update would restart it.
-    if config_file.is_final(paths, state) and state.started_with.startswith(inputs):
+    if config_file.would_be_final(text, paths, state) and state.started_with.startswith(inputs):
         markers.note_start(paths, inputs)
+    # This comes last, because only the setting tells the next run that there is work left.
+    files.atomic_write(paths.configuration, text)

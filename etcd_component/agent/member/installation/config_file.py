@@ -82,8 +82,13 @@ def is_composed(paths: Paths, state: NodeState) -> bool:
 
 def is_final(paths: Paths, state: NodeState) -> bool:
     """Whether it is as composed, and has the declared check of the peers' certificate names."""
+    return would_be_final(files.read_text(paths.configuration), paths, state)
+
+
+def would_be_final(text: str, paths: Paths, state: NodeState) -> bool:
+    """Return `is_final` for a configuration that is not written yet."""
     is_open = state.accepts_any_peer_name and _PEER_NAMES.search(files.read_text(paths.settings))
-    return is_composed(paths, state) and not is_open
+    return text.rstrip("\n") == composition(paths, state).rstrip("\n") and not is_open
 
 
 def require_peer_names(paths: Paths, state: NodeState) -> None:
