@@ -61,7 +61,7 @@ def _request(plan: ClusterPlan, seen: LoginsView, client: Client, address: str) 
 
 
 def _view(stack: StackPlan, plan: ClusterPlan) -> LoginsView:
-    if tokens.is_rescue(plan) or not tokens.may_end(plan):
+    if tokens.is_rescue(plan) or not tokens.may_end(stack, plan):
         return LoginsView(skipped=_RECOVERY)
     if stack.configuration.unknown:
         return LoginsView(skipped="only the update knows all arguments, and may then reload it")
@@ -77,7 +77,7 @@ def _view(stack: StackPlan, plan: ClusterPlan) -> LoginsView:
         return LoginsView(skipped="etcd was not seen to take writes")
     untargeted = tokens.untargeted(stack, plan)
     down = frozenset() if inspected else _down(plan) - untargeted
-    if not tokens.may_end(plan, down | untargeted):
+    if not tokens.may_end(stack, plan, down | untargeted):
         return LoginsView(skipped=_RECOVERY)
     bundles = {e.name: client_servers.recorded_bundle(plan, e) for e in plan.delivery.clients}
     working = {each.name: found for each in clients if (found := _working_bundle(plan, each))}

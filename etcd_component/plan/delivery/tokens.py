@@ -4,6 +4,7 @@ from collections.abc import Collection
 
 from etcd_component.advice.clients import PATRONI
 from etcd_component.model import Client
+from etcd_component.plan.engine.replace_option import replaced_members
 from etcd_component.plan.types import ClusterPlan, MemberAction, Mode, StackPlan, names_of
 
 
@@ -20,7 +21,7 @@ def concerned(stack: StackPlan) -> list[ClusterPlan]:
         if plan.mode is not Mode.CREATE
         and patroni_clients(plan)
         and stack.run.may_update(plan.cluster.name)
-        and (is_rescue(plan) or is_recovery(plan) or may_end(plan, untargeted(stack, plan)))
+        and (is_rescue(plan) or is_recovery(plan) or may_end(stack, plan, untargeted(stack, plan)))
     ]
 
 
@@ -29,9 +30,9 @@ def untargeted(stack: StackPlan, plan: ClusterPlan) -> set[str]:
     return {name for name in plan.previous.instances if not stack.run.may_update(name)}
 
 
-def may_end(plan: ClusterPlan, besides: Collection[str] = ()) -> bool:
+def may_end(stack: StackPlan, plan: ClusterPlan, besides: Collection[str] = ()) -> bool:
     """Tell whether tokens may end on a member other than those in `besides`."""
-    stopping = {*_restarting(plan), *names_of(plan.leaving)}
+    stopping = {*_restarting(plan), *names_of(plan.leaving), *_replaced(stack, plan)}
     return bool(stopping.difference(besides) or plan.adopting) or _ends_signed_tokens(plan)
 
 
@@ -46,6 +47,10 @@ def is_recovery(plan: ClusterPlan, down: Collection[str] = ()) -> bool:
     """Tell whether the update may bring back a member, or removes one that is lost or `down`."""
     treated = {*_restarting(plan), *names_of(plan.leaving)}.intersection(down)
     return bool(treated or plan.rejoining or plan.members_to(MemberAction.REMOVE_LOST))
+
+
+def _replaced(stack: StackPlan, plan: ClusterPlan) -> set[str]:
+    return replaced_members(stack).intersection(plan.previous.instances)
 
 
 def _restarting(plan: ClusterPlan) -> list[str]:

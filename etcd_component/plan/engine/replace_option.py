@@ -40,6 +40,11 @@ def unsafe(plan: StackPlan) -> tuple[Problem, ...]:
     return _errors(_replaced(plan))
 
 
+def replaced_members(plan: StackPlan) -> set[str]:
+    """Return the instances that leave their cluster and join again, without any edit."""
+    return {each.membership_of for each in _replaced(plan) if each.membership_of}
+
+
 def _replaced(plan: StackPlan) -> list[ResourceRecord]:
     expressions = [re.compile(_as_expression(pattern)) for pattern in plan.run.replaced]
     return [

@@ -23,6 +23,7 @@ from etcd_component.shared.protocol.delivery import LOOK, StoredLogin
 from etcd_component.state.last_update import parse
 from etcd_component.state.records.credential_rotation import CredentialRotations
 from etcd_component.state.records.pki import CertificateRecord
+from etcd_component.state.records.stack import ResourceRecord
 from tests.unit.helpers.clients.simulated_servers import (
     MAIN,
     PASSWORD,
@@ -143,6 +144,14 @@ def test_a_reverted_rollout_restarts_too(world):
     members = (stack := edit()).clusters[0].members
     again = {name: replace(each, repeats_rollout=True) for name, each in members.items()}
     assert (review(with_plan(stack, members=again)), world.logins) == ([], {RIGHT})
+
+
+@pytest.mark.parametrize(("step", "login"), [("member", RIGHT), ("config", WRONG)])
+def test_a_member_that_pulumi_replaces_stops_too(world, step, login):
+    stack = in_run(edit(), replaced=(f"**::etcd-2-{step}",))
+    member = ResourceRecord("urn::etcd-2-member", "Command", membership_of="etcd-2")
+    stack = replace(stack, previous=replace(stack.previous, resources=(member,)))
+    assert (review(stack), world.primary.loaded) == ([], login)
 
 
 @pytest.mark.parametrize("kind", ["simple", "jwt"])
