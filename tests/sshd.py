@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import shutil
 import subprocess
@@ -79,6 +80,7 @@ def running(folder: Path, request: pytest.FixtureRequest, **settings: str) -> It
         "StrictModes": "no",
         "KbdInteractiveAuthentication": "no",  # as distributions ship it
         "Subsystem": "sftp internal-sftp",
+        **_quick_key_exchange(),
         **settings,
     }
     config = folder / "sshd_config"
@@ -89,6 +91,16 @@ def running(folder: Path, request: pytest.FixtureRequest, **settings: str) -> It
             yield Sshd(port, private_key, (folder / "host.pub").read_text())
         finally:
             server.terminate()
+
+
+@functools.cache
+def _quick_key_exchange() -> dict[str, str]:
+    """Return the setting that avoids sntrup761, which takes most of the time of a login.
+
+    A client that is new enough for ML-KEM keeps the default, because it may warn of any other.
+    """
+    known = subprocess.check_output(["ssh", "-Q", "kex"], text=True)
+    return {} if "mlkem" in known else {"KexAlgorithms": "-sntrup*"}
 
 
 def _command(folder: Path, request: pytest.FixtureRequest) -> list[str]:
