@@ -10,8 +10,9 @@ import functools
 import pulumi
 import pytest
 from pulumi import _types, _utils, output
-from pulumi.runtime import resource
+from pulumi.runtime import resource, stack
 from pulumi.runtime.proto import source_pb2
+from pulumi.runtime.settings import SETTINGS
 
 _SCALARS = {str, bool, int, float, type(None)}
 
@@ -40,6 +41,17 @@ def _from_input(value, unwrap=pulumi.Output.from_input):
     return known
 
 
+def _track(self):
+    """The SDK also schedules a callback for each Output, only to forget it after a success."""
+    SETTINGS.outputs.add(self._data)
+
+
+async def _wait_for_rpcs(*arguments, wait=stack.wait_for_rpcs, **options):
+    ended = (each for each in SETTINGS.outputs if each.done() and not each.cancelled())
+    SETTINGS.outputs.difference_update([each for each in ended if not each.exception()])
+    await wait(*arguments, **options)
+
+
 def _setting(self, settings, _):
     value = self.fget()
     return self if settings is None or isinstance(value, dict) else value
@@ -49,6 +61,8 @@ _SHORTCUTS = (
     (asyncio.BaseEventLoop, "run_in_executor", _call_at_once),
     (output, "contains_unknowns", _contains_unknowns),
     (pulumi.Output, "from_input", staticmethod(_from_input)),
+    (pulumi.Output, "_track", _track),
+    (stack, "wait_for_rpcs", _wait_for_rpcs),
     (_utils.ContextProperty, "__get__", _setting),
     (_types, "unwrap_type", functools.cache(_types.unwrap_type)),
     (_types, "is_input_type", functools.cache(_types.is_input_type)),

@@ -33,3 +33,8 @@ def test_models_that_are_equal_but_not_the_same_share_no_recording() -> None:
     assert of_program == cluster(1)
     assert recorded(of_program) is not recorded(cluster(1))
     assert recorded(cluster(1), preview=False) is recorded(cluster(1))
+
+
+def test_a_failed_output_fails_the_run_although_nothing_uses_it() -> None:
+    with pytest.raises(ZeroDivisionError):
+        record(cluster(1), program=lambda: pulumi.Output.from_input(0).apply(lambda zero: 1 / zero))
