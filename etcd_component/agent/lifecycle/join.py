@@ -81,6 +81,7 @@ def _note_done(run: Run[JoinOptions], instance: Instance, state: NodeState) -> N
         # It has joined the restored cluster, and must not count as a member of the former one.
         markers.note_restore_done(instance.paths, run.options.restored)
     restore_progress.forget_finished(instance.paths, state)
+    restore_progress.discard_remains(instance, state)
 
 
 def _decide(

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import re
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.runtime import markers, own_data
 from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.restore.kept_data import replaced_by_restore
 
@@ -42,10 +44,22 @@ def reserve_scratch(instance: Instance, number: int) -> Path:
 
 def discard_scratch(instance: Instance) -> None:
     """Delete the `scratch` of every restore, and free its name for others. Raises Refusal."""
-    for path in own_data.directories(instance.paths, instance.real):
-        if path.name.startswith("restore-"):
-            files.discard(path)
+    for path in _all_scratch(instance):
+        files.discard(path)
     own_data.record(instance.paths, instance.real)
+
+
+def discard_remains(instance: Instance, state: NodeState) -> None:
+    """Delete a `scratch` that has outlasted its restore, because a deletion failed."""
+    # This must not fail the start of a member whose disk is full.
+    with contextlib.suppress(OSError, Refusal):
+        if Operation.RESTORE not in state.under_way and _all_scratch(instance):
+            discard_scratch(instance)
+
+
+def _all_scratch(instance: Instance) -> list[Path]:
+    own = own_data.directories(instance.paths, instance.real)
+    return [path for path in own if path.name.startswith("restore-")]
 
 
 def forget_finished(paths: Paths, state: NodeState) -> None:

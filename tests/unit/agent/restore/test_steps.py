@@ -22,7 +22,7 @@ from etcd_component.agent.lifecycle import add_member, join, resume
 from etcd_component.agent.member.data import data_directory
 from etcd_component.agent.member.process import shutdown
 from etcd_component.agent.restore import steps
-from etcd_component.agent.runtime import markers, node_state
+from etcd_component.agent.runtime import markers, node_state, restore_progress
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import JoinOptions, RestoreOptions
@@ -158,14 +158,27 @@ def test_restore_cannot_be_abandoned_once_another_member_serves_it(machine: Mach
     assert node_state.read(machine.paths).is_past_restore(1)
 
 
+@pytest.mark.parametrize("is_open", [True, False])
+def test_restored_data_stays_only_as_long_as_its_restore(machine, is_open):
+    instance = Instance.load(machine.paths)
+    (scratch := restore_progress.reserve_scratch(instance, 1)).mkdir()
+    if is_open:
+        markers.note_prepared_restore(machine.paths, Prepared(1, "a backup", 7, 0))
+    restore_progress.discard_remains(instance, node_state.read(machine.paths))
+    assert scratch.exists() == is_open
+
+
+@pytest.mark.parametrize("is_between_renames", [False, True])
 @pytest.mark.parametrize("had_data", [True, False])
 def test_join_gives_up_an_interrupted_switch_and_starts_what_is_left(
-    machine, monkeypatch, had_data
+    machine, monkeypatch, had_data, is_between_renames
 ):
     """A machine without former data is left with none, and must join like a new one."""
     machine.configure("# Joined\n")
     markers.note_prepared_restore(machine.paths, Prepared(1, "a backup", 7, 0, is_switching=True))
     markers.note_stopped_for_restore(machine.paths)
+    if is_between_renames:
+        (machine.root / "data/member").rename(machine.root / "restored")
     if had_data:
         machine.write(
             machine.root / "data/member.before-restore-1-20260101-000000/wal/0.wal", "former"

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from etcd_component.agent.member.data import data_owner
 from tests.unit.agent.fake_cluster import FOUNDERS, VERSION
 from tests.unit.sweep.agent.database import programs
 from tests.unit.sweep.agent.database.targets import PAST, add_backup, keys_of, targets
@@ -14,7 +15,8 @@ STOP, RESET, RECEIVE, CLEAN = (
     f"restore-{step} {OURS} --number 1" for step in ("stop", "reset", "receive", "clean")
 )
 SWITCH = f"restore-switch {OURS} --number 1 --others 2"
-GIVE_UP = f"join {OURS} --restored 1 --peers {FOUNDERS} --version {VERSION}"
+JOIN = f"join {OURS} --restored 1 --peers {FOUNDERS} --version {VERSION}"
+"""After the switch it ends the restore, and before that it gives it up."""
 RUNS, DONE = "etcd.service runs with unit", "etc/etcd/etcd/restored"
 
 
@@ -29,6 +31,7 @@ def node(node, etcd):
             assert "past" not in {each.keys.get(f"/pg/{name}") for name in ("leader", "config")}
             assert each.auth.passwords == {"root": "desired", "pg": "current"}
 
+    data_owner.write(etcd.instance)
     node.checks.append(check)
     node.add_foreign("data/restore-1/notes", "data/member.before-restore-1-20200101-000000/notes")
     return node
@@ -138,7 +141,7 @@ def test_the_seed_switches(node, before_switch, sweep):
         "data/member/snap/db",
         "Patroni's keys are written again, at a higher revision; keys and users are compared",
     )
-    end = sweep(node, node.command(SWITCH), rewritten, again=update)
+    end = sweep(node, node.command(SWITCH), rewritten, again=update, then=node.command(JOIN).run)
     assert (end["etcd keys"]["/app/key"], end["etcd keys"]["/pg/config"]) == ("past", "current")
     assert (end[DONE].content, end["etcd alarms"]) == (b"1\n", [])
 
@@ -148,14 +151,16 @@ def test_the_seed_switches(node, before_switch, sweep):
 def test_a_broken_switch_can_be_given_up(node, before_switch, sweep):
     def give_up():
         is_finished = node.etcd.state.restore_done
-        node.run(GIVE_UP)
+        node.run(JOIN)
         assert node.etcd.served[-1].keys["/app/key"] == ("past" if is_finished else "current")
 
     former = Permitted(
         r"data/member[./].*|etc/etcd/etcd/(identity|own-data|peers)|etcd (keys|leader|member \d)",
         "the former data serves in place of the restored data, as `give_up` asserts",
     )
-    assert {RUNS, DONE} <= {*sweep(node, node.command(SWITCH), former, again=give_up)}
+    assert {RUNS, DONE} <= {
+        *sweep(node, node.command(SWITCH), former, again=give_up, then=node.command(JOIN).run)
+    }
 
 
 @pytest.mark.sweeps("etcd-node restore-reset")
@@ -180,7 +185,7 @@ def test_the_former_data_is_deleted(node, before_switch, sweep):
 @pytest.mark.sweeps("etcd-node join")
 def test_a_stopped_member_gives_the_restore_up(node, sweep):
     node.run(STOP)
-    assert {RUNS, DONE} <= {*sweep(node, node.command(GIVE_UP))}
+    assert {RUNS, DONE} <= {*sweep(node, node.command(JOIN))}
 
 
 @pytest.mark.sweeps("etcd-node join")
@@ -189,7 +194,7 @@ def test_a_seed_that_has_begun_to_serve_gives_the_restore_up(node, before_switch
     with pytest.raises(Failed):
         node.run(SWITCH)
     assert node.etcd.served[-1].keys["/app/key"] == "past"
-    end = sweep(node, node.command(GIVE_UP))
+    end = sweep(node, node.command(JOIN))
     assert (end["etcd keys"]["/app/key"], RUNS in end) == ("current", True)
 
 

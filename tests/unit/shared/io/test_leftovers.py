@@ -1,0 +1,30 @@
+"""Of the directories that look like those of a killed run, only its own are deleted."""
+
+from pathlib import Path
+
+import pytest
+
+from etcd_component.shared.io import files
+from etcd_component.shared.machine import scratch
+
+
+@pytest.mark.parametrize(
+    ("mode", "content", "stays"),
+    [(0o700, "new", False), (0o755, "new", True), (0o700, "notes", True)],
+)
+def test_the_next_write_deletes_the_directory_of_a_killed_one(tmp_path, mode, content, stays):
+    (left := tmp_path / "file.original").mkdir()
+    left.chmod(mode)
+    (left / content).touch()
+    files.atomic_write_among_others(tmp_path / "file", "text")
+    assert left.exists() == stays
+
+
+def test_a_scratch_directory_stays_as_long_as_its_process(tmp_path, monkeypatch):
+    monkeypatch.setattr(scratch.paths, "RUN", tmp_path / "etcd-node")
+    killed, theirs = tmp_path / f"key-{1 << 23}.abcdefgh", tmp_path / "key-original"
+    with scratch.directory("key-") as in_use:
+        for each in (killed, theirs, scratch.paths.RUN):
+            each.mkdir()
+        scratch.directory("key-").cleanup()
+        assert {*tmp_path.glob("key-*")} == {Path(in_use), theirs}
