@@ -65,8 +65,9 @@ def run(_: Run[Options]) -> None:
         files.atomic_write(INSTALLING, "")
     with tempfile.TemporaryDirectory(prefix=".apt-", dir=CONFIGURATION) as work:
         _install(Path(work))
-    if INSTALLING.exists():
-        systemd.systemctl("disable", "--now", "-q", _SERVICE)
+    service = systemd.show(_SERVICE)
+    if INSTALLING.exists() and (service.enabled or service.active != "inactive"):
+        systemd.require("disable", "--now", "-q", _SERVICE)
     files.remove(INSTALLING)
     say(f"VictoriaMetrics {_version_here()} is installed")
 
