@@ -19,8 +19,15 @@ def targets(node):
 
 def settings(node, last=1, **changes):
     document = {
-        **{"schema": 1, "stack": STACK, "every": 3600, "verify_every": DAY, "tick": 300},
-        **{"rank": 0, "voters": 3, "recipients": [], "root_password_generation": 1},
+        "schema": 1,
+        "stack": STACK,
+        "every": 3600,
+        "verify_every": DAY,
+        "tick": 300,
+        "rank": 0,
+        "voters": 3,
+        "recipients": [],
+        "root_password_generation": 1,
         "keep": {"last": last, "hourly": 0, "daily": 0, "weekly": 0},
         "login": {"name": "root", "password": "desired"},
         "targets": targets(node),

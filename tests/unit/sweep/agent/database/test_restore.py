@@ -95,17 +95,9 @@ def before_switch(node):
     return steps
 
 
+@pytest.mark.slow
 @pytest.mark.sweeps("etcd-node restore-prepare")
-@pytest.mark.parametrize(
-    "source",
-    [
-        backup,
-        *(
-            pytest.param(each, marks=pytest.mark.slow)
-            for each in (kept_data, survivor, earlier_attempt)
-        ),
-    ],
-)
+@pytest.mark.parametrize("source", [backup, kept_data, survivor, earlier_attempt])
 def test_a_source_is_restored_beside_the_data(node, sweep, source):
     end = sweep(node, prepare(node, source(node)))
     assert "data/restore-1_/member/snap/db" in end
@@ -182,12 +174,14 @@ def test_the_former_data_is_deleted(node, before_switch, sweep):
     assert [key for key in end if key.endswith("snap/db")] == ["data/member/snap/db"]
 
 
+@pytest.mark.slow
 @pytest.mark.sweeps("etcd-node join")
 def test_a_stopped_member_gives_the_restore_up(node, sweep):
     node.run(STOP)
     assert {RUNS, DONE} <= {*sweep(node, node.command(JOIN))}
 
 
+@pytest.mark.slow
 @pytest.mark.sweeps("etcd-node join")
 def test_a_seed_that_has_begun_to_serve_gives_the_restore_up(node, before_switch, sweep):
     node.etcd.fail("maintenance/alarm")
