@@ -5,6 +5,7 @@ import contextlib
 import io
 import itertools
 import os
+import re
 import stat
 import tempfile
 from collections.abc import Iterator
@@ -51,6 +52,8 @@ _open, _scandir = io.open, os.scandir
 def _path(target, directory=None):
     if isinstance(target, int):
         return Path(f"/proc/self/fd/{target}").readlink()
+    if opened := re.fullmatch(r"/proc/self/fd/(\d+)/?(.*)", os.fsdecode(target)):
+        return _path(int(opened[1])) / opened[2]
     return ((Path() if directory is None else _path(directory)) / os.fsdecode(target)).absolute()
 
 
