@@ -48,9 +48,10 @@ def opened(path: Path, *, create: bool = False) -> Iterator[Path]:
             entry = here / rest.pop(0)
             if create and not os.path.lexists(entry):
                 _check_links(path, link_owners, here)
-                entry.mkdir(PUBLIC_DIRECTORY)
-                if any(link_owners):
-                    os.chown(entry, max(link_owners), -1, follow_symlinks=False)
+                # A kill before a `chown` would leave a directory that the link may not lead to.
+                owner = max(link_owners, default=0) or os.getuid()
+                with accounts.acting_as(accounts.own()._replace(uid=owner)):
+                    entry.mkdir(PUBLIC_DIRECTORY)
                 flush(here)
             descriptor = os.open(entry, os.O_PATH | os.O_NOFOLLOW)
             stack.callback(os.close, descriptor)
