@@ -34,9 +34,8 @@ def write(edit: FileEdit, *, changes_settings: bool) -> None:
                 raise changed_meanwhile(edit.path)
             copy = inside / f"{real.name}{COPY}"
             if edit.before.text != edit.after.text and not os.path.lexists(copy):
-                safe_files.replace(copy, edit.after._replace(text=edit.before.text))
-                written = min(file.stat().st_mtime, time.time())
-                os.utime(copy, (written, written), follow_symlinks=False)
+                original = edit.after._replace(text=edit.before.text)
+                safe_files.replace(copy, original, modified=min(file.stat().st_mtime, time.time()))
             if changes_settings:
                 _note(real).touch()  # This process may be killed right after the edit.
             if is_mounted:

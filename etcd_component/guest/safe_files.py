@@ -116,7 +116,7 @@ def create(path: Path, file: File) -> None:
         os.fsync(stream.fileno())
 
 
-def replace(path: Path, content: File | Path) -> None:
+def replace(path: Path, content: File | Path, *, modified: float | None = None) -> None:
     """Put a file, or a link to a path, into an `opened` directory at once. Raises OSError."""
     new = path.with_name(f".{path.name}.new")
     new.unlink(missing_ok=True)
@@ -125,6 +125,8 @@ def replace(path: Path, content: File | Path) -> None:
             create(new, content)
         else:
             new.symlink_to(content)
+        if modified is not None:
+            os.utime(new, (modified, modified), follow_symlinks=False)
         new.replace(path)
     finally:
         new.unlink(missing_ok=True)
