@@ -124,8 +124,12 @@ def _has_proxies(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
     if not found.uses_proxies or {*found.access.endpoints} & {*request.endpoints}:
         return False
     # Members that were all replaced do not answer either, but a delivery has recorded them.
-    beside = Path(found.access.paths.cert).parent / placement.VARIABLES
-    delivered = accounts.read_as(found.installation.account, beside)
+    # If one was interrupted before its edit, they are only in the former set.
+    beside = Path(found.access.paths.cert).parent
+    delivered = "".join(
+        accounts.read_as(found.installation.account, each / placement.VARIABLES)
+        for each in (beside, *file_set.unused(beside))
+    )
     return bool(found.access.urls) and not any(url in delivered for url in found.access.urls)
 
 

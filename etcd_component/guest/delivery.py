@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import time
 from collections.abc import Collection, Iterator
 from dataclasses import replace
@@ -11,6 +12,7 @@ from typing import NamedTuple
 from etcd_component.guest import (
     accounts,
     changes,
+    file_set,
     installations,
     memory,
     placement,
@@ -60,16 +62,19 @@ class Visit:
     def run(self) -> DeliveryReport:
         """Do what the request's mode allows. Raises Refusal, OSError."""
         mode = self._request.mode
-        if mode == RELOAD or (mode != LOOK and any(each.changes.paths for each in self._targets)):
+        if mode == LOOK:
+            return self._report()
+        if mode == RELOAD or self._outdated():
             self._request = replace(self._request, tries_login=True)
             with memory.locked():
                 self._look()
                 self._write()
                 if mode == RELOAD:
                     self._reload()
-        elif mode != LOOK:
+        else:
             for found in self._survey.ours:
                 memory.note_start(found)
+        self._remove_unused_sets()
         return self._report()
 
     def _look(self) -> None:
@@ -103,6 +108,15 @@ class Visit:
                     self._errors.append(str(refusal))
                 self._look()
                 self._written += [path for path in missing.paths if path not in self._outdated()]
+
+    def _remove_unused_sets(self) -> None:
+        """Delete former keys and passwords, also those that an interrupted visit has left."""
+        if self._outdated() or any(each.error for each in self._targets):
+            return  # The next visit needs the former set to tell former members from proxies.
+        for directory in (each.changes.place.directory for each in self._targets):
+            if file_set.unused(directory):
+                with contextlib.suppress(OSError, Refusal), memory.locked():
+                    file_set.remove_unused(directory)
 
     def _reload(self) -> None:
         pairs = zip(

@@ -24,6 +24,7 @@ NAMES = ("client.crt", "client.key")
 
 def install(directory, text):
     file_set.install(directory, dict.fromkeys(NAMES, File(text, os.getuid(), os.getgid())), id)
+    file_set.remove_unused(directory)
 
 
 @pytest.mark.parametrize("start", ["copied", "delivered", "copied from a delivered server"])
