@@ -1,1 +1,1 @@
-"""Removes each guard of the agent's actions in turn, and looks for a unit test that fails."""
+"""Removes each guard of the agent and the guest in turn, and looks for a unit test that fails."""

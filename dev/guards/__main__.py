@@ -1,4 +1,4 @@
-"""Removes each guard of the agent's actions in turn, and looks for a unit test that fails.
+"""Removes each guard of the agent and the guest in turn, and looks for a unit test that fails.
 
 The exit status is 1 if a guard has no such test, and 2 if tests fail with all guards in place.
 """
@@ -18,11 +18,13 @@ from dev.guards.report import Report
 from dev.guards.switch import Switch
 from dev.guards.trials import Trials
 
+_PLACES = f"{AGENT}, shared or guest"
+
 
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="dev/guards/run", description=__doc__)
     add = parser.add_argument
-    add("paths", nargs="*", type=_source, help=f"files or folders in {AGENT}; default: all")
+    add("paths", nargs="*", type=_source, help=f"files or folders in {_PLACES}; default: all")
     add("--tests", nargs="+", type=os.path.relpath, help="use only these test files or folders")
     add("--list", action="store_true", help="print the guards and run nothing")
     add("--again", action="store_true", help="forget all results first")
@@ -41,10 +43,10 @@ def main() -> int:
     project = Project()
     for path in options.paths:
         if not any(is_below(guard.file, [path]) for guard in project.guards):
-            parser.error(f"{path} has no guards; name a file or a folder in {AGENT}")
+            parser.error(f"{path} has no guards; name a file or a folder in {_PLACES}")
     for path in options.tests or ():
         if not (is_below(path, [UNIT_TESTS]) and project.test_files([path])):
-            parser.error(f"{path} has no unit tests of the agent; name some in {UNIT_TESTS}")
+            parser.error(f"{path} has no unit tests of guards; name some in {UNIT_TESTS}")
     guards = [each for each in project.guards if is_below(each.file, options.paths or SOURCES)]
     if options.list:
         print(*guards, sep="\n")

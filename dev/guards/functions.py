@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 _CHANGE = re.compile(
     r"mkdir|rmdir|rmtree|unlink|rename|touch|symlink_to|write_text|write_bytes|f?chmod|f?chown"
-    r"|fsync|systemctl"
+    r"|fsync|_?systemctl"
 )
 """The calls in which every change of a file or a unit ends."""
 _REQUEST = re.compile(r"run|call|_?request|post|_send")
@@ -24,9 +24,13 @@ _HARMLESS = re.compile(
     r"|close|seek|settimeout|gauge|sample"
 )
 """Messages, pauses and bookkeeping."""
-_CHECK_NAME = re.compile(r"_?(require_|refuse_|check|confirm|verify|try_|await_|pass_gate).*")
-_OBJECTION_NAME = re.compile(r"objection|reason_|_reason|(\b|_)fault|complaint|why_not")
-_OBJECTION_TYPE = re.compile(r"\b(Verdict|Refuse|MachineFinding)\b")
+_CHECK_NAME = re.compile(
+    r"_?(require_|refuse_|check|confirm|verify|try_|await_|pass_gate).*|_?test"
+)
+_OBJECTION_NAME = re.compile(
+    r"objection|reason_|_reason|(\b|_)fault|complaint|why_not|^(_?other_|obstacle$|conflict$)"
+)
+_OBJECTION_TYPE = re.compile(r"\b(Verdict|Refuse|MachineFinding|LeftAlone)\b")
 
 
 @dataclass(eq=False)

@@ -17,14 +17,15 @@ if TYPE_CHECKING:
 
 AGENT = "etcd_component/agent"
 SHARED = "etcd_component/shared"
-SOURCES = (AGENT, SHARED)
+GUEST = "etcd_component/guest"
+SOURCES = (AGENT, SHARED, GUEST)
 DECISIONS = (
     f"{AGENT}/decide",
     *(f"{SHARED}/{room}" for room in ("access", "members", "operations", "space")),
     *map(str, Path(SHARED).glob("adoption/adoption*.py")),
 )
 UNIT_TESTS = "tests/unit"
-AGENT_TESTS = (f"{UNIT_TESTS}/agent", f"{UNIT_TESTS}/shared")
+OWN_TESTS = tuple(f"{UNIT_TESTS}/{Path(folder).name}" for folder in SOURCES)
 EXCUSES = "dev/guards/excuses.toml"
 
 
@@ -57,14 +58,14 @@ class Project:
         return sorted(self.excuses.keys() - {guard.key for guard in self.guards})
 
     def test_files(self, below: Iterable[str]) -> list[str]:
-        """The agent's test files, and the other unit tests that import a file with guards."""
+        """The sources' own test files, and the other unit tests that import a file with guards."""
         guarded = {guard.file for guard in self.guards}
         return [
             file
             for file in self._texts
             if Path(file).name.startswith("test_")
             and is_below(file, below)
-            and (is_below(file, AGENT_TESTS) or guarded & self._imported(file))
+            and (is_below(file, OWN_TESTS) or guarded & self._imported(file))
         ]
 
     def nearest_first(self, source: str, tests: Iterable[str]) -> list[str]:
@@ -78,7 +79,7 @@ class Project:
         return sorted(tests, key=nearness, reverse=True)
 
     def inputs(self, test: str) -> set[str]:
-        """A test file, its conftest files and helpers, and the agent's files that they import."""
+        """A test file, its conftest files and helpers, and the sources that they import."""
         found: set[str] = set()
         left = {test, *(str(folder / "conftest.py") for folder in Path(test).parents)}
         while left:
@@ -108,8 +109,8 @@ class Project:
 
 
 def source_path(name: str) -> str:
-    """The path of a file or a folder of the agent, or of one that begins with `shared`."""
-    return f"etcd_component/{name}" if is_below(name, ["shared"]) else f"{AGENT}/{name}"
+    """The path of a file or a folder of the agent, unless it begins with `shared` or `guest`."""
+    return f"etcd_component/{name}" if is_below(name, ["shared", "guest"]) else f"{AGENT}/{name}"
 
 
 def is_below(file: str, paths: Iterable[str]) -> bool:

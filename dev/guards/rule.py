@@ -15,10 +15,11 @@ if TYPE_CHECKING:
 
 KINDS = (
     *("refusal", "check", "lock", "exit", "condition", "objection", "evidence"),
-    *("operand", "filter", "safety"),
+    *("operand", "filter", "safety", "rights"),
 )
 _LOCK = re.compile(r"locking\.hold|fcntl\.flock|.*(turn\.take|take_turn|await_turn)")
-_LOCKED_BLOCK = re.compile(r"Turn\(.*|[\w.]*(\b|_)(lock|turn)")
+_LOCKED_BLOCK = re.compile(r"Turn\(.*|[\w.]*(\b|_)(lock|turn)|([\w.]*\.)?locked\(\)")
+_RIGHTS = re.compile(r"(\w+\.)?acting_as\(.*")
 _SAFETY = re.compile(
     r"snapshot\.save|(.*[._])?(back_up|transfer_leadership|leave_behind|prove|try_out)"
 )
@@ -71,6 +72,13 @@ def _is_lock(value: ast.expr) -> bool:
     return bool(_LOCKED_BLOCK.fullmatch(ast.unparse(value)))
 
 
+def _block(manager: ast.expr) -> Iterator[_Found]:
+    if _is_lock(manager):
+        yield _Found("lock", manager, "")
+    elif _RIGHTS.fullmatch(ast.unparse(manager)):
+        yield _Found("rights", manager, "")
+
+
 def _operands(test: ast.expr, *, passes: bool) -> Iterator[_Found]:
     """The parts of a condition without which it is more often `passes`, and so guards less."""
     match test:
@@ -115,8 +123,8 @@ class _Search:
                 yield _Found("lock", node)
             case ast.Expr(ast.Call() as call) if self._functions.is_check(call):
                 yield _Found("check", node)
-            case ast.withitem(manager) if _is_lock(manager):
-                yield _Found("lock", manager, "")
+            case ast.withitem(manager):
+                yield from _block(manager)
             case ast.Call(ast.Attribute(turn, "look"), [observe, _]) if _is_lock(turn):
                 yield _Found("lock", node, f"({ast.unparse(observe)})()")
             case ast.Call(called) if _SAFETY.fullmatch(ast.unparse(called)):

@@ -8,7 +8,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.guest import processes, reloading, systemd
+from etcd_component.guest import accounts, file_events, processes, reloading, systemd
+from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.protocol.delivery import LOOK, RELOAD
 
 PROGRAM = """
@@ -61,7 +62,7 @@ def test_a_finished_reload_is_remembered(reload):
 
 @pytest.mark.parametrize("reads", [[], STEPS[:1], STEPS[::-1]])
 def test_a_signal_or_half_a_reload_shows_nothing(reload, reads):
-    assert "patroni.service has not" in reload(reads)
+    assert f"patroni.service has not {'finished' if reads else 'read'}" in reload(reads)
 
 
 def test_a_logged_failure_shows_that_the_login_may_be_the_old_one(reload, monkeypatch):
@@ -81,6 +82,39 @@ def test_postgresql_conf_is_not_rewritten_on_a_full_disk(reload, monkeypatch):
 def test_files_that_patronis_own_code_rejects_are_not_reloaded(reload, server):
     server.write("lib/patroni/config.py", "def Config(_): raise KeyError('secret-one')")
     assert "rejects its configuration" in reload(PYTHONPATH=str(server.etc / "lib"))
+
+
+@pytest.mark.parametrize(
+    ("module", "step", "words"),
+    [(reloading, "_is_rejected", "was not reloaded"), (systemd, "journal", "has not finished")],
+)
+def test_a_patroni_that_ends_meanwhile_is_not_reloaded(reload, monkeypatch, module, step, words):
+    def end(*_):
+        monkeypatch.setattr(processes, "find", lambda _: None)
+        return ""
+
+    monkeypatch.setattr(module, step, end)
+    assert words in reload()
+
+
+def test_a_file_that_has_changed_since_its_trial_is_not_reloaded(reload, server, monkeypatch):
+    def playbook(*_):
+        server.write("config.yml", (server.etc / "config.yml").read_text() + "tags: {}\n")
+
+    monkeypatch.setattr(reloading, "_is_rejected", playbook)
+    assert "its files have changed meanwhile" in reload()
+
+
+def test_a_watch_that_fails_is_refused(tmp_path):
+    with pytest.raises(Refusal, match="cannot be watched"), file_events.watching([tmp_path / "no"]):
+        pass
+
+
+def test_a_log_that_is_a_pipe_is_not_opened(tmp_path, monkeypatch):
+    os.mkfifo(log := tmp_path / "patroni.log")
+    with monkeypatch.context() as patch:
+        patch.setattr(type(log), "open", lambda *_: pytest.fail("that waits for a writer"))
+        assert reloading._appended(SimpleNamespace(account=accounts.own()), log, 0) == ""
 
 
 def test_a_stopped_unit_has_its_variables_and_arguments(server):

@@ -45,6 +45,10 @@ def parsed(body, returns="None"):
         ),
         ("locking.hold(x)", "None", ["lock locking.hold(x)"]),
         ("with Turn(x) as turn: turn.take()", "None", ["lock Turn(x)", "lock turn.take()"]),
+        ("with memory.locked(): x()", "None", ["lock memory.locked()"]),
+        ("with accounts.acting_as(x): x()", "None", ["rights accounts.acting_as(x)"]),
+        ("_test(x)", "None", ["check _test(x)"]),
+        ("return LeftAlone(x)", "LeftAlone | None", ["objection LeftAlone(x)"]),
         ("if x: return\nx.start()", "None", ["exit if x"]),
         ("if x: return 0\nreturn shared.save(x)", "int", ["exit if x"]),
         ("for y in x:\n if y: continue\n y.start()", "None", ["exit if y"]),
@@ -139,4 +143,5 @@ def test_each_excuse_names_a_guard_and_gives_a_reason(monkeypatch, pytestconfig)
     assert project.stale_excuses() == []
     assert all(reason.endswith(".") for reason in project.excuses.values())
     assert {guard.kind for guard in project.guards} == set(rule.KINDS)
+    assert {guard.file.split("/")[1] for guard in project.guards} == {"agent", "guest", "shared"}
     assert len({guard.key for guard in project.guards}) == len(project.guards)

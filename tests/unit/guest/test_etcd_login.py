@@ -1,0 +1,65 @@
+"""A trial of a login shows what the program itself would meet."""
+
+import os
+
+import pytest
+
+from etcd_component.etcd_api import errors
+from etcd_component.guest import access, accounts, etcd_login
+from tests.unit.guest.database_server import OTHER_USER
+
+
+@pytest.fixture
+def settings(public_server, etcd):
+    public_server.copy(etcd.bundle(), "tls")
+    return access.of_variables((public_server.etc / "tls/etcdctl.env").read_text())
+
+
+def log_in(settings, kind="patroni", account=None):
+    etcd_login.log_in(account or accounts.own(), settings, kind, "/pg/main/")
+
+
+def test_the_password_of_any_kind_of_client_is_tried(settings):
+    with pytest.raises(errors.WrongPassword):
+        log_in(settings._replace(password="wrong"), "generic")
+
+
+def test_patronis_rights_are_tried_without_a_password_too(settings, etcd):
+    etcd.grants = False
+    log_in(settings._replace(password=""), "generic")
+    with pytest.raises(errors.NoLogin):
+        log_in(settings._replace(password=""))
+
+
+@pytest.mark.parametrize("part", ["ca", "cert"])
+def test_a_file_that_is_not_set_is_not_called_damaged(settings, part):
+    with pytest.raises(errors.ApiError, match="it has no certificate or no CA"):
+        log_in(settings._replace(paths=settings.paths._replace(**{part: ""})))
+
+
+def test_a_damaged_key_is_a_fault_of_the_files(settings):
+    os.truncate(settings.paths.key, 50)
+    with pytest.raises(etcd_login.UnusableFiles, match="is damaged"):
+        log_in(settings)
+
+
+@pytest.mark.root
+def test_a_file_that_only_root_can_read_is_named(settings):
+    with pytest.raises(etcd_login.UnusableFiles, match=f"cannot read {settings.paths.ca}"):
+        log_in(settings, account=accounts.find(OTHER_USER))
+
+
+@pytest.mark.root
+@pytest.mark.parametrize("ask", [etcd_login.handshakes, etcd_login.cluster_ids])
+def test_no_thread_gives_the_others_roots_rights_back(settings, monkeypatch, ask):
+    users = []
+
+    def for_each(function, urls):
+        for url in urls:
+            result = function(url)
+            users.append(os.geteuid())
+            yield result
+
+    monkeypatch.setattr(etcd_login, "for_each", for_each)
+    ask(accounts.find(OTHER_USER), settings)
+    assert users == [OTHER_USER]
