@@ -8,6 +8,7 @@ from typing import Self
 
 from dev.walk.advice import UPDATE
 
+UNCHECKED_LOGIN = "it was not checked that each Patroni in `hosts` can log in again"
 _DEMOTION = r"(demotes?|loses?) (its|the) primary"
 _AVERTED = r"if the pause ends too early|waits \d+ s, because"
 """The walk keeps such a pause and lets the update wait, so these warnings excuse nothing."""

@@ -10,7 +10,7 @@ from dev.driver.stack import Stack
 from dev.waiting import TimedOut
 from dev.walk.postgres import acts
 from dev.walk.postgres.database import Database
-from dev.walk.postgres.messages import Advice
+from dev.walk.postgres.messages import UNCHECKED_LOGIN, Advice
 
 _PREVIEWS = 4
 """One for each kind of advice, and one that has none."""
@@ -48,7 +48,9 @@ class OnCall:
             self._advice.append(advice)
             for warning in advice.demotions:
                 self._say(f"    warned: {warning[:300]}")
-                self.database.history.excuse("a warning")
+                # Only a playbook makes a login wrong, so a silent server alone excuses nothing.
+                if UNCHECKED_LOGIN not in warning or self.database.is_overwritten:
+                    self.database.history.excuse("a warning")
 
     def _follow(self, stack: Stack, advice: Advice, *, is_refused: bool) -> bool:
         """Take one step; False if there is none."""

@@ -113,8 +113,14 @@ def warnings(stack: StackPlan) -> Iterator[Problem]:
                 "it was not checked that each Patroni in `hosts` can log in again: {reasons}",
                 reasons=join("; ", dict.fromkeys(reasons)),
             )
-            check = by_hand(Action.LOOK, "`etcd-cluster status` tries their logins")
+            harm = "One that cannot demotes its primary. " if _is_at_risk(stack, plan) else ""
+            check = by_hand(Action.LOOK, harm + "`etcd-cluster status` tries their logins")
             yield Problem(plan.place, text, check, is_warning=True, separator=". ")
+
+
+def _is_at_risk(stack: StackPlan, plan: ClusterPlan) -> bool:
+    """A restore has its own warning, and with unknown arguments the update tries the logins."""
+    return tokens.may_end(stack, plan) and not (plan.restore or stack.configuration.unknown)
 
 
 def _observed(stack: StackPlan) -> list[tuple[ClusterPlan, LoginsView]]:

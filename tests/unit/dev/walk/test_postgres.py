@@ -16,6 +16,7 @@ from dev.walk.operations import BY_NAME
 from dev.walk.postgres import acts
 from dev.walk.postgres.database import Database
 from dev.walk.postgres.history import History, Primary
+from dev.walk.postgres.messages import UNCHECKED_LOGIN
 from dev.walk.postgres.on_call import OnCall
 from dev.walk.site import Site
 from dev.walk.steps import Walk
@@ -115,6 +116,13 @@ def test_a_warning_excuses_one_step(on_call):
     preview(on_call, f"{WARNING} if it cannot log in again")
     assert violated(on_call, SECOND) is None
     assert violated(on_call, AGAIN) == SAME_PRIMARY
+
+
+@pytest.mark.parametrize(("act", "expected"), [("first file", None), ("pause", SAME_PRIMARY)])
+def test_a_warning_of_a_wrong_login_excuses_only_if_there_may_be_one(on_call, act, expected):
+    on_call.act(act)
+    preview(on_call, f"    warning: {UNCHECKED_LOGIN}. One that cannot demotes its primary")
+    assert violated(on_call, AGAIN) == expected
 
 
 def test_a_warning_excuses_no_earlier_change(on_call):

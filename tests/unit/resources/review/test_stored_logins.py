@@ -252,6 +252,16 @@ def test_a_timeout_and_a_silent_server_only_warn(world):
     assert f"{REPLICA}: it could not be inspected" in str(*found)
 
 
+@pytest.mark.parametrize(
+    ("changes", "alarms", "is_at_risk"),
+    [(RESTART, (), True), (QUOTA, {"NOSPACE"}, True), ({"last": {"lost": True}}, (), False)],
+)
+def test_a_restart_without_the_check_warns_of_the_demotion(world, changes, alarms, is_at_risk):
+    world.primary.is_down, world.keys = True, replace(world.keys, alarms=alarms)
+    assert (found := review(edit(**changes))) == UNCHECKED
+    assert ("demotes its primary" in str(*found)) is is_at_risk
+
+
 def test_a_patroni_that_no_longer_renews_its_key_holds_nothing_up(world):
     (scope,) = world.keys.reading.scopes
     silent = replace(scope, servers=(replace(scope.servers[0], lease_age=25), scope.servers[1]))
