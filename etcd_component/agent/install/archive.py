@@ -118,9 +118,13 @@ def working_directory() -> Iterator[Path]:
     Other file systems may be mounted with noexec.
     """
     files.make_directory(VERSIONS)
-    files.discard_temporary(VERSIONS, ".new-")
     with tempfile.TemporaryDirectory(prefix=".new-", dir=VERSIONS) as made:
         yield Path(made)
+
+
+def discard_working_directories() -> None:
+    """Delete those that killed runs have left. The caller holds the lock of the programs."""
+    files.discard_temporary(VERSIONS, ".new-")
 
 
 def install_release(new: Path, release: Path) -> None:
@@ -137,7 +141,8 @@ def install_release(new: Path, release: Path) -> None:
         files.move(new, release)
         return
     files.make_directory(release / "bin")
-    for name in PROGRAMS:
+    # etcd comes last, because a release that has it counts as installed.
+    for name in reversed(PROGRAMS):
         files.move(new / "bin" / name, release / "bin" / name)
     warn(f"other files in {release} were kept: {' '.join(others)}")
 

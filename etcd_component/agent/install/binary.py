@@ -29,6 +29,8 @@ if TYPE_CHECKING:
 def run(run: Run[BinaryOptions]) -> None:
     """Install the requested version with the configured method. Raises Refusal."""
     paths, options = run.paths, run.options
+    archive.discard_working_directories()
+    _restore_link_to_own_programs(run)
     instance = Instance.find(paths)
     state = node_state.read(paths)
     change = version_change.check(run, instance, state)
@@ -44,6 +46,18 @@ def run(run: Run[BinaryOptions]) -> None:
         software.link_version(paths, options.version)  # It cannot run with its former settings.
     elif change is None or not software.has_program(paths):
         _link_if_down(run)
+
+
+def _restore_link_to_own_programs(run: Run[BinaryOptions]) -> None:
+    """Give the member its version back, if a killed run has deleted the link of that version.
+
+    A directory cannot replace a link atomically; see `archive.install_release`.
+    """
+    version = software.linked_version(run.paths)
+    for name in ("package", "preinstalled"):
+        is_missing = version and not (VERSIONS / version).exists()
+        if is_missing and software.reported_version(VERSIONS / name / "bin/etcd") == version:
+            files.replace_link(VERSIONS / version, name)
 
 
 def _install(run: Run[BinaryOptions], state: NodeState) -> None:
