@@ -43,6 +43,10 @@ def run(run: Run) -> None:
     """Remove this machine's member from its cluster, and stop it. Raises Refusal."""
     paths, state = run.paths, node_state.read(run.paths)
     if not _may_be_member(paths, state):
+        if state.has_left and not config_file.is_composed(paths, state):
+            # The last run was interrupted just before its end.
+            markers.forget_attempt(paths)
+            config_file.compose_if_configured(paths)
         say(f"cluster {paths.cluster} has no member on this machine")
         return
     instance, session = _load(paths), Session.of(run)

@@ -113,7 +113,8 @@ class Rollout:
         if software.is_linked(paths, self.version) and start.is_up_to_date(paths, state):
             readiness.await_member(self.run, self.instance, self.client, self.run.waits.start)
             self._use_new_peer_url()
-            readiness.remember_peers(self.instance, state, self.client)
+            # A boot or an interrupted run may have restarted it.
+            readiness.seal(self.instance, self.client)
             say(f"{name}: up to date; no restart")
             if state.former_version:
                 self._confirm_version(state)
