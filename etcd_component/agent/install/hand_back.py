@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import os
-import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -25,7 +24,7 @@ from etcd_component.etcd_api.versions import minor_of, older
 from etcd_component.shared.adoption.adoption_record import CLAIMED
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse, say, warn
-from etcd_component.shared.machine.paths import RUN
+from etcd_component.shared.machine import scratch
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Trouble
 from etcd_component.shared.pki import certificates
@@ -178,7 +177,7 @@ def _is_rejected(instance: Instance, record: NodeAdoption, client: EtcdClient) -
     paths = instance.paths
     members = client.members_or_none(instance.peer_url) or ()
     urls = [member.peer_url for member in members if not member.is_at(instance.peer_urls)]
-    with tempfile.TemporaryDirectory(dir=RUN) as made:
+    with scratch.directory("etcd-former-") as made:
         former = Path(made)
         (former / "ca.crt").symlink_to(paths.pki / "ca.crt")
         for name, place in (("crt", record.peer_cert_file), ("key", record.peer_key_file)):

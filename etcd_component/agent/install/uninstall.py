@@ -98,6 +98,9 @@ def after_hand_back(run: Run[LeaveOptions]) -> None:
     paths, options = run.paths, run.options
     state = node_state.read(paths)
     name, record = claim_file.held(paths).name, state.adoption
+    if record is None and options.yes and _has_only_its_claim(paths):
+        _uninstall(run, _Removal(UninstallOptions(), paths, name, data_stay=True))
+        return
     if record is None or not record.is_foreign:
         refuse(
             Text(
@@ -118,6 +121,12 @@ def after_hand_back(run: Run[LeaveOptions]) -> None:
         refuse(reason)
     hand_back.hand_back(run)
     _uninstall_handed_back(run, node_state.read(run.paths))
+
+
+def _has_only_its_claim(paths: Paths) -> bool:
+    """Return whether a hand-back was interrupted just before it deleted the claim."""
+    claimed = claim_file.read(paths)
+    return bool(claimed and not claimed.data and not paths.configuration.exists())
 
 
 def _uninstall_handed_back(run: Run, state: NodeState) -> None:
@@ -242,14 +251,15 @@ def _remove_unit(removal: _Removal) -> None:
     elif removal.options.remove_data:
         # A leader that stops cleanly spends seconds on a transfer, which fails if all members stop.
         systemd.kill(paths.unit)
+    # These come before the unit file, without which a repeated run does not get here.
+    user_namespaces.remove(paths)
+    relay.remove(paths)
     if unit_names.hides_enabled_unit(paths):
         systemd.stop(paths.unit)
         unit_names.uncover(paths)
     else:
         systemd.turn_off(paths.unit, "--no-reload")
         files.remove(paths.unit_file)
-    user_namespaces.remove(paths)
-    relay.remove(paths)
     systemd.require("daemon-reload")
     systemd.systemctl("reset-failed", paths.unit)
 
@@ -307,7 +317,8 @@ def _remove_what_is_shared(removal: _Removal) -> None:
         files.remove(ETCDCTL)
     # Remaining data keeps its owner, and a package that was installed later uses the same user.
     is_shared = unit_names.observe_etcd(unit_names.PACKAGES_UNIT).use is not NameUse.NONE
-    if not (removal.data_stay or is_shared) and _is_our_user():
+    # A repeated run that finds no claim cannot know whether data has remained.
+    if removal.name and not (removal.data_stay or is_shared) and _is_our_user():
         process.run("userdel", SERVICE_USER)
     own_files.remove_claim(paths)
     files.remove(PROGRAM)

@@ -27,7 +27,7 @@ from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import dependents, mounts, systemd
 from etcd_component.shared.adoption.adoption_record import CLAIMED, RETURNING, SWITCHING
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import doing, refuse
+from etcd_component.shared.io.output import doing, refuse, warn
 from etcd_component.shared.machine.dependent_units import BINDS_TO
 from etcd_component.shared.machine.service import SERVICE_USER
 
@@ -151,9 +151,10 @@ def _restore_unit(paths: Paths, record: NodeAdoption) -> None:
     boot_drop_in.remove(paths)
     unit_pin.remove(paths)
     systemd.require("daemon-reload")
-    if not is_renamed and record.was_enabled:
-        # The link that starts it at boot may lead to the file that was just deleted.
-        systemd.systemctl("enable", "-q", "--force", "--no-reload", record.unit)
+    # Under our unit's name, the link that starts it at boot may lead to the deleted file.
+    needs_link = record.was_enabled and not (is_renamed and systemd.show(record.unit).enabled)
+    if needs_link and not systemd.systemctl("enable", "-q", "--force", "--no-reload", record.unit):
+        warn(f"{record.unit} may not start at the next boot; run `systemctl enable {record.unit}`")
     systemd.systemctl("reset-failed", *{paths.unit, record.unit})
 
 
