@@ -115,8 +115,9 @@ def begin(subject: Subject, found: Found) -> None:
     )
     former_files.close_etc(paths)
     files.make_directory(paths.etc)
-    former_files.keep(paths, record)
+    # The record comes first, because a repeated run no longer sees who has owned /etc/etcd.
     markers.note_adoption(paths, record)
+    former_files.keep(paths, record)
     say(f"{subject.options.name}: adopts {found.name} of {found.unit}, which keeps running")
 
 

@@ -15,6 +15,7 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse, say
 from etcd_component.shared.restore.kept_data import replaced_by_restore
+from etcd_component.shared.values.parsing import captured
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
@@ -67,16 +68,18 @@ def give_back(paths: Paths, state: NodeState) -> None:
         return
     if state.former_stack is None:
         refuse(f"{paths.former_stack} is damaged, so the member stays with this stack")
+    # The data comes first, because a repeated run leaves the former stack's member alone.
+    if owner := captured(r"^owner=(.*)$", state.former_stack.get(paths.claim.name, "")):
+        _mark_data(paths, state, owner=owner)
     markers.put_back_files_of_stack(paths, state.former_stack)
-    _mark_data(paths, state)
     markers.end_takeover(paths)
     say(f"{claim_file.held(paths).name}: keeps running, and is given back to its former stack")
 
 
-def _mark_data(paths: Paths, state: NodeState) -> None:
+def _mark_data(paths: Paths, state: NodeState, **fields: str) -> None:
     instance = Instance.find(paths)
     if instance and state.has_joined:
-        data_owner.write(instance)
+        data_owner.write(instance, **fields)
 
 
 def finish(paths: Paths, state: NodeState) -> None:
