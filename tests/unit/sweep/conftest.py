@@ -9,6 +9,7 @@ from tests.unit.sweep.harness import EXIT, Sweep
 
 SAMPLE = 2
 """The cases of each scenario that `make test` runs."""
+_SWEPT = pytest.StashKey()
 
 
 def pytest_configure(config):
@@ -23,13 +24,21 @@ def _report(test, problems):
             yield f"    {len(cases)} in all; replay: SWEEP_CASE={cases[0].id} pytest '{test}'"
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item):
+    """test_commands.py trusts the markers, so each must name the command that its test has run."""
+    swept = item.stash[_SWEPT] = set()
+    yield
+    assert swept == {marker.args[0] for marker in item.iter_markers("sweeps")}
+
+
 @pytest.fixture
 def sweep(request):
     """Sweeps a command, and returns the state at the end of its unbroken run."""
     test, replayed = request.node.nodeid, os.environ.get("SWEEP_CASE")
 
     def run(world, command, *permitted, **options):
-        assert request.node.get_closest_marker("sweeps").args == (command.name,)
+        request.node.stash[_SWEPT].add(command.name)
         assert world.foreign, "the scenario has nothing that belongs to others"
         swept = Sweep(world, command, **options)
         assert len(swept.effects) > 1, "the command changes nothing in this scenario"
@@ -47,10 +56,11 @@ def sweep(request):
 
 
 @pytest.fixture
-def changes_nothing():
+def changes_nothing(request):
     """Asserts that a command succeeds without an effect."""
 
     def run(world, command):
+        request.node.stash[_SWEPT].add(command.name)
         swept = Sweep(world, command)
         assert [each.text for each in swept.effects] == [EXIT]
         assert swept.end == swept.start

@@ -74,8 +74,17 @@ def _recorded(function, root, verb, position, changes):
 class _File(io.FileIO):
     """A file that writes through `os`. What is still in a buffer above it dies with the run."""
 
+    _error = None
+
     def write(self, data):
-        return os.write(self.fileno(), data)
+        # Closing a buffer repeats its failed write, which must not make up for it.
+        if self._error:
+            raise self._error
+        try:
+            return os.write(self.fileno(), data)
+        except OSError as error:
+            self._error = error
+            raise
 
     def truncate(self, size=None):
         size = self.tell() if size is None else size

@@ -45,9 +45,14 @@ def etcd(machine, monkeypatch):
 
 
 @pytest.fixture
-def node(joined, etcd, monkeypatch):
+def node_type():
+    return Node
+
+
+@pytest.fixture
+def node(node_type, joined, etcd, monkeypatch):
     """The running member etcd-1 of the stack `ours`, among the files and units of others."""
-    made, kill = Node(joined, etcd), os.kill
+    made, kill = node_type(joined, etcd), os.kill
     for owner, name, value in (
         *((module, name, made.run_program) for module, name in _RUNNERS),
         (systemd, "show", _SHOW),

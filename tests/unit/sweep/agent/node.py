@@ -24,7 +24,15 @@ from tests.unit.sweep.harness import Command, Failed, World
 
 _QUERIES = {
     *("journalctl", "ip", "stat", "apt-cache", "dpkg-query", "rpm", "repoquery", "status"),
-    *("version", "--version", "--no-act", "--compare-versions", "-ISc", *QUERIES),
+    *(
+        "version",
+        "--version",
+        "--no-act",
+        "--compare-versions",
+        "-ISc",
+        "--get-default-zone",
+        *QUERIES,
+    ),
 }
 _NEW_OUTPUT = {"last": "ready", "doing": "starting", "lines": 0, "terms": "", "warnings": ()}
 

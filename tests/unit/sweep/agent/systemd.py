@@ -85,6 +85,7 @@ class Systemd:
         runs = unit in self.running
         match verb:
             case "enable" if self._files(unit):
+                self._loaded[unit] = self._definition(unit)
                 self.enabled.add(unit)
                 return "--now" not in flags or self.start(unit)
             case "disable" if self._file(unit):
