@@ -164,7 +164,8 @@ def test_failed_installation_stays_marked_as_unfinished(monitor):
     assert monitor_paths.INSTALLING.exists()
 
 
-def test_another_victoria_metrics_is_not_disabled(monitor):
+def test_another_victoria_metrics_is_not_disabled(monitor, machine):
+    machine.unit = replace(machine.unit, active="active", enabled=True)
     monitor.write(paths.UNITS / "victoria-metrics.service", THEIR_UNIT)
     monitor.changes_nothing("software")
 
