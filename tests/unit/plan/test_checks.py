@@ -74,17 +74,15 @@ def definitions(trees):
 
 def references(node, names):
     """Yield the full names that the code refers to. A local variable hides a name of the module."""
-    local = {each.arg for each in walk(node) if isinstance(each, ast.arg)} | {
-        each.id
-        for each in walk(node)
-        if isinstance(each, ast.Name) and isinstance(each.ctx, ast.Store)
+    parts = [each for each in walk(node) if type(each) in {ast.arg, ast.Name, ast.Attribute}]
+    local = {each.arg for each in parts if isinstance(each, ast.arg)} | {
+        each.id for each in parts if isinstance(each, ast.Name) and isinstance(each.ctx, ast.Store)
     }
-    names = {name: full for name, full in names.items() if name not in local}
-    for each in walk(node):
+    for each in parts:
         match each:
-            case ast.Attribute(ast.Name(name), attribute) if name in names:
+            case ast.Attribute(ast.Name(name), attribute) if name in names and name not in local:
                 yield f"{names[name]}.{attribute}"
-            case ast.Name(name) if name in names:
+            case ast.Name(name) if name in names and name not in local:
                 yield names[name]
 
 

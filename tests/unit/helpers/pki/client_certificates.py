@@ -7,7 +7,7 @@ from cryptography import x509
 
 from etcd_component.model import Client, Permission, resource_types
 from etcd_component.state.last_update import parse
-from tests.unit.helpers.program.recording import cluster, record
+from tests.unit.helpers.program.recording import cluster, recorded
 from tests.unit.helpers.state.exported import export, with_client_certificates
 from tests.unit.helpers.state.half_done import EMPTY
 
@@ -40,7 +40,7 @@ def up(model, before=EMPTY):
         name: {"stdout": previous.text_output(resource_types.LOCAL_COMMAND, name, "stdout")}
         for name in (f"etcd:tool:serials-{number}" for number in (1, 2, 3))
     }
-    state = export(record(model, before=previous, state=kept), revealed=True)
+    state = export(recorded(model, before=previous, state=kept), revealed=True)
     if new := certificate(state):
         old = certificate(before)
         stays = old and old["inputs"] == new["inputs"]

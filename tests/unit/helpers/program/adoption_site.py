@@ -17,7 +17,7 @@ from etcd_component.state.decoding.stack import stack_record
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.status.discovery import patroni_scopes
 from etcd_component.status.discovery.inspection import Inspection
-from tests.unit.helpers.program.recording import record, run_after
+from tests.unit.helpers.program.recording import recorded, run_after
 from tests.unit.helpers.state.exported import export
 
 ID, VERSION, PASSWORD = "cdf818194e3a8c32", "3.6.14", "the password in a file"
@@ -99,7 +99,7 @@ class Site:
     def up(self, *arguments, without=(), **variables):
         """Run an update that creates all resources but those whose names end like `without`."""
         self.cluster = self.review(*arguments, **variables)
-        recording = record(self.cluster, before=self.previous)
+        recording = recorded(self.cluster, before=self.previous)
         self.exported = export(
             recording, revealed=True, without=lambda each: each.name.endswith(without)
         )
