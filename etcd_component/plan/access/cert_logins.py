@@ -10,7 +10,7 @@ from typing import Final
 
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Remedy, by_hand
-from etcd_component.advice.text import Text
+from etcd_component.advice.text import Text, join
 from etcd_component.etcd_api.auth import CERT_SUFFIX, declared_name
 from etcd_component.model import EXTERNAL, Authority, Cluster
 from etcd_component.model.settings import PREPARE
@@ -134,10 +134,16 @@ def _not_yet(plan: ClusterPlan) -> Problem:
         step = Remedy("run {up} to remove that CA", up=UP)
     else:
         step = by_hand(Action.OTHER, f"rotate to a new CA with the steps of {_PAGE}")
+    left_out = (
+        Remedy("", edit=Edit(f"etcd_clients.{each.name}", EditKind.DELETE))
+        for each in plan.cluster.settings.clients
+        if each.login == "certificate"
+    )
     fix = Remedy(
         "set {cert_logins}, leave out the clients that log in by certificate, and {step};"
         " then repeat this edit",
         cert_logins=Edit("etcd_cert_logins", "prepare"),
+        clients=join("", left_out),
         step=step,
     )
     return Problem(plan.place, problem, fix)
@@ -163,7 +169,10 @@ def _unfit(plan: ClusterPlan, authority: Authority) -> Problem:
                 ),
             ),
         )
-    unused = max(each for each in plan.cluster.settings.authorities if isinstance(each, int)) + 1
+    settings = plan.cluster.settings
+    unused = max(each for each in settings.authorities if isinstance(each, int)) + 1
+    trusted = tuple(unused if each == authority else each for each in settings.authorities)
+    signing = Remedy(" and {etcd_ca_signing}", edit=Edit("etcd_ca_signing", unused))
     return Problem(
         plan.place,
         Coded(
@@ -173,8 +182,9 @@ def _unfit(plan: ClusterPlan, authority: Authority) -> Problem:
             risk=_RISK,
         ),
         Remedy(
-            "put {unused} in its place in {ca_trusted}, which generates another",
-            ca_trusted=Edit("etcd_ca_trusted", EditKind.SET),
+            "put {unused} in its place in {etcd_ca_trusted}{signing}, which generates another",
+            edit=Edit("etcd_ca_trusted", trusted),
+            signing=signing if settings.ca_signing == authority else "",
             unused=unused,
         ),
     )

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
-from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
 from etcd_component.plan.access.types import RootPasswordPlan
@@ -12,6 +12,8 @@ from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
+
+_GENERATION = "etcd_root_password_generation"
 
 
 def planned(previous: ClusterRecord, cluster: Cluster) -> RootPasswordPlan:
@@ -61,12 +63,12 @@ def unknown_former(cluster: Cluster) -> Problem:
             former=number - 1,
             number=number,
         ),
-        by_hand(
-            Action.OTHER,
-            Text(
-                "set {etcd_root_password_generation} to its value in the last successful `pulumi"
-                " up`, run `pulumi up`, and raise it by one"
-            ),
+        Remedy(
+            "set {back} to its value in the last successful `pulumi up`, run {up}, and raise it by"
+            " one",
+            back=Edit(_GENERATION, EditKind.REVERT),
+            up=UP,
+            raised=Edit(_GENERATION, EditKind.RAISE),
         ),
     )
 
@@ -104,13 +106,11 @@ def unannounced_change(cluster: Cluster, current: str) -> Problem | None:
                 "root-password-without-generation",
                 "{etcd_root_password} changed without a new generation",
             ),
-            by_hand(
-                Action.OTHER,
-                Text(
-                    "raise {etcd_root_password_generation} to {number} in the same edit: the"
-                    " password before is needed to log in, and is kept under its generation",
-                    number=number + 1,
-                ),
+            Remedy(
+                "raise {etcd_root_password_generation} to {number} in the same edit: the"
+                " password before is needed to log in, and is kept under its generation",
+                number=number + 1,
+                edit=Edit(_GENERATION, number + 1),
             ),
         )
     return None

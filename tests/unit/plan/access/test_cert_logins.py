@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.advice.remedy import UP, Edit
+from etcd_component.advice.remedy import UP, Edit, EditKind
 from etcd_component.model import Client, Permission, resource_types
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.resource_names import generated_ca
@@ -72,6 +72,11 @@ def test_the_setting_is_refused_until_the_rotation_has_ended(done, asked):
     assert (second == UP) == (done == 2 and asked == ROTATION[3])
 
 
+def test_the_remedy_leaves_out_the_clients_that_need_the_setting():
+    (error,) = errors(parse(exported(**ROTATION[2])), **ON, clients=(APP, TOOL))
+    assert error.remedy.steps[1:] == (Edit("etcd_clients.tool", EditKind.DELETE), UP)
+
+
 def test_the_words_of_the_refusal_in_the_last_step():
     (error,) = errors(parse(exported(**ROTATION[2])), **ON)
     assert str(error) == (
@@ -134,7 +139,11 @@ def test_the_ca_of_a_failed_creation_is_not_reused():
     error = errors(LastUpdate(outputs=outputs), cert_logins=True)[0]
     assert error == Code("generated-ca-not-for-logins", ca=1)
     assert error.remedy == "put 2 in its place in etcd_ca_trusted, which generates another"
+    assert error.remedy.steps == (Edit("etcd_ca_trusted", (2,)),)
     assert errors(LastUpdate(outputs=outputs), **ON) == []
+    error = errors(LastUpdate(outputs=outputs), cert_logins=True, **ROTATION[1])[0]
+    assert error.remedy.steps == (Edit("etcd_ca_trusted", (3, 2)), Edit("etcd_ca_signing", 3))
+    assert "in etcd_ca_trusted and etcd_ca_signing," in error.remedy
 
 
 @pytest.mark.parametrize(

@@ -4,9 +4,14 @@ from __future__ import annotations
 
 import pytest
 
+from etcd_component.advice.remedy import UP, Edit, EditKind
 from etcd_component.model import User
 from etcd_component.plan import conflicts
-from etcd_component.plan.access.root_password import unknown_password
+from etcd_component.plan.access.root_password import (
+    unannounced_change,
+    unknown_former,
+    unknown_password,
+)
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.records.stack import StackRecord
 from tests.unit.helpers.codes import Code
@@ -32,6 +37,13 @@ def test_the_root_password_generation_can_only_be_raised_by_one(
     ]
     assert [error.place for error in errors] == (["cluster etcd"] if refused else [])
     assert errors == [Code("root-generation-skipped", former=desired - 1, number=desired)] * refused
+
+
+def test_the_remedies_have_their_edits_as_steps() -> None:
+    name, model = "etcd_root_password_generation", cluster(1, root_password_generation=3)
+    assert unannounced_change(model, "another").remedy.steps == (Edit(name, 4),)
+    back, raised = Edit(name, EditKind.REVERT), Edit(name, EditKind.RAISE)
+    assert unknown_former(model).remedy.steps == (back, UP, raised)
 
 
 def test_a_new_cluster_can_start_with_any_root_password_generation() -> None:
