@@ -91,9 +91,14 @@ def _changes_listed_url(applied: InstanceRecord, instance: Instance) -> bool:
 
 
 def changes_peer_port(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """Tell whether a member has another peer port than the declared one."""
+    """Tell whether a member has another peer port than the declared one.
+
+    An update records its port before it reaches a node, so a revert may leave the installed one.
+    """
     urls = previous.peer_urls
     return any(
-        urlsplit(urls.get(each.name, each.peer_url)).port != each.peer_port
+        each.peer_port
+        not in {urlsplit(url).port for url in (urls[each.name], previous.of(each.name).peer_url)}
         for each in cluster.present
+        if each.name in urls
     )

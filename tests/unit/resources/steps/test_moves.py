@@ -11,12 +11,13 @@ from etcd_component.preview.changes import instances
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.ssh.probe import Answer
 from etcd_component.state.last_update import parse
-from tests.unit.helpers.model.models import with_instance
+from tests.unit.helpers.codes import Code
+from tests.unit.helpers.model.models import with_all, with_instance
 from tests.unit.helpers.plan.checking import having_seen, refused
 from tests.unit.helpers.plan.plans import monitor_plan_of, plan_of, stack_plan_of
 from tests.unit.helpers.program.recording import cluster, node, recorded
 from tests.unit.helpers.state.exported import export, record_of, stack_of
-from tests.unit.helpers.state.half_done import exported, interrupted
+from tests.unit.helpers.state.half_done import begun, exported, interrupted
 
 OLD, NEW = "10.10.10.10", "10.10.10.99"
 
@@ -103,6 +104,14 @@ def test_a_later_rejoin_needs_no_data(move):
 def test_some_edits_need_an_update_of_their_own(before, model, error):
     errors = "".join(map(str, refused(before, model, stage=CheckStage.EDIT)))
     assert error in errors if error else not errors
+
+
+def test_a_member_moves_while_a_peer_port_that_reached_no_node_is_reverted():
+    created = exported(cluster(3))
+    changed = exported(with_all(cluster(3), peer_port=2480), created)
+    assert refused(parse(begun(created, changed)), moved()) == []
+    installed = dict(interrupted(created, changed))["after etcd-2-config"]
+    assert refused(installed, moved()) == [Code("move-with-port-change")]
 
 
 @pytest.mark.parametrize("edit", [{"node": node(NEW)}, {"peer_port": 2480}])
