@@ -29,13 +29,15 @@ def claim(steps: Steps, after: Sequence[pulumi.Resource]) -> pulumi.Resource:
         ignore_changes=None if is_corrected else ["create"],
         protect=steps.is_protected and not is_corrected,
     )
+    # A state with a claimed node and without root's password would pass for half a destroy.
+    password = [steps.context.root.stash] if steps.member.node.is_new else []
     return agent_delivery.claim(
         steps.machine,
         model.name,
         scripts=lambda path: _scripts(steps, path, subject),
         ready=subject,
         options=lambda needed: steps.after([*needed, *after]),
-        more=ordering.after(unfinished_destroy.guard_again(steps), own),
+        more=ordering.after([*password, *unfinished_destroy.guard_again(steps)], own),
         generation=steps.generation,
         first_address=steps.member.node.first_address,
     )

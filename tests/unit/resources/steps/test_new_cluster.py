@@ -12,7 +12,7 @@ from etcd_component.preview.changes import timers
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.helpers.plan.checking import in_run
 from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
-from tests.unit.helpers.program.recording import cluster, record, recorded
+from tests.unit.helpers.program.recording import awaited, cluster, record, recorded
 from tests.unit.helpers.state.exported import state_after
 from tests.unit.helpers.state.ssh_logins import LOGINS, as_logged_in, state_of
 
@@ -105,3 +105,10 @@ def test_cluster_that_may_have_members_is_not_new():
     assert backs_up_and_rolls(recorded(MODEL, before=None))
     restored = cluster(3, backup=Backup(), restore=Restore(1, "latest", backup="latest"))
     assert backs_up_and_rolls(recorded(restored, before=LastUpdate()))
+
+
+def test_no_node_is_claimed_before_the_state_has_the_password_of_root():
+    """An update that ended between the two would be refused as an unfinished destroy."""
+    run = recorded(cluster(1, root_password=None), before=LastUpdate())
+    earlier = awaited(run, ("command:remote:Command", "etcd-1-node"))
+    assert ("pulumi:index:Stash", "etcd-root-password") in earlier
