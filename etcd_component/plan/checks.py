@@ -127,6 +127,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(replaced_machines.upcoming),
         _each_cluster(adopted_settings.unsupported_edits),
         _each_cluster(ca_rotation.skipped_steps),
+        _each_cluster(ca_rotation.protected_first_ca),
         _each_cluster(cipher_suites.only_rsa),
         _each_cluster(etcd_bugs.locks_out_patroni),
         _each_cluster(root_password.unknown_password),

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import groupby
 
 from etcd_component.advice.codes import Coded
-from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.remedy import UP, Action, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text, either
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import join_words
@@ -56,7 +56,7 @@ def unsafe(plan: StackPlan) -> list[Problem]:
     refused = {error.place for error in errors}
     errors += immutable_fields.refusals(plan.clusters, refused)
     errors += _protected(previous, clusters, refused, occupants)
-    return errors
+    return errors or [*_lost_but_protected(previous, clusters)]
 
 
 def _renumbered(plans: Iterable[ClusterPlan], occupants: Occupants) -> Iterable[Problem]:
@@ -246,6 +246,26 @@ def _protected(
                 ),
             ),
         )
+
+
+def _lost_but_protected(previous: StackRecord, clusters: Sequence[Cluster]) -> Iterable[Problem]:
+    """An update records `etcd_lost` at once, but lifts the protection only after the removal."""
+    for instance in undeclared(previous, clusters):
+        if instance.lost and instance.protected:
+            yield Problem(
+                f"cluster {instance.cluster}",
+                Coded(
+                    "lost-member-still-protected",
+                    "{name} is missing from the {inventory}, but {etcd_safeguard} protects it until"
+                    " the update with {etcd_lost:true} has finished",
+                    name=instance.name,
+                ),
+                Remedy(
+                    "{undo}, run {up}, and then repeat it",
+                    undo=Manual(Action.UNDO_EDIT, "undo this edit"),
+                    up=UP,
+                ),
+            )
 
 
 def by_cluster(instances: Iterable[InstanceRecord]) -> dict[str, list[InstanceRecord]]:

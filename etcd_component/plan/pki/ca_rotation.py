@@ -7,7 +7,7 @@ Each step is one edit and one update.
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
-from etcd_component.advice.remedy import Edit, EditKind, Remedy
+from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Manual, Remedy
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
 from etcd_component.plan.pki import ca_renewal, cas_in_use, rotation_steps
@@ -61,6 +61,26 @@ def skipped_steps(plan: ClusterPlan) -> Iterator[Problem]:
         yield _other_issuer(plan)
     elif text := early_signer or _early_removal(plan):
         yield Problem(plan.place, text, rotation_steps.way(plan, may_sign=_may_sign(plan)))
+
+
+def protected_first_ca(plan: ClusterPlan) -> Iterator[Problem]:
+    """Refuse to drop the protected CA of an unfinished creation. Pulumi would refuse that too."""
+    pki, kept = plan.previous.pki, {each.number for each in plan.pki.trust.generated}
+    for number in () if pki.is_certified else pki.protected_cas:
+        if number not in kept:
+            yield Problem(
+                plan.place,
+                Coded(
+                    "first-ca-protected",
+                    "{etcd_safeguard} protects CA {ca}, and the first update has not finished",
+                    ca=number,
+                ),
+                Remedy(
+                    "{undo}, run {up}, and then repeat it",
+                    undo=Manual(Action.UNDO_EDIT, "undo this edit"),
+                    up=UP,
+                ),
+            )
 
 
 def _may_sign(plan: ClusterPlan) -> bool:

@@ -50,6 +50,13 @@ def read(state: LastUpdate, cluster: str, instances: Mapping[str, InstanceRecord
         bundle=bundle,
         external_ca=external or None,
         generated_cas=cas,
+        protected_cas=tuple(
+            each
+            for each in cas
+            if state.is_protected(
+                resource_types.PRIVATE_KEY, resource_names.generated_ca(cluster, each)
+            )
+        ),
         signers=frozenset({*signers, external if kept else ""} - {""}),
         certificates=issued,
         kept_certificates=kept,

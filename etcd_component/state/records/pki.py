@@ -85,6 +85,8 @@ class PkiRecord:
     """The same without those that were generated."""
     generated_cas: Mapping[int, CertificateRecord] = field(default_factory=dict)
     """By number."""
+    protected_cas: tuple[int, ...] = ()
+    """Those of them that Pulumi refuses to delete."""
     signers: frozenset[str] = frozenset()
     """PEM of the CAs that signed the certificates of clients; the signer is first in each.
 

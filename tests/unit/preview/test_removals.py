@@ -16,9 +16,10 @@ from etcd_component.preview.removals import leaving, safeguards
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.records.stack import StackRecord
 from tests.unit.cli import stacks
-from tests.unit.helpers.model.models import THREE, cluster_at, etcd
+from tests.unit.helpers.model.models import THREE, cluster_at, etcd, with_instance
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import recorded
+from tests.unit.helpers.state import half_done
 from tests.unit.helpers.state.exported import export, stack_of, state_after
 from tests.unit.helpers.state.states import after_update_to
 
@@ -345,6 +346,19 @@ def test_the_safeguard_does_not_name_a_lost_member_that_is_still_protected():
     message = refusal_text(removals(parse(state), [etcd({1: 10}, safeguard=True)]))
     assert "etcd-2 is missing from the inventory, but protected" in message
     assert "etcd-3" not in message
+
+
+def test_a_lost_member_stays_declared_while_pulumi_would_refuse_to_delete_it():
+    model = etcd(THREE, safeguard=True)
+    before, lost = half_done.exported(model), with_instance(model, 3, lost=True)
+    state = parse(half_done.begun(before, half_done.exported(lost, before)))
+    (refusal,) = removals(state, [etcd({1: 10, 2: 11}, safeguard=True)]).refusals
+    assert str(refusal) == (
+        "cluster etcd: etcd-3 is missing from the inventory, but etcd_safeguard protects it until"
+        " the update with etcd_lost: true has finished; undo this edit, run `pulumi up`, and then"
+        " repeat it"
+    )
+    assert removals(state, [lost]).refusals == ()
 
 
 # --- without a state
