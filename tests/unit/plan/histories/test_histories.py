@@ -1,0 +1,87 @@
+"""Random histories of edits and interruptions end in an accepted, empty plan."""
+
+import logging
+import os
+
+import pytest
+
+from etcd_component.advice.remedy import UP, Remedy
+from etcd_component.plan.members import immutable_fields
+from etcd_component.shared.operations.table_rows import ROWS
+from tests.unit.plan.histories.drawing import TRANSPORTS, outcomes
+from tests.unit.plan.histories.history import replay, shrunk
+from tests.unit.plan.histories.inventories import EDITS, STARTS
+from tests.unit.plan.histories.stack import Stack
+
+FIXED_SEED = "0"
+MENDED = [
+    "openssh guarded lose-last+restore-survivor@60 remove-last",
+    "builtin new",
+    "builtin guarded lose-last~1",
+    "openssh single destroy@60 move-first",
+    "builtin single root-generation revert",
+]
+"""Each shows a fault that the planner once had, and that a few random histories can miss."""
+
+
+@pytest.fixture(autouse=True)
+def without_warnings(caplog):
+    """Those of all the updates would bury the history that has failed."""
+    caplog.set_level(logging.ERROR)
+
+
+def require_success(outcome):
+    if outcome.error:
+        print(f"Shrinking: {outcome.history}")
+        shortest = shrunk(outcome)
+        raise AssertionError(str(shortest)) from shortest.error
+
+
+def refusals_in(seed, count):
+    """Play the histories, and return the codes of their refusals by transport."""
+    met = {transport: set() for transport in TRANSPORTS}
+    for outcome in outcomes(seed, count):
+        require_success(outcome)
+        met[outcome.stack.transport].update(outcome.stack.refusals)
+    return met
+
+
+def require_variety(met, *, least):
+    assert len(set().union(*met.values())) >= least, met
+    for codes in met.values():
+        assert codes & {row.name for row in ROWS}, "no operation had to wait for another"
+
+
+def test_random_histories(request):
+    if (seed := request.config.getoption("sample")) is None:
+        require_variety(refusals_in(FIXED_SEED, 12), least=12)
+    else:
+        assert any(refusals_in(f"sample {seed}", 2).values()), "no edit was refused"
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(3000)
+def test_many_random_histories():
+    require_variety(refusals_in(os.environ.get("SEED") or "1", 60), least=18)
+
+
+@pytest.mark.sampled(1)
+@pytest.mark.parametrize("history", [os.environ["HISTORY"]] if os.getenv("HISTORY") else MENDED)
+def test_replay_of_a_history(history):
+    require_success(replay(history))
+
+
+def test_each_edit_can_change_a_valid_inventory():
+    """Histories leave out an invalid edit in silence."""
+    stack, unused = Stack("builtin", "new"), {*EDITS}
+    for inventory in (*STARTS.values(), stack.edited(["restore-survivor"])):
+        stack.inventory = inventory
+        unused = {name for name in unused if stack.edited([name]) == inventory}
+    assert unused == set()
+
+
+def test_a_circle_of_advice_shrinks_and_replays(monkeypatch):
+    monkeypatch.setattr(immutable_fields, "by_hand", lambda *_: Remedy("run {up}", up=UP))
+    shortest = shrunk(replay("builtin rotating quota@50 data-dir+jwt@10"))
+    assert shortest.history == "builtin rotating data-dir"
+    assert replay(shortest.history).fault == "a circle of advice"
