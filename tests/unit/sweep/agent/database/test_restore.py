@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from etcd_component.agent.member.data import data_owner
+from etcd_component.agent.member.data import data_directory
 from tests.unit.agent.fake_cluster import FOUNDERS, VERSION
 from tests.unit.sweep.agent.database import programs
 from tests.unit.sweep.agent.database.targets import PAST, add_backup, keys_of, targets
@@ -31,7 +31,7 @@ def node(node, etcd):
             assert "past" not in {each.keys.get(f"/pg/{name}") for name in ("leader", "config")}
             assert each.auth.passwords == {"root": "desired", "pg": "current"}
 
-    data_owner.write(etcd.instance)
+    data_directory.prepare(etcd.instance)
     node.checks.append(check)
     node.add_foreign("data/restore-1/notes", "data/member.before-restore-1-20200101-000000/notes")
     return node
