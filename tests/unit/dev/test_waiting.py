@@ -9,6 +9,7 @@ import pytest
 
 from dev import waiting
 from dev.waiting import TimedOut, anything, eventually
+from tests.unit.helpers.source_code import parsed, walk
 
 ROOT = Path(waiting.__file__).parents[1]
 OWN_LOOPS = {
@@ -87,6 +88,6 @@ def test_no_other_file_has_a_polling_loop():
         str(file.relative_to(ROOT))
         for top in ("dev", "tests")
         for file in (ROOT / top).rglob("*.py")
-        if "sleep(" in (text := file.read_text()) and any(map(polls, ast.walk(ast.parse(text))))
+        if "sleep(" in (text := file.read_text()) and any(map(polls, walk(parsed(text))))
     }
     assert found == OWN_LOOPS, "wait with dev.waiting.eventually"
