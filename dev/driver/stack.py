@@ -24,6 +24,7 @@ from unittest import mock
 
 import yaml
 
+from dev import elections
 from dev.demo.stack_file import without_client
 from dev.driver import quick, vault
 from dev.driver.run import SECONDS, CommandError, Outcome, Run
@@ -159,7 +160,8 @@ class Project:
         Only the first call with a configuration runs `pulumi up`. All get a copy of its result,
         with the same IDs and secrets.
         """
-        stack, key = self.stack(config), yaml.safe_dump(config)
+        stack = self.stack(config)
+        key = yaml.safe_dump(stack.config)
         if key not in self._saved:
             stack.up()
             (group,) = config["inventory"].values()
@@ -217,9 +219,9 @@ class Stack:
         config = copy.deepcopy(config)
         if self.project.is_quick:
             for group in config.get("inventory", {}).values():
-                group.setdefault("vars", {}).setdefault(
-                    "etcd_options", {"bcrypt-cost": _FAST_BCRYPT_COST}
-                )
+                variables = group.setdefault("vars", {})
+                variables.setdefault("etcd_options", {"bcrypt-cost": _FAST_BCRYPT_COST})
+                variables |= elections.setting("etcd_election_timeout") | variables
         document: dict[str, Any] = (
             yaml.safe_load(self.file.read_text()) if self.file.exists() else {}
         )

@@ -22,6 +22,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import rsa
 
+from dev import elections
 from dev.authority import Authority, dated, named, pem_of, unlocked
 from dev.clients.gateway import Access, Member
 from dev.waiting import anything, eventually
@@ -293,6 +294,7 @@ class Foreign:
             "initial-cluster-token": self.name,
             "initial-cluster-state": "new",
             "bcrypt-cost": 4,
+            **elections.setting("election-timeout"),
         }
 
     def _tls_paths(self) -> dict[str, str]:

@@ -12,6 +12,7 @@ import time
 from dataclasses import replace
 from pathlib import Path
 
+from dev import elections
 from dev.lab import Lab, cache, lean
 from dev.pairs import cells, results
 from dev.pairs.cells import Cell
@@ -89,7 +90,10 @@ def _run(due: list[Cell], options: argparse.Namespace, file: Path) -> None:
         lab.down()
         try:
             lab.up(NODES)
-            with tempfile.TemporaryDirectory(prefix="etcd-pairs-") as directory:
+            with (
+                elections.long_timeout(),
+                tempfile.TemporaryDirectory(prefix="etcd-pairs-") as directory,
+            ):
                 runner = Runner(lab, Path(directory), options.results)
                 while due and time.monotonic() < deadline:
                     result = replace(runner.run(due.pop(0)), commit=commit)

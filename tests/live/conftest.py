@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from dev import elections
 from dev.clients.etcdctl import EtcdctlClient, unpack_etcdctl
 from dev.driver.secrets import exposed_secrets
 from dev.driver.stack import Project, Stack
@@ -23,6 +24,9 @@ from dev.nodes.cleaning import clean_nodes, remember_as_clean
 from dev.nodes.inspection import processes
 from dev.nodes.proxied import ProxiedLab, behind_proxies
 from tests.conftest import lab_of_this_process, live_unit
+from tests.elections import election_timeout
+
+__all__ = ["election_timeout"]
 
 LAB, SUBNET = lab_of_this_process(os.environ.get("ETCD_TEST_LAB", "test:10.10.11"))
 NODES = 5
@@ -121,8 +125,8 @@ def connect(etcdctl: Path) -> Connect:
     return lambda stack: EtcdctlClient(stack.login(), etcdctl)
 
 
-_shared: list[Stack] = []
-"""The stack of `three`, as long as its cluster is on the nodes and unchanged."""
+_shared: dict[int, Stack] = {}
+"""The stack of `three` by its election timeout, while its cluster is on the nodes and unchanged."""
 
 
 @pytest.fixture
@@ -140,9 +144,9 @@ def three(lab: Lab, project: Project, request: pytest.FixtureRequest) -> Iterato
     After a test that fails, edits or updates the stack, or restarts a member, the next one gets a
     new copy. A test undoes what else it changes.
     """
-    if _shared:
-        stack = _shared.pop()
-    else:
+    stack = _shared.pop(elections.timeout(), None)
+    if stack is None:
+        _shared.clear()
         clean_nodes(lab)
         stack = project.running({"sshUser": "admin"} | inventory(lab, 3))
 
@@ -155,7 +159,7 @@ def three(lab: Lab, project: Project, request: pytest.FixtureRequest) -> Iterato
     before = condition()
     yield stack
     if condition() == before:
-        _shared.append(stack)
+        _shared[elections.timeout()] = stack
 
 
 @pytest.fixture

@@ -177,6 +177,7 @@ def test_backup_before_an_edit_is_first_taken_for_the_first_edit(nodes, project)
 
 
 @pytest.mark.slow
+@pytest.mark.default_election_timeout
 def test_next_voter_takes_over_backups_when_the_first_is_down(
     nodes: Lab, project: Project, connect: Connect, tmp_path: Path
 ) -> None:

@@ -14,6 +14,7 @@ CLIENTS = {
 }
 
 
+@pytest.mark.default_election_timeout
 def test_the_primary_outlasts_a_rolling_restart_and_the_replica_takes_over_when_it_dies(
     nodes, project, connect, tmp_path, request
 ):

@@ -47,6 +47,7 @@ def rejections(lab: Lab) -> list[int]:
 
 
 @with_and_without_peer_timeouts
+@pytest.mark.default_election_timeout
 def test_far_member_is_reported_and_restarted_without_a_lost_write_or_an_election(
     nodes: Lab, project: Project, connect: Connect, version: str
 ) -> None:

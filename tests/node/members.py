@@ -22,6 +22,7 @@ from unittest import mock
 
 from cryptography import x509
 
+from dev import elections
 from dev.authority import Authority
 from dev.clients.gateway import Access
 from dev.waiting import eventually
@@ -201,6 +202,7 @@ class Members:
             Settings(
                 self.version,
                 self.lab.archive_url,
+                election_timeout=elections.timeout(),
                 options=QUICK_LOGINS | self.options,
                 auth_token="jwt" if self.token_keys else "simple",
             ),

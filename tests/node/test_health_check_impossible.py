@@ -8,6 +8,7 @@ from contextlib import contextmanager
 
 import pytest
 
+from dev import elections
 from dev.clients.writer import Writer
 from dev.lab.errors import LabError
 from tests.node.members import SHORT_WAITS, Members, change, program
@@ -53,7 +54,7 @@ def test_rollout_with_a_full_run_directory_keeps_the_quorum(three: Members) -> N
     assert "etcd-1 is not restarted" in refused.stderr
     assert three.pid(1) == before
     assert not writer.lost()
-    assert writer.longest_gap() < 1
+    assert writer.longest_gap() < elections.timeout() / 1000
     refused = three.rollout(1, check=False)
     assert "etcd-3 at https://" in refused.stderr
     assert "does not answer" in refused.stderr

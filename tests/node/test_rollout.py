@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from dev import elections
 from dev.authority import Authority
 from dev.clients.writer import Writer
 from dev.lab import Lab
@@ -60,8 +61,8 @@ def test_changed_setting_restarts_each_member_once_without_lost_writes(three: Me
     assert "took over as leader" in output[1]
     assert "took over as leader" not in output[0]
     assert not writer.lost()
-    # An election takes at least a second, a transfer of the leadership does not.
-    assert writer.longest_gap() < 1
+    # An election takes at least its timeout, a transfer of the leadership does not.
+    assert writer.longest_gap() < elections.timeout() / 1000
 
 
 @pytest.mark.slow

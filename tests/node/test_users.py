@@ -362,6 +362,7 @@ def test_killed_run_is_completed_by_the_next_run(members: Members) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.default_election_timeout
 def test_declare_succeeds_during_elections_and_concurrent_changes(members: Members) -> None:
     done = threading.Event()
     moves: list[float] = []
