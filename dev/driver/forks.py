@@ -55,8 +55,11 @@ def _serve(address: str) -> None:
 
 
 def _interpret(argv: list[str]) -> None:
+    import importlib
     import runpy
 
+    sys.orig_argv[1:] = argv
+    importlib.import_module("patience").apply()  # As `sitecustomize` does for a new interpreter.
     if argv[:2] == ["-I", "-c"]:
         sys.argv = ["-c", *argv[3:]]
         exec(argv[2], {})  # noqa: S102 - as `python -c` does

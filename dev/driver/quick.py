@@ -14,7 +14,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from dev.driver import fork_client, forks
+from dev.driver import fork_client, forks, patience
 from dev.lab import precompiled
 
 _LIST_ARGV = ["list", "-v", "--format", "json"]
@@ -30,13 +30,16 @@ else:
 """
 
 _SITE = """\
-import atexit, gc, sys
+import atexit, gc, os, sys
 # As in the program's __main__.py, but before the SDK is imported, and also at the end.
 gc.set_threshold(200_000)
 atexit.register(gc.freeze)
 if sys.version == {version!r} and sys.orig_argv[1:3] != ["-m", "pip"]:
     import dataclasses, precompiled_dataclasses
     dataclasses.exec = precompiled_dataclasses.exec
+if {patient!r} in os.environ:
+    import patience
+    patience.apply()
 """
 
 _PYTHON = """\
@@ -111,7 +114,8 @@ def python_path(directory: Path) -> Path:
     command = [sys.executable, "-P", precompiled.__file__, str(Path(__file__).parents[2])]
     with (directory / "precompiled_dataclasses.py").open("w") as module:
         subprocess.run([*command, "etcd_component"], stdout=module, check=True)
-    site = _SITE.format(version=sys.version)
+    shutil.copy(patience.__file__, directory)
+    site = _SITE.format(version=sys.version, patient=patience.VARIABLE)
     (directory / "sitecustomize.py").write_text(site)
     return directory
 

@@ -17,7 +17,7 @@ import signal
 import subprocess
 import sys
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 from unittest import mock
@@ -27,6 +27,7 @@ import yaml
 from dev import elections
 from dev.demo.stack_file import without_client
 from dev.driver import quick, vault
+from dev.driver.patience import PATIENT
 from dev.driver.run import SECONDS, CommandError, Outcome, Run
 from dev.driver.saved import SavedCluster
 from dev.driver.state import State
@@ -211,6 +212,11 @@ class Stack:
     def state_file(self) -> Path:
         """Its state, as Pulumi keeps it."""
         return self.project.home / "state" / ".pulumi" / "stacks" / "etcd" / f"{self.name}.json"
+
+    @property
+    def patient(self) -> Stack:
+        """The same stack, with previews and status reports that wait for slow answers."""
+        return replace(self, environment=self.environment | PATIENT)
 
     # --- configuration
 

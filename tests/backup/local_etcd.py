@@ -8,7 +8,7 @@ import urllib.request
 import pytest
 
 from dev.lab import releases
-from etcd_component.agent.system.waits import attempts
+from dev.waiting import eventually
 from tests.ports import free_port
 
 LOGIN = {"name": "root", "password": "secret"}
@@ -46,12 +46,13 @@ def serving(programs, data, *flags):
     ]
     # With this variable etcd checks that its WAL and its database agree.
     with subprocess.Popen(command, env={"ETCD_VERIFY": "all"}) as process:
+
+        def status():
+            assert process.poll() is None
+            return call("maintenance/status", {})
+
         try:
-            for _ in attempts(60, 0.05):
-                assert process.poll() is None
-                with contextlib.suppress(OSError):
-                    call("maintenance/status", {})
-                    break
+            eventually("etcd answers", status, tolerate=(OSError,), pause=0.05)
             yield call
         finally:
             process.terminate()

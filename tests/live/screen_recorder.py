@@ -3,13 +3,12 @@
 import os
 import sys
 
+from dev.driver.patience import PATIENT
 from dev.driver.stack import NO_CHECKPOINTS
 from tests.screens import golden
 from tests.terminal import converse
 
 _QUESTION = "[y/N] "
-_REPEATS = 2
-"""A node may answer too late for a preview or a status. Those change nothing, and are repeated."""
 
 
 class Recorder:
@@ -21,19 +20,9 @@ class Recorder:
         """Run a command, and agree if it asks. With WRITE_SCREENS, its golden file is written."""
         file, writes = golden.FOLDER / f"{name}.txt", os.environ.get("WRITE_SCREENS")
         expected = file.read_text() if file.exists() else ""
-
-        def if_as_expected(printed):
-            previews = (
-                each.partition(_QUESTION)[0] for each in (expected, self._masked(printed + "y"))
-            )
-            return "n" if golden.differences(name, *previews) else "y"
-
-        for answer in [if_as_expected] * (0 if writes else _REPEATS) + ["y"]:
-            printed = self._run(command, answer)
-            self._stack.project.new_file("screen").write_text(printed)
-            found = golden.differences(name, expected, self._masked(printed))
-            if not (f"{_QUESTION}n" in printed or (found and command == "status")):
-                break
+        printed = self._run(command)
+        self._stack.project.new_file("screen").write_text(printed)
+        found = golden.differences(name, expected, self._masked(printed))
         self._stack.collect_secrets()
         self.names.append(name)
         if found and writes:
@@ -45,10 +34,10 @@ class Recorder:
         lab = self._stack.project.lab
         return golden.masked(printed, lab.naming.subnet, lab.home)
 
-    def _run(self, command, answer):
+    def _run(self, command):
         project = self._stack.project
         environment = project.environment | project.forked[project.program] | NO_CHECKPOINTS
-        environment |= {
+        environment |= PATIENT | {
             "PULUMI_STACK": self._stack.name,
             "PULUMI_SKIP_CONFIRMATIONS": "false",
         }
@@ -57,4 +46,4 @@ class Recorder:
             f"stty cols 9999; unset COLUMNS; echo '$ etcd-cluster {command}';"
             f' TERM=dumb "{sys.executable}" -m etcd_component {command} || echo "[exit status $?]"'
         )
-        return converse(script, [(_QUESTION, answer)], project.program, environment, must_ask=False)
+        return converse(script, [(_QUESTION, "y")], project.program, environment, must_ask=False)

@@ -37,6 +37,11 @@ def read_status(stack: Stack, *argv: str) -> StatusReport:
     return StatusReport(outcome.status, time.monotonic() - start, json.loads(outcome.text))
 
 
+def assert_status_is_healthy(stack: Stack) -> None:
+    report = read_status(stack.patient)
+    assert report.exit == 0, report.document
+
+
 def apply_edits(stack: Stack, report: StatusReport) -> None:
     """Apply the edits that `status` suggests to the inventory."""
     config = stack.config

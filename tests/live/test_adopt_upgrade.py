@@ -11,13 +11,13 @@ from dev.clients.gateway import encoded
 from dev.clients.writer import LIGHT, Writer
 from dev.lab.releases import ADOPTED
 from dev.nodes import foreign
-from dev.waiting import eventually
 from etcd_component.advice.clients import STRICTER_LOGINS
 from etcd_component.etcd_api import minors
 from etcd_component.model import releases
 from tests import debian_etcd
 from tests.debian_etcd import Debian
 from tests.live.runs import words
+from tests.live.status import assert_status_is_healthy
 from tests.node.adoption import inspect
 
 pytestmark = [pytest.mark.feature("adoption", "versions"), pytest.mark.slow]
@@ -175,4 +175,4 @@ def test_an_uploaded_release_outlasts_interruptions_and_leads_to_3_6(nodes, proj
     for seq in former.seqs:
         members = former.call("cluster/member/list", seq=seq)["members"]
         assert [each.get("isLearner", False) for each in members] == [False] * 3
-    eventually("the status finds no problem", lambda: stack.status().status == 0)
+    assert_status_is_healthy(stack)

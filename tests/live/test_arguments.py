@@ -7,7 +7,6 @@ import pytest
 
 from dev import released
 from dev.nodes.inspection import FIRST, shell
-from tests.live.busy_machine import preview_when
 from tests.live.conftest import inventory
 
 pytestmark = pytest.mark.feature("programs")
@@ -69,7 +68,7 @@ def test_stack_of_an_inventory_is_continued_by_two_calls(nodes, project, main, t
     assert "set `backup` in the program" in typed, typed
 
     shell(nodes, FIRST, "echo 'log-level: debug' >>/etc/etcd/etcd/etcd.yaml")
-    text = preview_when(stack, lambda text: text.count("has drifted") == 1)
+    text = stack.patient.preview().text
     assert text.count("has drifted") == text.count("Cluster two: No changes") == 1, text
     assert "destroyed" not in text
     status = stack.status().text

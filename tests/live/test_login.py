@@ -17,8 +17,8 @@ from dev.driver.run import Outcome
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, logins, traces
-from tests.live.busy_machine import assert_status_is_healthy
 from tests.live.conftest import Connect, inventory
+from tests.live.status import assert_status_is_healthy
 
 pytestmark = pytest.mark.feature("ssh")
 

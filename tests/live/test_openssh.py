@@ -6,9 +6,9 @@ import pytest
 
 from dev.nodes.inspection import FIRST, logins, traces
 from dev.nodes.proxied import INNER, OUTER, Proxy
-from tests.live.busy_machine import assert_status_is_healthy
 from tests.live.conftest import inventory
 from tests.live.hosts import names
+from tests.live.status import assert_status_is_healthy
 
 pytestmark = pytest.mark.feature("openssh")
 

@@ -5,9 +5,8 @@ import pytest
 from dev.driver.quick import REAL_EXPORT
 from dev.driver.release import with_release
 from dev.nodes.inspection import FIRST, processes, shell, traces
-from dev.waiting import eventually
 from tests.live.conftest import inventory
-from tests.live.status import apply_edits, read_status
+from tests.live.status import apply_edits, assert_status_is_healthy, read_status
 
 pytestmark = [pytest.mark.feature("status"), pytest.mark.slow]
 
@@ -31,7 +30,7 @@ ls /etc/etcd/server.key /etc/etcd/etcd/backup.json 2>/dev/null || :"""
 def test_services_outlive_their_python(nodes, project):
     def assert_all_work():
         assert "200 OK" in shell(nodes, FIRST, _USE_ALL.format(address=nodes.address(0)))
-        eventually("the status is clean", lambda: stack.status().status == 0)
+        assert_status_is_healthy(stack)
 
     stack = project.stack(inventory(nodes, 1, **SERVICES))
     stack.environment |= REAL_EXPORT

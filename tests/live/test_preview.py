@@ -10,18 +10,11 @@ import pytest
 from dev.driver.stack import Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, shell
-from tests.live.busy_machine import preview_when
 from tests.live.conftest import inventory
 
 pytestmark = pytest.mark.feature("previews")
 
 ALL = "etcd-1, etcd-2 and etcd-3"
-
-
-def misses_only_the_third(preview: str) -> bool:
-    """Return whether the third node, and the members on the other two, have answered in time."""
-    is_late = re.search(r"etcd-[12]: .*(: no answer|unhealthy: )", preview)
-    return "etcd-3: its systemd unit" in preview and not is_late
 
 
 @pytest.mark.slow
@@ -61,9 +54,7 @@ def test_preview_reports_drift_and_updates_that_nodes_would_refuse(three: Stack,
         f"cp -p {file} /root/kept; sed -i 's/^snapshot-count: .*/snapshot-count: 5/' {file}",
     )
     try:
-        output = preview_when(
-            three, lambda text: "etcd-2: etcd.yaml" in text, "--expect-no-changes"
-        )
+        output = three.patient.preview("--expect-no-changes").text
         three.write(before | {"drift": "false"})
         assert drifted not in three.preview().text
     finally:
@@ -76,17 +67,18 @@ def test_preview_reports_drift_and_updates_that_nodes_would_refuse(three: Stack,
     shell(lab, FIRST + 2, "systemctl stop etcd")
     three.edit(etcd_heartbeat_interval=150)
     try:
-        output = preview_when(three, misses_only_the_third)
+        output = three.patient.preview().text
         shrunk = copy.deepcopy(before)
         del shrunk["inventory"]["etcd"]["hosts"][lab.address(1)]
         three.write(shrunk)
-        refused = preview_when(three, lambda text: "etcd-2 could not leave" in text)
+        refused = three.patient.preview().text
     finally:
         three.write(before)
         shell(lab, FIRST + 2, "systemctl start etcd")
     assert "etcd-3: its systemd unit is inactive" in output
+    assert not re.search(r"etcd-[12]: .*(: no answer|unhealthy: )", output)
     assert "would refuse this update" not in output, "its new configuration starts it"
     assert "the nodes would refuse this update: etcd-2 could not leave" in refused
-    repaired = three.preview().text
+    repaired = three.patient.preview().text
     assert "would refuse this update" not in repaired
     assert "etcd-2: etcd.yaml" not in repaired

@@ -28,8 +28,8 @@ from dev.clients.etcdctl import EtcdctlClient
 from dev.driver.stack import Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, processes, shell
-from tests.live.busy_machine import assert_status_is_healthy
 from tests.live.conftest import Connect
+from tests.live.status import assert_status_is_healthy
 
 pytestmark = pytest.mark.feature("tls")
 

@@ -13,6 +13,7 @@ from etcd_component.shared.backups.backup_names import NAME
 from tests import documented
 from tests.live import checks
 from tests.live.space import FILL, SMALL_DISK
+from tests.live.status import assert_status_is_healthy
 
 pytestmark = [pytest.mark.feature("on-call"), pytest.mark.slow]
 
@@ -49,7 +50,7 @@ def reboot(nodes, stack):
         stack.up()
         assert {shell(nodes, FIRST + each, timer, check=False) for each in range(3)} == {state}
     assert processes(nodes, 3) == running
-    eventually("it is healthy", lambda: stack.status().status == 0)
+    assert_status_is_healthy(stack)
     assert "etcd: healthy" in in_project(stack, check)
     before = node.init(nodes.naming, FIRST)
     shell(nodes, FIRST, restart, check=False)

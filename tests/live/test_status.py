@@ -9,7 +9,6 @@ import pytest
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, processes, shell
-from tests.live.busy_machine import calm_status
 from tests.live.conftest import Connect, inventory
 from tests.live.status import apply_edits, read_status
 
@@ -63,7 +62,7 @@ def test_status_reports_drift_and_etcd_repair_reverts_it(
     assert "has no cluster yet; run `etcd-cluster up " in new.text
     create_with_parallel_1(nodes, stack, connect)
 
-    report = calm_status(stack)
+    report = read_status(stack.patient)
     assert (report.exit, report.findings) == (0, set())
     assert [member["inspected"] for member in report.cluster["members"]] == [True] * 3
     assert sorted(member["role"] for member in report.cluster["members"]) == [
@@ -78,7 +77,7 @@ def test_status_reports_drift_and_etcd_repair_reverts_it(
     connect(stack)("put", "written", "meanwhile")
     before = processes(nodes, 3)
 
-    report = calm_status(stack, silent=("etcd-3",))
+    report = read_status(stack.patient)
     assert report.exit == 1
     keys = {
         1: {"settings", "restart-pending"},
@@ -96,13 +95,13 @@ def test_status_reports_drift_and_etcd_repair_reverts_it(
         f"{nodes.address(seq - 1)}: {{ etcd_seq: {seq}, etcd_repair: 1 }}" for seq in (1, 2, 3)
     ]
     # Without SSH, status only checks the API of etcd, which works as before.
-    without_ssh = calm_status(stack, "--no-ssh", silent=("etcd-3",))
+    without_ssh = read_status(stack.patient, "--no-ssh")
     assert {key for _, key in without_ssh.findings} <= {"certificate-served", "no-answer"}
 
     apply_edits(stack, report)
     repaired = stack.up()
     assert "etcd-1: restarted" in repaired.text
-    report = calm_status(stack)
+    report = read_status(stack.patient)
     assert (report.exit, report.findings) == (0, {("etcd-3", "drop-in")})
     assert processes(nodes, 3)[0] != before[0]
     assert processes(nodes, 3)[1:] == before[1:]

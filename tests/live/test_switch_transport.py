@@ -110,12 +110,8 @@ def test_a_cluster_switches_there_and_back_under_a_writing_client(
         assert not has_key(lab, state := decrypted(three))
         assert person["HOME"] not in state
 
-        def runs_after_preview():
-            assert_unchanged(three.preview())
-            return agent_runs(lab)
-
-        # A preview gives the nodes four seconds, which may end before any login.
-        earlier = eventually("the journal shows that a preview asks the agents", runs_after_preview)
+        assert_unchanged(three.patient.preview())
+        earlier = eventually("the journal shows the preview's agents", lambda: agent_runs(lab))
         declare(three, "builtin")
         assert_refused(up(three), NOT_CONVERTED)
         switch(three, "builtin")

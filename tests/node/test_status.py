@@ -127,7 +127,7 @@ def test_queries_return_the_state_of_each_member_and_the_cluster(cluster: Cluste
         in query_cluster([(urls[1], dial)], three.tls, ["wrong"]).error
     )
 
-    eventually("etcd accepts another member", lambda: three.join(3, check=False).returncode == 0)
+    three.join(3)
     answers = {seq: query_member(url, three.tls) for seq, url in urls.items()}
     assert [answers[seq].is_learner for seq in three.seqs] == [False, False, True]
     assert [answers[seq].healthy for seq in (1, 2)] == [True, True]

@@ -51,17 +51,6 @@ def snapshots(members: Members, seq: int) -> list[str]:
     return members.shell(seq, f"ls {SNAPSHOTS}", check=False).split()
 
 
-def install_version_with_leader(members: Members, seq: int, version: str) -> None:
-    """Install another version while this instance is the leader, so that it takes the snapshot."""
-    members.make_leader(seq)
-    members.install_version(version)
-    # On a busy machine the leader may have changed in the meantime.
-    while members.leader() != seq:
-        in_parallel(lambda node: members.shell(node, f"rm -f {SNAPSHOTS}/*"), members.seqs)
-        members.make_leader(seq)
-        members.install_version(version)
-
-
 def restore_release(members: Members) -> None:
     """Undo `_BREAK_RELEASE`."""
     members.shell(
@@ -186,7 +175,8 @@ def test_failed_upgrade_is_rolled_back_and_can_be_repeated(
     three = cluster(3).bootstrap(access=True)
     three.put(1, "kept", "by the snapshot")
     before = three.pids()
-    install_version_with_leader(three, 2, "3.7.3")
+    three.make_leader(2)  # The leader takes the snapshot.
+    three.install_version("3.7.3")
     assert [snapshots(three, seq) for seq in three.seqs] == [
         [],
         ["before-3.7.3-from-3.6.16.db"],
