@@ -16,10 +16,7 @@ _REPORTS = {b"\x1b[6n": b"\x1b[1;1R", b"\x1b[c": b"\x1b[?6c"}
 
 
 def converse(line, answers, directory, environment, status=0, *, must_ask=True):
-    """Run a shell line, and type each answer once its prompt has appeared; return the screen.
-
-    An answer may be a function of the screen so far.
-    """
+    """Run a shell line, and type each answer once its prompt has appeared; return the screen."""
     ours, theirs = os.openpty()
     termios.tcsetwinsize(theirs, (50, 80))
     # Pulumi asks nothing on what it takes for a build machine.
@@ -39,7 +36,6 @@ def converse(line, answers, directory, environment, status=0, *, must_ask=True):
                 os.write(ours, report * chunk.count(query))
             if left and left[0][0] in _text(printed[seen:]):
                 answer, seen = left.pop(0)[1], len(printed)
-                answer = answer(_text(printed)) if callable(answer) else answer
                 os.write(ours, (answer if answer == CTRL_C else f"{answer}\r").encode())
         assert (process.wait(), left if must_ask else []) == (status, [])
     finally:
