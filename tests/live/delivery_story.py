@@ -4,6 +4,7 @@ import re
 import time
 from contextlib import ExitStack
 
+from dev.bench.leftovers import close_shared_connections
 from dev.clients.bystander import without_resets
 from dev.nodes.inspection import logins
 from etcd_component.advice.database_servers import (
@@ -133,6 +134,8 @@ class Story(Operator):
         def counts():
             return [len(logins(self.pair.lab, number)) for number in self.pair.numbers]
 
+        # With `openssh`, the update would use the connection of the last one.
+        close_shared_connections(self.pair.lab)
         before = counts()
         output = update()
         assert WITHOUT_WAIT in output, output

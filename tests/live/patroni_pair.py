@@ -59,9 +59,15 @@ def start_with_hosts(project, pair, size=3, **config):
     return stack
 
 
-def start_as_installed(project, pair, layouts, directory):
-    """Start etcd, and a Patroni that its installer has connected to it; return the stack."""
-    stack = project.stack(inventory(pair.lab, 3, etcd_clients={"pg-main": CLIENTS["pg-main"]}))
+def start_as_installed(project, pair, layouts, directory, person=None):
+    """Start etcd, and a Patroni that its installer has connected to it; return the stack.
+
+    With the environment of a `person`, the stack has `openssh`, and logs in as a user with sudo.
+    """
+    config = inventory(pair.lab, 3, etcd_clients={"pg-main": CLIENTS["pg-main"]})
+    login = {"sshTransport": "openssh", "sshUser": "admin"} if person else {}
+    stack = project.stack(login | config)
+    stack.environment |= person or {}
     stack.up()
     stack.client("pg-main", directory / "pg-main", "--at", CERTIFICATES)
     pair.configure(layouts, directory / "pg-main", **SHORT_TIMES)

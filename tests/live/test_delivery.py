@@ -5,7 +5,7 @@ import yaml
 
 from dev.clients.patroni_layouts import AUTOBASE, DEBIAN, PIGSTY
 from dev.lab import base
-from dev.nodes.inspection import FIRST, shell
+from dev.nodes.inspection import FIRST, logins, shell
 from tests.live.conftest import NODES
 from tests.live.delivery_story import Story
 from tests.live.patroni_pair import (
@@ -15,8 +15,9 @@ from tests.live.patroni_pair import (
     start_as_installed,
     start_with_hosts,
 )
+from tests.live.person import person
 
-__all__ = ["pair"]
+__all__ = ["pair", "person"]
 
 pytestmark = [
     pytest.mark.feature("patroni", "certificates"),
@@ -62,15 +63,26 @@ def what_installers_own(pair, layouts):
     return found
 
 
+def assert_ran_with_openssh_and_sudo(story):
+    """Read it from the state, and from the journals of all members and database servers."""
+    state, lab = story.stack.state_file.read_text(), story.pair.lab
+    assert ("command:local:Command" in state, "command:remote:" in state) == (True, False)
+    for number in (*range(FIRST, FIRST + NODES + 1), *story.pair.numbers):
+        assert {user for user, _ in logins(lab, number)} == {"admin"}, number
+        assert "USER=root ; COMMAND=" in shell(lab, number, "journalctl -q -t sudo -o cat"), number
+
+
 @pytest.mark.parametrize(
-    "layouts",
+    ("layouts", "has_openssh"),
     [
-        pytest.param((PIGSTY, AUTOBASE), id="Pigsty-Autobase", marks=pytest.mark.core),
-        pytest.param((DEBIAN, DEBIAN), id="Debian", marks=pytest.mark.slow),
+        pytest.param((PIGSTY, AUTOBASE), True, id="Pigsty-Autobase", marks=pytest.mark.core),
+        pytest.param((DEBIAN, DEBIAN), False, id="Debian", marks=pytest.mark.slow),
     ],
 )
-def test_a_running_patroni_with_one_file(pair, project, connect, tmp_path, layouts):
-    stack = start_as_installed(project, pair, layouts, tmp_path)
+def test_a_running_patroni_with_one_file(
+    pair, project, connect, tmp_path, person, layouts, has_openssh
+):
+    stack = start_as_installed(project, pair, layouts, tmp_path, person if has_openssh else None)
     story, before = Story(stack, pair, connect, tmp_path), what_installers_own(pair, layouts)
     with same_primary(pair):
         connected = story.up(**story.changed(**client_with_hosts(pair, layouts[0])))
@@ -80,6 +92,8 @@ def test_a_running_patroni_with_one_file(pair, project, connect, tmp_path, layou
             pair.restart_in_a_pause()
         change_everything(story)
 
+    if has_openssh:
+        assert_ran_with_openssh_and_sudo(story)
     assert what_installers_own(pair, layouts) == before
     with_passwords = "grep -Rls of-the-lab /etc/patroni /pg/conf"
     assert story.read(f"runuser -u nobody -- {with_passwords} || :") == ""
