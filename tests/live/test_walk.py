@@ -10,7 +10,11 @@ from dev.lab import Lab
 from dev.walk.session import Result, explore, repeat
 from dev.walk.steps import Walk
 
-pytestmark = [pytest.mark.feature("half-done"), pytest.mark.slow]
+pytestmark = [
+    pytest.mark.feature("half-done"),
+    pytest.mark.slow,
+    pytest.mark.default_election_timeout,
+]
 
 SEED, STEPS = 221, 4
 """A cluster of release 0.2, a join, lost writes, an advised repair, and a refused `--replace`."""
