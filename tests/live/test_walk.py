@@ -30,6 +30,7 @@ def test_short_random_walk_violates_no_invariant(nodes: Lab) -> None:
     assert_no_violation(explore(nodes, SEED, lambda: next(steps, None) is not None))
 
 
+@pytest.mark.timeout(1800)
 @pytest.mark.parametrize("file", SAVED, ids=lambda file: file.stem)
 def test_saved_walk_violates_no_invariant(file: Path, nodes: Lab) -> None:
     walk = Walk.read(file)
