@@ -103,10 +103,10 @@ destroy: ## remove the clusters from their machines, and DELETE THEIR DATA
 test: ## the quick tests and, as root, the life of one cluster on lab nodes; of exhaustive tests a sample, by SEED=; test-whole: with all cases
 	@dev/test
 
-test-all: ## all tests but test-vm, test-pairs and test-guards; test-rest: those that test-whole leaves out, in two parts test-more and test-slow; test-unit, test-live and so on: one directory of tests/
+test-all: ## all tests but test-vm, test-pairs and test-guards; test-whole, test-more and test-slow are its three parts; test-unit, test-live and so on: one directory of tests/
 	@dev/test all
 
-test-slow: ## the long tests on lab nodes (root, hours); goes on where it stopped; SHARD=1/10, MINUTES=, FAILED=1, AGAIN=1
+test-slow: ## the long variants of tests (root, hours); goes on where it stopped; SHARD=1/10, MINUTES=, FAILED=1, AGAIN=1
 	@dev/test slow $(call option,SHARD,--shard) $(call option,MINUTES,--minutes) $(call flag,FAILED,--failed) $(call flag,AGAIN,--again)
 
 test-feature: ## all tests on nodes of FEATURE=restore; without a name, it lists the features
@@ -118,7 +118,7 @@ test-vm: ## power cuts, SELinux, fapolicyd and arm64 under QEMU (root); no other
 test-pairs: ## half-done operations meet others, on lab nodes (root, hours); goes on where it stopped; MINUTES=, CELLS='*:move@*', SHARD=1/2, FAILED=1; SEED= draws 100
 	@dev/pairs/run $(call flag,FAILED,--failed)
 
-test-guards: ## remove each guard of the agent in turn, and look for a unit test that fails; goes on where it stopped; ONLY=install/guard.py, AGAIN=1
+test-guards: ## remove each guard of the agent and the guest in turn, and look for a unit test that fails; goes on where it stopped; ONLY=install/guard.py, AGAIN=1
 	@dev/guards/run $(call flag,AGAIN,--again) $$ONLY
 
 # The name in release 0.1.

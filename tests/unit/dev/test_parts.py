@@ -2,6 +2,7 @@
 
 import functools
 import os
+import re
 import shutil
 import subprocess
 from pathlib import Path
@@ -106,7 +107,7 @@ def test_the_story_alone_gets_only_the_systems_of_make_up(run):
 
 def test_only_the_default_is_a_sample(run, monkeypatch):
     monkeypatch.setenv("SEED", "7")
-    assert run().stdout == run("whole").stdout.replace("pytest", "pytest --sample=7 -m not slow")
+    assert run().stdout == run("whole").stdout.replace("pytest", "pytest --sample=7")
     assert "--sample" not in run("all").stdout + run("unit").stdout
 
 
@@ -114,6 +115,7 @@ def test_the_slow_tests_and_those_of_a_build_machine_are_the_rest(run, monkeypat
     monkeypatch.setenv("PULUMI_ETCD_CACHE", "/cache")
     rest = run("rest").stdout
     assert run("more").stdout == rest.replace("pytest", "pytest -m not slow")
+    rest = f"{rest.strip()} tests/unit\n"
     resuming = "pytest -p tests.resuming --results=/cache/slow/results.jsonl"
     assert run("slow").stdout == rest.replace("pytest", resuming)
     assert run("slow", "--shard=2/3").stdout == rest.replace("pytest", f"{resuming} --shard=2/3")
@@ -128,6 +130,13 @@ def test_a_feature_is_looked_for_in_all_tests_on_lab_nodes(run):
 
 def test_all_is_every_file(run):
     assert selected(run("all")) == all_files()
+    assert "slow" not in run("all").stdout
+
+
+def test_each_file_with_a_slow_test_is_in_the_shards(run):
+    slow = {file for file in all_files() if re.search(r"mark\.slow", (ROOT / file).read_text())}
+    assert slow
+    assert slow <= {*selected(run("slow"))}
 
 
 def test_the_virtual_machine_runs_only_when_it_is_named(run):
