@@ -125,7 +125,7 @@ def _decide(
             if not (seen.holds_member and instance.holds_member):
                 # It has its former data back, or had no other data than the restored data.
                 return _decide(run, instance, session)
-            seen = replace(seen, restore_is_open=False)
+            seen = replace(seen, restore_is_open=False, was_switching=False)
         else:
             return seen, decision
 

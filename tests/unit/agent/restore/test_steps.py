@@ -30,6 +30,7 @@ from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.members import Member
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.members.peer import Peer
+from etcd_component.shared.operations.operations import Operation
 from tests.unit.agent.fake_machine import Machine, machine
 from tests.unit.helpers.codes import refuses
 
@@ -168,10 +169,11 @@ def test_restored_data_stays_only_as_long_as_its_restore(machine, is_open):
     assert scratch.exists() == is_open
 
 
+@pytest.mark.parametrize("has_left", [False, True])
 @pytest.mark.parametrize("is_between_renames", [False, True])
 @pytest.mark.parametrize("had_data", [True, False])
 def test_join_gives_up_an_interrupted_switch_and_starts_what_is_left(
-    machine, monkeypatch, had_data, is_between_renames
+    machine, monkeypatch, had_data, is_between_renames, has_left
 ):
     """A machine without former data is left with none, and must join like a new one."""
     machine.configure("# Joined\n")
@@ -184,14 +186,17 @@ def test_join_gives_up_an_interrupted_switch_and_starts_what_is_left(
             machine.root / "data/member.before-restore-1-20260101-000000/wal/0.wal", "former"
         )
     formed = PeerReport(Peer("etcd-2", "https://10.0.0.2:2380"), PeerState(FORMED))
+    if has_left:
+        markers.note_left(machine.paths, [formed.peer])
     started = []
     monkeypatch.setattr(join.peers, "observe", lambda *_: PeerReports((formed,)))
     monkeypatch.setattr(resume, "resume", lambda *_: started.append("resumed"))
     monkeypatch.setattr(add_member, "add", lambda *_: started.append("added"))
     login = '{"name": "root", "password": "secret"}'
     join.run(dataclasses.replace(run("join"), options=JoinOptions(restored=1), _read=[login]))
-    assert started == ["resumed" if had_data else "added"]
-    assert not node_state.read(machine.paths).under_way
+    assert started == ["resumed" if had_data and not has_left else "added"]
+    left_to_add = {Operation.SHRINK} if has_left and had_data else set()
+    assert node_state.read(machine.paths).under_way == left_to_add
     wal = machine.root / "data/member/wal/0.wal"
     assert wal.read_text() == "former" if had_data else not wal.exists()
 
