@@ -61,7 +61,7 @@ def begin(run: Run[MoveOptions]) -> None:
     if not _rejoins(run, state):
         next_start.require_none(instance, next_start.in_data(instance))
     _stop(run, instance)
-    _refuse_copy(instance, state.moved_from)
+    _refuse_copy(instance, state)
     # Data that was copied here may belong to another user.
     data_directory.prepare(instance)
     markers.end_port_change(paths)
@@ -117,20 +117,17 @@ def _rejoins(run: Run[MoveOptions], state: NodeState) -> bool:
     return run.options.rejoin > state.rejoin_done
 
 
-def _refuse_copy(instance: Instance, former: str) -> None:
+def _refuse_copy(instance: Instance, state: NodeState) -> None:
     """Raises Refusal if the member answers at its former address, while it is stopped here.
 
     Two processes with one member ID could vote twice. Only this member has a certificate with its
     name, and silence is the usual case.
     """
-    pki = instance.paths.pki
-    tls = client_context(pki / "ca.crt", pki / "server.crt", pki / "server.key")
-    url = f"https://{instance.name}:{urlsplit(instance.peer_url).port}"
-    try:
-        Connection(url, tls, lambda _, port, limit: dial(former, port, limit)).served_certificate(
-            _SECONDS
-        )
-    except ApiError:
+    former = state.moved_from
+    # After an interrupted change of the peer port, the original still has the listed one.
+    listed = (each.peer_url for each in state.members_seen if each.name == instance.name)
+    ports = dict.fromkeys(urlsplit(url).port for url in (instance.peer_url, *listed))
+    if not any(_answers(instance, former, f"https://{instance.name}:{port}") for port in ports):
         return
     # On a clone of the whole machine, the next boot would start it.
     systemd.require("disable", "-q", instance.paths.unit)
@@ -145,6 +142,18 @@ def _refuse_copy(instance: Instance, former: str) -> None:
             data=instance.data,
         )
     )
+
+
+def _answers(instance: Instance, address: str, url: str) -> bool:
+    pki = instance.paths.pki
+    tls = client_context(pki / "ca.crt", pki / "server.crt", pki / "server.key")
+    try:
+        Connection(url, tls, lambda _, port, limit: dial(address, port, limit)).served_certificate(
+            _SECONDS
+        )
+    except ApiError:
+        return False
+    return True
 
 
 def finish(run: Run[MoveOptions]) -> None:

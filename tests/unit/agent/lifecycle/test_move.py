@@ -7,6 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.agent.etcd import membership
+from etcd_component.agent.fence import record
 from etcd_component.agent.lifecycle import move, remove_member
 from etcd_component.agent.member.data import data_directory
 from etcd_component.agent.member.process import readiness
@@ -109,6 +110,22 @@ def test_a_move_starts_no_member_that_a_restore_has_stopped(
     else:
         move.begin(run(machine))
     assert bool(started) is not is_stopped
+
+
+def test_the_original_of_a_copy_is_found_at_its_former_peer_port(machine, cluster, monkeypatch):
+    def connect(url, *_):
+        if url != "https://etcd-1:2480":
+            raise ConnectionRefused("connection refused")
+        return SimpleNamespace(served_certificate=lambda _: b"")
+
+    machine.have_data()
+    original = Member(1, "etcd-1", ("https://a:2480",), ("https://a:2379",))
+    record.note_members(machine.paths, 7, [original])
+    monkeypatch.setattr(move, "client_context", lambda *_: None)
+    monkeypatch.setattr(move, "Connection", connect)
+    monkeypatch.setattr(data_directory, "prepare", lambda _: None)
+    with pytest.raises(Refusal, match="still runs on a"):
+        move.begin(run(machine))
 
 
 def test_a_copy_is_disabled_and_the_next_one_gets_its_owner(machine, cluster, monkeypatch):
