@@ -140,7 +140,8 @@ def decide(seen: Observed) -> Decision:
     """What an instance must do to become a running member."""
     if seen.holds_member and not seen.has_left:
         return JoinStep.DISCARD_BLANK if seen.is_blank else _with_data(seen)
-    if seen.was_switching:
+    # After a rejoin has set the data aside, the former data must not take its place.
+    if seen.was_switching and not (seen.rejoin_is_requested and seen.has_copy):
         return JoinStep.GIVE_UP_RESTORE
     if seen.reports is None:
         return JoinStep.ASK_PEERS

@@ -278,3 +278,10 @@ def test_peer_reports_group_peers_by_state() -> None:
     assert (reports.formed, reports.idle) == ((THREE,), ())
     assert founders_to_come(FOUNDERS, reports) == ()
     assert [report.peer for report in IDLE.idle] == [TWO, THREE]
+
+
+def test_an_interrupted_switch_brings_no_data_back_after_a_rejoin_has_set_it_aside():
+    switching = replace(DATA, holds_member=False, was_switching=True, rejoin=1)
+    assert decide(switching) is JoinStep.GIVE_UP_RESTORE
+    assert decide(replace(switching, has_copy=True)) is JoinStep.ASK_PEERS
+    assert decide(replace(switching, has_copy=True, rejoin_done=1)) is JoinStep.GIVE_UP_RESTORE
