@@ -315,9 +315,9 @@ def remove_tree(path: Path) -> None:
 
 def discard(directory: Path) -> None:
     """Delete as much of a directory as possible; what remains only takes space."""
-    if directory.is_dir():
-        shutil.rmtree(directory, ignore_errors=True)
-        with contextlib.suppress(OSError):
+    with contextlib.suppress(OSError):
+        if directory.is_dir():
+            shutil.rmtree(directory, ignore_errors=True)
             synchronize(directory.parent)
 
 

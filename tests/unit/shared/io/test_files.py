@@ -49,3 +49,10 @@ def test_file_that_only_looks_like_a_temporary_one_stays(tmp_path):
     (theirs := tmp_path / ".etcd.prom.draft.new").touch()
     files.remove(tmp_path / "etcd.prom")
     assert theirs.exists()
+
+
+def test_a_directory_on_a_broken_disk_is_left_without_an_error(tmp_path, monkeypatch):
+    with monkeypatch.context() as broken:
+        broken.setattr(os, "stat", Mock(side_effect=OSError(errno.EIO, "I/O error")))
+        files.discard(tmp_path)
+    assert tmp_path.is_dir()
