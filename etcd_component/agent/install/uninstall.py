@@ -98,7 +98,8 @@ def after_hand_back(run: Run[LeaveOptions]) -> None:
     paths, options = run.paths, run.options
     state = node_state.read(paths)
     name, record = claim_file.held(paths).name, state.adoption
-    if record is None and options.yes and _has_only_its_claim(paths):
+    is_confirmed = options.yes and options.meant
+    if record is None and is_confirmed and _has_only_its_claim(paths):
         _uninstall(run, _Removal(UninstallOptions(), paths, name, data_stay=True))
         return
     if record is None or not record.is_foreign:
@@ -110,7 +111,7 @@ def after_hand_back(run: Run[LeaveOptions]) -> None:
                 cluster=paths.cluster,
             )
         )
-    if not (options.yes and options.meant):
+    if not is_confirmed:
         refuse(
             f"this restarts {name} under {record.unit} with its data, and ends the stack's claim;"
             f" nothing was changed. To confirm: etcd-node hand-back --cluster {paths.cluster}"
