@@ -26,6 +26,8 @@ DECISIONS = (
 )
 UNIT_TESTS = "tests/unit"
 OWN_TESTS = tuple(f"{UNIT_TESTS}/{Path(folder).name}" for folder in SOURCES)
+SWEEP = f"{UNIT_TESTS}/sweep"
+"""Its cases run in processes of their own, where no trial sees which guards they reach."""
 EXCUSES = "dev/guards/excuses.toml"
 
 
@@ -65,6 +67,7 @@ class Project:
             for file in self._texts
             if Path(file).name.startswith("test_")
             and is_below(file, below)
+            and not is_below(file, [SWEEP])
             and (is_below(file, OWN_TESTS) or guarded & self._imported(file))
         ]
 
