@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from dev import released
+from dev import elections, released
 from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
 
@@ -41,7 +41,8 @@ def failure(outcome):
 @pytest.mark.core
 def test_stack_of_an_inventory_is_continued_by_two_calls(nodes, project, main, tmp_path):
     def on(node, **more):
-        return {"nodes": [{"seq": 1, "address": nodes.address(node)}], **more}
+        members = [{"seq": 1, "address": nodes.address(node)}]
+        return {"nodes": members, "election_timeout": elections.timeout(), **more}
 
     def declare(**clusters):
         stack.environment["CLUSTERS"] = json.dumps(clusters)
