@@ -159,3 +159,7 @@ DEFRAG = Command("etcd-cluster defrag")
 DESTROY = Command("etcd-cluster destroy")
 
 NO_REMEDY = Remedy("")
+REPEAT_LATER = Remedy(
+    "{undo}, run {up}, and then repeat it", undo=Manual(Action.UNDO_EDIT, "undo this edit"), up=UP
+)
+"""For an edit that must wait until an unfinished update has ended."""

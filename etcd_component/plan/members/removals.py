@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import groupby
 
 from etcd_component.advice.codes import Coded
-from etcd_component.advice.remedy import UP, Action, Manual, Remedy, by_hand
+from etcd_component.advice.remedy import REPEAT_LATER, Action, by_hand
 from etcd_component.advice.text import Text, either
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import join_words
@@ -260,11 +260,7 @@ def _lost_but_protected(previous: StackRecord, clusters: Sequence[Cluster]) -> I
                     " the update with {etcd_lost:true} has finished",
                     name=instance.name,
                 ),
-                Remedy(
-                    "{undo}, run {up}, and then repeat it",
-                    undo=Manual(Action.UNDO_EDIT, "undo this edit"),
-                    up=UP,
-                ),
+                REPEAT_LATER,
             )
 
 

@@ -7,7 +7,7 @@ Each step is one edit and one update.
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
-from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Manual, Remedy
+from etcd_component.advice.remedy import REPEAT_LATER, Edit, EditKind, Remedy
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
 from etcd_component.plan.pki import ca_renewal, cas_in_use, rotation_steps
@@ -75,11 +75,7 @@ def protected_first_ca(plan: ClusterPlan) -> Iterator[Problem]:
                     "{etcd_safeguard} protects CA {ca}, and the first update has not finished",
                     ca=number,
                 ),
-                Remedy(
-                    "{undo}, run {up}, and then repeat it",
-                    undo=Manual(Action.UNDO_EDIT, "undo this edit"),
-                    up=UP,
-                ),
+                REPEAT_LATER,
             )
 
 

@@ -13,9 +13,6 @@ from etcd_component.shared.operations.operations import Operation as Op
 from etcd_component.shared.operations.operations import Trouble
 from etcd_component.shared.operations.row import OperationStage, Outcome, TableRow
 
-_REPEAT = Remedy(
-    "{undo}, run {up}, and then repeat it", undo=Manual(Action.UNDO_EDIT, "undo this edit"), up=UP
-)
 _FINISH = Remedy("run {up} to finish it", up=UP)
 _GIVE_UP = Remedy(
     "to give it up and keep the data, run {destroy} if the stack has no other cluster, else delete"
@@ -244,7 +241,7 @@ _UNDER_WAY = (
         (Op.GROW, Op.SHRINK, Op.PATCH_RELEASE, *_MINOR, Op.MOVE, Op.RESTORE, Op.REVERT),
         Outcome.FINISH_FIRST,
         "the adoption has not finished",
-        (_REPEAT, _GIVE_UP),
+        (remedy.REPEAT_LATER, _GIVE_UP),
     ),
     TableRow(
         "lost-during-adoption",
@@ -267,7 +264,7 @@ _UNDER_WAY = (
         (Op.REVERT,),
         Outcome.FINISH_FIRST,
         "the restore has not finished, and a member serves the restored data already",
-        (_REPEAT,),
+        (remedy.REPEAT_LATER,),
         stages=(OperationStage.IRREVERSIBLE,),
     ),
     # The others have yet to join that member, which needs its minor version.
@@ -277,7 +274,7 @@ _UNDER_WAY = (
         _MINOR,
         Outcome.FINISH_FIRST,
         "the restore has not finished, and a member serves the restored data already",
-        (_REPEAT,),
+        (remedy.REPEAT_LATER,),
         stages=(OperationStage.IRREVERSIBLE,),
     ),
     # The revert would delete the only record of the new password.
@@ -305,7 +302,7 @@ _UNDER_WAY = (
         (
             Remedy(
                 "{repeat}, with {etcd_lost:true} meanwhile if its machine cannot be reached",
-                repeat=_REPEAT,
+                repeat=remedy.REPEAT_LATER,
             ),
             Remedy(
                 "to give it up, delete {restore}",
@@ -321,7 +318,7 @@ _UNDER_WAY = (
         (Op.PASSWORD_ROTATION,),
         Outcome.FINISH_FIRST,
         "the removal of a member has not finished",
-        (_REPEAT,),
+        (remedy.REPEAT_LATER,),
         stages=_HALF_DONE_OR_BEGINNING,
     ),
     TableRow(
@@ -330,7 +327,7 @@ _UNDER_WAY = (
         (Op.SHRINK,),
         Outcome.FINISH_FIRST,
         "the password change has not finished",
-        (_REPEAT,),
+        (remedy.REPEAT_LATER,),
     ),
     # A member may still trust a CA whose certificates all have names.
     TableRow(
@@ -339,7 +336,7 @@ _UNDER_WAY = (
         (Op.CERT_LOGINS,),
         Outcome.FINISH_FIRST,
         "the CA rotation has not finished",
-        (_REPEAT,),
+        (remedy.REPEAT_LATER,),
         stages=_HALF_DONE_OR_BEGINNING,
     ),
     TableRow(
@@ -397,7 +394,7 @@ _UNDER_WAY = (
         (Op.GROW,),
         Outcome.FINISH_FIRST,
         "the upgrade has not finished",
-        (_REPEAT,),
+        (remedy.REPEAT_LATER,),
         stages=_HALF_DONE_OR_BEGINNING,
         unless=(Op.RESTORE,),
     ),
@@ -407,7 +404,7 @@ _UNDER_WAY = (
         (Op.GROW,),
         Outcome.FINISH_FIRST,
         "the downgrade has not finished",
-        (_REPEAT,),
+        (remedy.REPEAT_LATER,),
         stages=_HALF_DONE_OR_BEGINNING,
         unless=(Op.RESTORE,),
     ),
@@ -418,7 +415,7 @@ _UNDER_WAY = (
         _MINOR,
         Outcome.FINISH_FIRST,
         "a new member has not joined yet",
-        (_REPEAT,),
+        (remedy.REPEAT_LATER,),
         unless=(Op.RESTORE,),
     ),
     TableRow(
@@ -427,7 +424,7 @@ _UNDER_WAY = (
         _MINOR,
         Outcome.FINISH_FIRST,
         "some founding members run, and the creation has not finished",
-        (_REPEAT,),
+        (remedy.REPEAT_LATER,),
         unless=(Op.RESTORE,),
     ),
     TableRow("give-up-creation", (Op.CREATE,), (Op.DESTROY,), Outcome.TAKE_BACK),
