@@ -113,7 +113,8 @@ def warnings(stack: StackPlan) -> Iterator[Problem]:
                 "it was not checked that each Patroni in `hosts` can log in again: {reasons}",
                 reasons=join("; ", dict.fromkeys(reasons)),
             )
-            harm = "One that cannot demotes its primary. " if _is_at_risk(stack, plan) else ""
+            demotion = "A Patroni whose login fails demotes its primary. "
+            harm = demotion if _is_at_risk(stack, plan) else ""
             check = by_hand(Action.LOOK, harm + "`etcd-cluster status` tries their logins")
             yield Problem(plan.place, text, check, is_warning=True, separator=". ")
 

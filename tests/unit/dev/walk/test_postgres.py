@@ -121,7 +121,7 @@ def test_a_warning_excuses_one_step(on_call):
 @pytest.mark.parametrize(("act", "expected"), [("first file", None), ("pause", SAME_PRIMARY)])
 def test_a_warning_of_a_wrong_login_excuses_only_if_there_may_be_one(on_call, act, expected):
     on_call.act(act)
-    preview(on_call, f"    warning: {UNCHECKED_LOGIN}. One that cannot demotes its primary")
+    preview(on_call, f"    warning: {UNCHECKED_LOGIN}. Patroni demotes its primary")
     assert violated(on_call, AGAIN) == expected
 
 
