@@ -57,6 +57,11 @@ def _setting(self, settings, _):
     return self if settings is None or isinstance(value, dict) else value
 
 
+_NO_STACK_TRACE = (
+    (resource, "_get_stack_trace_and_source_position", lambda: (source_pb2.StackTrace(), None))
+    if hasattr(resource, "_get_stack_trace_and_source_position")
+    else (resource, "_get_stack_trace", source_pb2.StackTrace)  # Older SDKs.
+)
 _SHORTCUTS = (
     (asyncio.BaseEventLoop, "run_in_executor", _call_at_once),
     (output, "contains_unknowns", _contains_unknowns),
@@ -68,9 +73,7 @@ _SHORTCUTS = (
     (_types, "is_input_type", functools.cache(_types.is_input_type)),
     # The program does the same: see `disable_debug_log` and `omit_stack_traces`.
     (pulumi.log, "debug", lambda *_, **__: None),
-    (resource, "_get_stack_trace", source_pb2.StackTrace),
-    # Newer SDKs have this function instead.
-    (resource, "_get_stack_trace_and_source_position", lambda: (source_pb2.StackTrace(), None)),
+    _NO_STACK_TRACE,
 )
 
 
@@ -78,5 +81,5 @@ _SHORTCUTS = (
 def shortcuts():
     with pytest.MonkeyPatch.context() as patch:
         for shortcut in _SHORTCUTS:
-            patch.setattr(*shortcut, raising=False)
+            patch.setattr(*shortcut)
         yield
