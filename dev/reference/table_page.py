@@ -55,7 +55,14 @@ def _apart(rows: Iterable[TableRow]) -> Iterator[tuple[str, ...]]:
     for row in rows:
         for stage in row.stages:
             if stage not in _HALF_DONE:
-                yield *_pair(row, _WHEN[stage]), _nouns(row.unless)
+                yield *_pair(row, _when(row, stage)), _nouns(row.unless)
+
+
+def _when(row: TableRow, stage: OperationStage) -> str:
+    """The plan sees a new peer port only in the update that begins it."""
+    if stage is OperationStage.SAME_UPDATE and row.when == (Operation.PORT_CHANGE,):
+        return ""
+    return _WHEN[stage]
 
 
 def _nouns(operations: Sequence[Operation]) -> str:

@@ -36,11 +36,14 @@ def write(stack: Stack, lab: Lab, *numbers: int, **more: Mapping[str, object]) -
     stack.write({"inventory": {"etcd": {"hosts": hosts, "vars": variables}}})
 
 
-def identity(client: EtcdctlClient, lab: Lab, *numbers: int) -> tuple[int, list[int]]:
+def identity(
+    client: EtcdctlClient, lab: Lab, *numbers: int, peer_port: int = 2380
+) -> tuple[int, list[int]]:
     """The IDs of a healthy cluster at these addresses, and of its members."""
     cluster_id = client.assert_one_healthy_cluster(*names(1, 2, 3))
     members = [member for _, member in sorted(client.members().items())]
     assert [member["peerURLs"] + member["clientURLs"] for member in members] == [
-        [f"https://{address(lab, number)}:{port}" for port in (2380, 2379)] for number in numbers
+        [f"https://{address(lab, number)}:{port}" for port in (peer_port, 2379)]
+        for number in numbers
     ]
     return cluster_id, [member["ID"] for member in members]

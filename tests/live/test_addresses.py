@@ -87,6 +87,24 @@ def move_a_disk(stack: Stack, network: Lab) -> None:
     assert shell(network, 12, "ls /data/etcd") == "member"
 
 
+@pytest.mark.feature("addresses", "half-done")
+def test_a_member_moves_while_a_new_peer_port_is_half_done(network, project, connect):
+    stack = project.stack(inventory(network, 3, etcd_backup=True))
+    stack.up()
+    before = identity(connect(stack), network, 10, 11, 12)
+    connect(stack)("put", "kept", "yes")
+    stack.edit(etcd_peer_port=2480)
+    stack.kill_up_when("the cluster knows it at")
+    assert connect(stack).members()["etcd-3"]["peerURLs"][0].endswith(":2380")
+
+    readdress(network, {12: 112})
+    write(stack, network, 10, 11, 112)
+    stack.up()
+    assert identity(connect(stack), network, 10, 11, 112, peer_port=2480) == before
+    assert connect(stack)("get", "kept", "--print-value-only") == "yes"
+    assert stack.up().changed == {}
+
+
 def test_members_behind_nat_and_on_a_secondary_address(network, project, connect: Connect):
     public, private, primary = (address(network, number) for number in (NAT, 10, 11))
     # The node itself cannot reach its public address.
