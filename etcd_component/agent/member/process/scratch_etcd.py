@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import contextlib
+import os
+import signal
 import socket
 import subprocess
 from dataclasses import dataclass
@@ -16,11 +18,12 @@ from etcd_component.shared.machine.paths import SEARCH_PATH, SNAPSHOTS
 from etcd_component.shared.machine.service import SERVICE_USER
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from pathlib import Path
 
 LOOPBACK = "127.0.0.1"
 _STOP_SECONDS = 30
+_PR_SET_PDEATHSIG = 1
 
 
 class NotRestorable(Exception):
@@ -82,6 +85,7 @@ def serving(
             user=owner.uid,
             group=owner.gid,
             extra_groups=owner.groups,
+            preexec_fn=_ending_with_this_thread(),  # noqa: PLW1509 - it takes no lock
         )
     try:
         yield ScratchEtcd(process, client, log)
@@ -92,6 +96,28 @@ def serving(
         except subprocess.TimeoutExpired:
             process.kill()
             process.wait()
+
+
+def _ending_with_this_thread() -> Callable[[], None] | None:
+    """Return a `preexec_fn` that has the kernel kill the child then; None if it cannot be asked.
+
+    The etcd of a killed agent would otherwise keep its locks, and block every later run. A change
+    of the user cancels the request, but `Popen` makes that change first.
+    """
+    try:
+        import ctypes
+
+        prctl = ctypes.CDLL(None).prctl
+    except (ImportError, AttributeError):
+        return None
+    parent, number = os.getpid(), ctypes.c_ulong(signal.SIGKILL)
+
+    def request() -> None:
+        prctl(_PR_SET_PDEATHSIG, number)
+        if os.getppid() != parent:  # It has died before the request.
+            os._exit(1)
+
+    return request
 
 
 def free_ports(count: int) -> list[int]:
