@@ -129,7 +129,7 @@ def _stop_exporting(paths: Paths) -> None:
         return
     name = f"etcd-{paths.cluster}.prom"
     files.remove(Path(former, name))
-    files.discard_temporary(Path(former), f"{name}.")
+    files.discard_abandoned_replacements(Path(former, name))
 
 
 def units_in_use(paths: Paths) -> str:

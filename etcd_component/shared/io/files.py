@@ -204,15 +204,26 @@ def scratch_directory(path: Path) -> Iterator[Path]:
 def replacing_among_others(path: Path) -> Iterator[int]:
     """Yield the descriptor of a `private_file`, which then replaces `path`. Raises OSError.
 
-    What a killed run has left of one is deleted, so only one run at a time may write the file.
+    What a killed run has left of one is deleted.
     """
-    for left in matching(path.parent, rf"{re.escape(path.name)}\.[a-z0-9_]{{8}}"):
-        status, names = left.lstat(), {each.name for each in left.glob("*")}
-        if (status.st_uid, status.st_mode & 0o777) == (os.geteuid(), PRIVATE) and names <= {"new"}:
-            discard(left)
-    with private_file(path.parent, f"{path.name}.") as (new, inside):
+    discard_abandoned_replacements(path)
+    with private_file(path.parent, f"{path.name}.{os.getpid()}.") as (new, inside):
         yield new
         os.replace("new", path, src_dir_fd=inside)
+
+
+def discard_abandoned_replacements(path: Path) -> None:
+    """Delete the directories that killed runs of `replacing_among_others` have left."""
+    # Up to release 0.7, their names had no process ID.
+    for left in matching(path.parent, rf"{re.escape(path.name)}\.(\d+\.)?[a-z0-9_]{{8}}"):
+        writer = left.stem.removeprefix(path.name).lstrip(".")
+        if writer and Path("/proc", writer).exists():
+            continue
+        with contextlib.suppress(FileNotFoundError):  # Another run may be deleting it too.
+            status = left.lstat()
+            is_private = (status.st_uid, status.st_mode & 0o777) == (os.geteuid(), PRIVATE)
+            if is_private and {each.name for each in left.glob("*")} <= {"new"}:
+                discard(left)
 
 
 def atomic_write_among_others(path: Path, content: str) -> None:

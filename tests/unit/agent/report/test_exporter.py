@@ -147,6 +147,7 @@ def test_removing_the_exporter_deletes_its_units_and_metrics(
 ) -> None:
     textfiles = tmp_path / "textfiles"
     (textfiles / "etcd-etcd.prom.ab_1cd23").mkdir(0o700, parents=True)
+    (textfiles / "etcd-etcd.prom.8388608.ab_1cd23").mkdir(0o700)
     (textfiles / "etcd-etcd.prom.disabled").touch(0o700)
     (textfiles / "other.prom").write_text("")
     outside = tmp_path / "outside"

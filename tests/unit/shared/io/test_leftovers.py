@@ -1,5 +1,6 @@
 """Of the directories that look like those of a killed run, only its own are deleted."""
 
+import os
 from pathlib import Path
 
 import pytest
@@ -12,12 +13,26 @@ from etcd_component.shared.machine import scratch
     ("mode", "content", "stays"),
     [(0o700, "new", False), (0o755, "new", True), (0o700, "notes", True)],
 )
-def test_the_next_write_deletes_the_directory_of_a_killed_one(tmp_path, mode, content, stays):
-    (left := tmp_path / "file.original").mkdir()
+@pytest.mark.parametrize("name", ["file.original", f"file.{1 << 23}.abcdefgh"])
+def test_the_next_write_deletes_the_directory_of_a_killed_one(tmp_path, name, mode, content, stays):
+    (left := tmp_path / name).mkdir()
     left.chmod(mode)
     (left / content).touch()
     files.atomic_write_among_others(tmp_path / "file", "text")
     assert left.exists() == stays
+
+
+def test_two_writes_at_once_both_succeed(tmp_path):
+    with files.replacing_among_others(file := tmp_path / "file") as new:
+        files.atomic_write_among_others(file, "quick")
+        os.write(new, b"slow")
+    assert (file.read_text(), [*tmp_path.iterdir()]) == ("slow", [file])
+
+
+def test_a_directory_that_another_write_has_just_deleted_is_no_error(tmp_path, monkeypatch):
+    monkeypatch.setattr(files, "matching", lambda *_: [tmp_path / "file.original"])
+    files.atomic_write_among_others(tmp_path / "file", "text")
+    assert (tmp_path / "file").read_text() == "text"
 
 
 def test_a_scratch_directory_stays_as_long_as_its_process(tmp_path, monkeypatch):

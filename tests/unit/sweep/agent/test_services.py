@@ -23,7 +23,7 @@ DEFRAG, EXPORTER, ZONE, PIGSTY = (
 RULE = defrag.settings(Defrag(), "secret")
 TEXTFILE, SOCKET = "textfiles/etcd-etcd.prom", "etcd_exporter.socket runs with unit"
 EMPTY = Permitted(
-    r"etc/etcd/server\.key(\.before-etcd-node)?\.\d{8}",
+    r"etc/etcd/server\.key(\.before-etcd-node)?\.\d+\.\d{8}",
     "the empty directory in which a file was written stays until the next write of that file",
     at="^rmdir",
 )

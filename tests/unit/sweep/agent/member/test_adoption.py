@@ -29,7 +29,7 @@ pytestmark = [pytest.mark.root, pytest.mark.slow]
 ADOPT = f"--adopt {CLUSTER_ID:x}"
 both_units = pytest.mark.parametrize("unit", [UNIT, FORMER])
 EMPTY_SCRATCH = Permitted(
-    r"(etc/etcd/etcd/former/.*|units/etcd\.service)\.\d{8}",
+    r"(etc/etcd/etcd/former/.*|units/etcd\.service)\.\d+\.\d{8}",
     "The directory in which a copy was prepared is empty, and the next copy removes it.",
     at="^rmdir",
 )
