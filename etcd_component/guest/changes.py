@@ -119,9 +119,14 @@ def decide(
     return Changes(place, wanted, files, stale, edit, link, result)
 
 
+def may_have_proxies(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
+    """Return whether Patroni takes its endpoints for proxies, and none is a present member."""
+    return found.uses_proxies and not {*found.access.endpoints} & {*request.endpoints}
+
+
 def _has_proxies(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
     """Return whether Patroni's endpoints are working proxies, which are not ours to replace."""
-    if not found.uses_proxies or {*found.access.endpoints} & {*request.endpoints}:
+    if not may_have_proxies(request, found):
         return False
     # Members that were all replaced do not answer either, but a delivery has recorded them.
     # If one was interrupted before its edit, they are only in the former set.

@@ -111,7 +111,9 @@ class Visit:
 
     def _remove_unused_sets(self) -> None:
         """Delete former keys and passwords, also those that an interrupted visit has left."""
-        if self._outdated() or any(each.error for each in self._targets):
+        is_unfinished = self._outdated() or any(each.error for each in self._targets)
+        in_doubt = any(changes.may_have_proxies(self._request, each) for each in self._survey.ours)
+        if is_unfinished and in_doubt:
             return  # The next visit needs the former set to tell former members from proxies.
         for directory in (each.changes.place.directory for each in self._targets):
             if file_set.unused(directory):

@@ -12,6 +12,7 @@ from etcd_component.guest import (
     etcd_login,
     file_edit,
     file_set,
+    identity,
     memory,
     reporting,
     safe_files,
@@ -104,6 +105,11 @@ def _test(
             fix
             or "Fix: let the server reach etcd and that user read the directory, and update again"
         )
+        if changes.wanted.urls != identity.urls(request):
+            fix += (
+                f". Patroni keeps {', '.join(changes.wanted.endpoints)} because of `use_proxies`;"
+                f" if those are former members, add {request.endpoints[0]} to its endpoints"
+            )
         raise Refusal(
             f"the files were not changed, because {account.name} cannot log in to etcd with the"
             f" new ones ({error}). {fix}"

@@ -124,6 +124,27 @@ def test_replaced_members_are_no_proxies_after_a_failed_edit(server, etcd, befor
     assert file_set.unused(server.etc / "patroni/etcd") == []
 
 
+@pytest.mark.parametrize("use_proxies", [False, True])
+def test_the_former_key_is_deleted_although_the_edit_fails(server, etcd, before, use_proxies):
+    file = server.one_file(etcd.bundle())
+    file.write_text(file.read_text() + f"  use_proxies: {use_proxies}\n")
+    before(file_edit, "write", full_disk)
+    assert f"{file} cannot be written" in server.visit(etcd.bundle(), config=file).error
+    assert file_set.unused(server.etc / "patroni/etcd") == []
+
+
+def test_replaced_members_that_a_playbook_lists_as_proxies_are_named(server, etcd, tmp_path):
+    with Etcd(tmp_path) as gone:
+        file = server.one_file(bundle := etcd.bundle())
+    text = file.read_text().replace(etcd.endpoint, gone.endpoint) + "  use_proxies: true\n"
+    file.write_text(text)
+    error = server.visit(bundle, config=file).error
+    assert f"keeps {gone.endpoint} because of `use_proxies`" in error
+    assert f"add {etcd.endpoint} to its endpoints" in error
+    file.write_text(text.replace("hosts:\n", f"hosts:\n    - {etcd.endpoint}\n"))
+    assert connected(server.visit(bundle, config=file)).settings.endpoints == (etcd.endpoint,)
+
+
 def test_an_unused_set_is_deleted_unless_a_visit_may_be_writing_it(server, etcd, monkeypatch):
     monkeypatch.setattr(memory, "LOCK_SECONDS", 0)
     directory = Path(server.visit(bundle := etcd.bundle()).directory)
