@@ -30,11 +30,18 @@ def test_a_backup_gets_the_next_name_where_another_member_has_taken_its_own(memb
     assert theirs.items() <= member.stores["two"].contents.items()
 
 
-def test_a_target_in_which_the_next_name_is_taken_too_fails(member, monkeypatch):
-    take_names(member, monkeypatch, 2)
-    with pytest.raises(Refusal, match=r"target two: .* has another snapshot with the name"):
+def test_a_target_in_which_the_next_name_is_taken_too_fails_until_the_next_backup(
+    member, monkeypatch
+):
+    theirs = take_names(member, monkeypatch, 2)
+    with pytest.raises(
+        Refusal, match=r"target two: .* has another snapshot .*; take the backup again"
+    ):
         member.run(scheduled=False)
     assert (member.snapshots, member.record.failures) == (2, 1)
+    member.run(scheduled=False)
+    assert (len(member.stores["two"].listing.backups), member.record.failures) == (1, 0)
+    assert theirs.items() <= member.stores["two"].contents.items()
 
 
 @pytest.mark.parametrize(

@@ -1,12 +1,13 @@
 """An adopted member returns to its former unit only if it can run there, and is safe to stop."""
 
 import os
+import re
 from dataclasses import replace
 
 import pytest
 
 from etcd_component.agent.runtime import claim_file, markers, node_state
-from etcd_component.agent.system import locking
+from etcd_component.agent.system import locking, systemd
 from etcd_component.shared.adoption.adoption_record import (
     CLAIMED,
     RETURNING,
@@ -184,6 +185,19 @@ def test_former_unit_starts_at_boot_only_if_it_did_before(adopted, etcd, was_ena
     markers.note_adoption(adopted.paths, replace(etcd.state.adoption, was_enabled=was_enabled))
     adopted.run(HAND_BACK)
     assert etcd.enabled == ({FORMER} if was_enabled else set())
+
+
+def test_advice_after_a_failed_enable_makes_the_former_unit_start_at_boot(
+    adopted, etcd, monkeypatch, capsys
+):
+    markers.note_adoption(adopted.paths, replace(etcd.state.adoption, was_enabled=True))
+    works = systemd.systemctl
+    monkeypatch.setattr(systemd, "systemctl", lambda *words: words[0] != "enable" and works(*words))
+    adopted.run(HAND_BACK)
+    assert (etcd.running, etcd.enabled) == ({FORMER}, set())
+    (advised,) = re.findall(r"next boot; run `systemctl (.*)`", "".join(capsys.readouterr()))
+    assert works(*advised.split())
+    assert (etcd.running, etcd.enabled) == ({FORMER}, {FORMER})
 
 
 @pytest.mark.parametrize("is_shared", [True, False])
