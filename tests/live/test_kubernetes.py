@@ -48,18 +48,26 @@ def assert_kubeadm_passes_the_same_arguments(nodes, server):
     assert str(server.files) in [mount["mountPath"] for mount in container["volumeMounts"]]
 
 
-@pytest.mark.core
-def test_api_server_loses_no_object(nodes, project, connect, server):
+@pytest.fixture
+def stack(nodes, project, server):
+    """A cluster that the API server uses."""
     stack = project.stack(inventory(nodes, 3, **VARIABLES))
     assert "hold the Secrets of Kubernetes" in words(stack.up())
     stack.client("k8s", server.files)
-    assert_kubeadm_passes_the_same_arguments(nodes, server)
     server.restart()
+    return stack
 
+
+@pytest.mark.core
+def test_api_server_loses_no_object_in_a_rolling_restart(stack, server):
     with server.in_use("restart"):
         stack.edit(etcd_snapshot_count=20000)
         stack.up()
 
+
+@pytest.mark.slow
+def test_api_server_loses_no_object_in_other_operations(nodes, stack, connect, server):
+    assert_kubeadm_passes_the_same_arguments(nodes, server)
     with server.in_use("replacement"):
         config = stack.config
         hosts = config["inventory"]["etcd"]["hosts"]

@@ -88,14 +88,8 @@ class Tasks:
         self.screens.record("new-password-member-down")
 
 
-@pytest.mark.parametrize(
-    "is_whole",
-    [
-        pytest.param(False, id="short", marks=pytest.mark.core),
-        pytest.param(True, id="whole", marks=pytest.mark.slow),
-    ],
-)
-def test_everyday_tasks_print_the_golden_screens(pair, project, connect, is_whole):
+@pytest.mark.slow
+def test_everyday_tasks_print_the_golden_screens(pair, project, connect):
     config = inventory(pair.lab, 3, **AS_INIT_WRITES, **DEFAULT_COST, **ETCD_TIMES)
     stack = project.stack(config, name="prod")
     tasks = Tasks(stack, pair, connect)
@@ -106,14 +100,12 @@ def test_everyday_tasks_print_the_golden_screens(pair, project, connect, is_whol
         tasks.up("new-password", etcd_clients=tasks.client(password_generation=2))
         tasks.meet_a_new_host_key()
         tasks.make_a_refused_edit()
-        if is_whole:
-            tasks.up("change-setting", etcd_snapshot_count=20000, etcd_safeguard=False)
-            tasks.resize("add-member", 4)
-            tasks.resize("remove-member", 3)
-            tasks.restore()
-            tasks.work_with_a_member_down()
+        tasks.up("change-setting", etcd_snapshot_count=20000, etcd_safeguard=False)
+        tasks.resize("add-member", 4)
+        tasks.resize("remove-member", 3)
+        tasks.restore()
+        tasks.work_with_a_member_down()
 
     advice = "If these changes are intended, run `make screens`."
     assert not tasks.screens.differences, "\n".join([*tasks.screens.differences, advice])
-    if is_whole:
-        assert sorted(tasks.screens.names) == [*golden.screens()]
+    assert sorted(tasks.screens.names) == [*golden.screens()]
