@@ -12,7 +12,7 @@ import pytest
 from dev import released
 
 ROOT = Path(__file__).parents[2]
-pytestmark = [pytest.mark.filterwarnings("ignore::DeprecationWarning"), pytest.mark.sampled(1)]
+pytestmark = pytest.mark.filterwarnings("ignore::DeprecationWarning")
 
 GONE = {"etcd_component.inventory:read"}
 """Of 0.1, which docs/reference/upgrading.md names. Its argument's class was not public."""

@@ -100,7 +100,6 @@ def interface(directory):
     return {*names}, {*map(tuple, required)}
 
 
-@pytest.mark.sampled(1)
 def test_every_name_argument_command_and_flag_exists(program):
     (former, was_required), (current, required) = interface(program), interface(ROOT)
     samples = {"Review(plan at 0)", "NodeArgs.seq", "EtcdMocks.run(preview)"}
@@ -141,7 +140,6 @@ def test_every_make_target_exists(release):
     assert {"up", "test"} <= former <= targets((ROOT / "Makefile").read_text())
 
 
-@pytest.mark.sampled(1)
 def test_its_program_runs_and_exports_the_same_outputs(release, program, monkeypatch):
     inventory, state = (
         (ROOT / "tests/released" / release / name).read_text()

@@ -19,7 +19,6 @@ SOURCES = {
 
 
 @pytest.mark.parametrize("name", SOURCES)
-@pytest.mark.sampled(1)
 def test_vaults_stay_encrypted_and_group_vars_still_apply(tmp_path, name):
     def run(line):
         environment = {

@@ -63,7 +63,7 @@ def test_a_build_machine_runs_the_linters_and_the_tests_and_fails_with_either(
     (tmp_path / ".ci").mkdir()
     shutil.copy(ROOT / ".ci/run", tmp_path / ".ci")
     (tmp_path / "Makefile").write_text(
-        f"lint test test-whole test-openssh test-more:\n\t@echo $@; [ $@ != '{failing}' ]\n"
+        f"lint test test-unit test-openssh test-more:\n\t@echo $@; [ $@ != '{failing}' ]\n"
     )
     variables = {"PATH": os.environ["PATH"], "HOME": str(tmp_path)}
     done = subprocess.run(
@@ -74,7 +74,7 @@ def test_a_build_machine_runs_the_linters_and_the_tests_and_fails_with_either(
         "test",
         "test-more",
         "test-openssh",
-        "test-whole",
+        "test-unit",
     ]
     assert bool(done.returncode) == bool(failing)
 
