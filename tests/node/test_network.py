@@ -73,8 +73,15 @@ def test_member_whose_own_port_is_closed_comes_back(three, lab):
     """The gate cannot see that port from outside, so it must not need it."""
     three.change(snapshot_count=9997)
     with faults.closed_port(lab, 10):
-        assert "etcd-1: restarted" in three.rollout(1).stdout
+        done = three.rollout(1, check=False)
+        # A peer counts it as connected only from its call until the peer's own next call fails.
+        assert "etcd-1: restarted" in done.stdout or "has no connection to it" in done.stderr
         assert "header" in three.put(1, "key", "value")
+        pids = three.pids()
+        assert "Fix: open port 2380 on etcd-1" in three.rollout(2, check=False).stderr
+        assert three.pids() == pids
+    assert "no restart" in three.rollout(1).stdout
+    assert "etcd-2: restarted" in three.rollout(2).stdout
 
 
 def test_cut_off_member_is_told_from_stopped_and_dead_ones(cluster, nodes):
