@@ -99,7 +99,7 @@ def serving(
 
 
 def _ending_with_this_thread() -> Callable[[], None] | None:
-    """Return a `preexec_fn` that has the kernel kill the child then; None if it cannot be asked.
+    """Return a `preexec_fn` that has the child killed when this thread ends; None without prctl.
 
     The etcd of a killed agent would otherwise keep its locks, and block every later run. A change
     of the user cancels the request, but `Popen` makes that change first.

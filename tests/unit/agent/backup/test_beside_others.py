@@ -35,7 +35,7 @@ def test_a_target_in_which_the_next_name_is_taken_too_fails_until_the_next_backu
 ):
     theirs = take_names(member, monkeypatch, 2)
     with pytest.raises(
-        Refusal, match=r"target two: .* has another snapshot .*; take the backup again"
+        Refusal, match=r"target two: .* has another snapshot with the name.*; take the backup again"
     ):
         member.run(scheduled=False)
     assert (member.snapshots, member.record.failures) == (2, 1)

@@ -121,7 +121,8 @@ def test_a_warning_excuses_one_step(on_call):
 @pytest.mark.parametrize(("act", "expected"), [("first file", None), ("pause", SAME_PRIMARY)])
 def test_a_warning_of_a_wrong_login_excuses_only_if_there_may_be_one(on_call, act, expected):
     on_call.act(act)
-    preview(on_call, f"    warning: {UNCHECKED_LOGIN}. Patroni demotes its primary")
+    harm = "A Patroni whose login fails demotes its primary"
+    preview(on_call, f"    warning: {UNCHECKED_LOGIN}. {harm}")
     assert violated(on_call, AGAIN) == expected
 
 
