@@ -127,7 +127,7 @@ class PatroniView:
     def in_use(self) -> list[Scope]:
         """Return the live scopes, and the paused ones, whose PostgreSQL runs without Patroni."""
         scopes = () if self.reading.is_stale else self.reading.scopes
-        return [each for each in scopes if each.is_live or each.is_paused]
+        return [each for each in scopes if each.is_live or each.has_pause]
 
 
 @dataclass(frozen=True, slots=True)

@@ -58,7 +58,7 @@ def _with_current_keys(row: ScopeRow, view: PostgresView) -> ScopeRow:
         # A scope that still has a login is cut off rather than retired, so its keys must stay.
         retire = NO_REMEDY if view.access.writers(scope.prefix) else outage.alternative
         found[found.index(outage)] = replace(outage, remedy=NO_REMEDY, alternative=retire)
-    may_run = scope.is_paused or (leaders.is_cut_off(scope, view) and scope.is_failsafe)
+    may_run = scope.has_pause or (leaders.is_cut_off(scope, view) and scope.is_failsafe)
     has_primary = None if outage and may_run else not outage
     return replace(row, findings=tuple(found), has_primary=has_primary)
 

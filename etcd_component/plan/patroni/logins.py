@@ -390,7 +390,7 @@ class Logins:
     def _of_authentication(self, scope: Scope, staying: Collection[str]) -> Risk:
         cause = Text("{etcd_auth} turns authentication on")
         if staying:
-            pause = "Keep the pause" if scope.is_paused else "First run `patronictl pause --wait`"
+            pause = "Keep the pause" if scope.has_pause else "First run `patronictl pause --wait`"
             before = (
                 f" {_check_user(staying)}. Run `systemctl reload patroni` there, and then this"
                 " update."

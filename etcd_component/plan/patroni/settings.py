@@ -71,7 +71,7 @@ def of_election(plan: ClusterPlan, scope: Scope) -> Iterator[Possible]:
 
 def _of_restart(plan: ClusterPlan, scope: Scope) -> Iterator[Possible]:
     restarts_voter = plan.adopting or any(not each.instance.learner for each in plan.restarting)
-    is_covered = scope.is_failsafe or scope.is_paused
+    is_covered = scope.is_failsafe or scope.has_pause
     if restarts_voter and len(plan.cluster.voters) < _SPARE_VOTER and not is_covered:
         yield Possible(
             Coded(

@@ -97,6 +97,16 @@ class Scope:
         return [each.name for each in acting if not each.is_paused]
 
     @property
+    def has_pause(self) -> bool:
+        """Tell whether a pause is configured.
+
+        After a migration or a restore, only the members know that, until a leader writes it.
+        """
+        if self.is_paused is None:
+            return bool(self.servers) and all(each.is_paused for each in self.servers)
+        return self.is_paused
+
+    @property
     def stays_paused(self) -> bool:
         """Tell whether the members are paused and stay so. Their keys lag behind a resume."""
         return not self.unpaused and self.is_paused is not False

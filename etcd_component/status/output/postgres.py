@@ -74,7 +74,7 @@ def _cells(scope: Scope, *, is_stale: bool) -> tuple[str, ...]:
         "unknown" if is_stale else scope.leader or "none",
         str(scope.leading.timeline or "") if scope.leading and not is_stale else "",
         ", ".join(sorted({each.version for each in scope.servers} - {""})),
-        "yes" if scope.is_paused else "no",
+        "yes" if scope.has_pause else "no",
         "on" if scope.is_failsafe else "off",
         ", ".join(_member(each, scope) for each in scope.servers) or "none",
     )
@@ -94,7 +94,7 @@ def scope_json(row: ScopeRow) -> dict[str, Any]:
         "clients": list(row.clients),
         "leader": scope.leader,
         "has_primary": row.has_primary,
-        "paused": bool(scope.is_paused),
+        "paused": scope.has_pause,
         "failsafe_mode": scope.is_failsafe,
         "synchronous_mode": scope.is_synchronous,
         "standby_cluster": scope.is_standby,

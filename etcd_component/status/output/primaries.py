@@ -111,7 +111,7 @@ def _trouble(old: Scope, new: Scope, stopped: Collection[str] | None) -> str:
         when = "since the last change, so the update could not tell"
     # Only a member that has seen the pause keeps its PostgreSQL as it is.
     leader = new.leading or old.leading
-    if new.is_paused and leader and leader.is_paused and (has_stopped or not new.leading):
+    if new.has_pause and leader and leader.is_paused and (has_stopped or not new.leading):
         return (
             f"is paused, and {leader.name} no longer renews the leader's key. Run `patronictl"
             " resume` only when `patronictl list` shows every member and the leader, and their"

@@ -76,6 +76,11 @@ def words(report):
         (GONE, "scope-no-members", "NO PRIMARY"),
         (replace(GONE, is_failsafe=True), "scope-no-members", "PRIMARY UNCERTAIN"),
         (replace(GONE, is_paused=True), "scope-no-members -scope-paused", "PRIMARY UNCERTAIN"),
+        (
+            replace(GONE, servers=(replace(PRIMARY, is_paused=True),)),
+            "scope-no-leader -scope-paused",
+            "PRIMARY UNCERTAIN",
+        ),
         (replace(GONE, servers=(REPLICA,), is_failsafe=True), "scope-no-leader", "NO PRIMARY"),
         (led_by(is_running=False, state="crashed"), "scope-leader-down", "NO PRIMARY"),
         (led_by(is_primary=False), "scope-leader-down", "NO PRIMARY"),
@@ -98,6 +103,27 @@ def test_a_scope_gets_a_verdict_that_leaves_that_on_etcd_alone(seen, scope, keys
     assert replace(result, postgres=None) == analyze(seen)
     assert text(result).startswith(f"{text(analyze(seen))}\nPostgreSQL: {verdict}")
     assert result.exit_status(fail_on_postgres=True) == (verdict != "healthy")
+
+
+@pytest.mark.parametrize(
+    ("configured", "members", "is_paused"),
+    [
+        (None, (True, True), True),
+        (None, (True, False), False),
+        (None, (), False),
+        (False, (True, True), False),
+        (True, (False, False), True),
+    ],
+)
+def test_the_members_tell_of_a_pause_until_a_leader_writes_the_configuration(
+    seen, configured, members, is_paused
+):
+    servers = (replace(MAIN.servers[n], is_paused=each) for n, each in enumerate(members))
+    result = report(seen, replace(MAIN, servers=tuple(servers), is_paused=configured))
+    (scope,) = formats.as_json("prod", [result])["clusters"][0]["postgres"]["scopes"]
+    assert scope["paused"] is is_paused
+    assert (" yes off " in words(result)) is is_paused
+    assert ("scope-paused" in found(result)) is is_paused
 
 
 def test_without_patroni_nothing_is_added(well):

@@ -54,7 +54,7 @@ def _quorum_finding(scope: Scope, view: PostgresView) -> Finding:
     """
     when = "without a quorum" if view.is_quorum_lost else "if it cannot reach etcd either"
     leader = scope.leading
-    if leader.is_paused if leader else scope.is_paused:
+    if leader.is_paused if leader else scope.has_pause:
         kind, effect = KEPT_BY_PAUSE, "leaves PostgreSQL as it is, if the scope is still paused"
     elif not scope.leader:
         kind, effect = DEMOTED, "cannot elect a leader, and the last known keys have none"

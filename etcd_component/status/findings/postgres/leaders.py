@@ -77,7 +77,7 @@ def leader_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
         look = _where_to_look(kind, scope, view)
         retire = _retirement(scope, view) if kind is NO_MEMBERS else NO_REMEDY
         yield Finding(kind, problem, by_hand(Action.LOOK, look), scope.name, alternative=retire)
-    if scope.is_paused:
+    if scope.has_pause:
         # A replica that resumes while the primary is cut off would promote itself beside it.
         resume = "once `patronictl list` shows every member and the Leader, "
         resume += view.reconfigure(scope, "patronictl resume")
