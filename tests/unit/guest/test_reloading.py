@@ -71,7 +71,7 @@ def test_a_logged_failure_shows_that_the_login_may_be_the_old_one(reload, monkey
 
 
 def test_a_process_without_a_handler_gets_no_signal(reload):
-    assert "is just starting" in reload(STARTING="1")
+    assert "is just starting" in reload(reads=[], STARTING="1")
 
 
 def test_postgresql_conf_is_not_rewritten_on_a_full_disk(reload, monkeypatch):

@@ -30,6 +30,13 @@ def test_a_backup_gets_the_next_name_where_another_member_has_taken_its_own(memb
     assert theirs.items() <= member.stores["two"].contents.items()
 
 
+def test_a_backup_gets_the_next_name_if_no_target_has_stored_the_first(member, monkeypatch):
+    member.stores["one"].contents.update(take_names(member, monkeypatch, 1))
+    member.run(scheduled=False)
+    times = [[each.name.taken for each in it.listing.backups] for it in member.stores.values()]
+    assert times == [[NOW + 1], [NOW + 1]]
+
+
 def test_a_target_in_which_the_next_name_is_taken_too_fails_until_the_next_backup(
     member, monkeypatch
 ):

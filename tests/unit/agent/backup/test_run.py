@@ -685,6 +685,7 @@ def test_a_backup_in_the_same_second_as_the_timers_gets_another_name(member, mon
     member.now += 0.5
     member.run(scheduled=False)
     assert [each.name.taken for each in member.stores["one"].listing.backups] == [NOW, NOW + 1]
+    assert member.snapshots == 2
 
 
 def test_a_further_backup_gets_another_name_than_the_first(member, local, tmp_path, monkeypatch):

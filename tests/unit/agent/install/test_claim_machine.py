@@ -370,11 +370,19 @@ def test_claim_prunes_only_the_named_service(served, etcd, name):
     assert UNIT in etcd.running
 
 
-def test_timer_of_somebody_else_is_no_service_to_prune(joined):
+def test_timer_of_somebody_else_is_no_service_to_prune(joined, capsys):
     joined.write(timer := paths.UNITS / f"{BACKUP.unit(joined.paths)}.timer", THEIR_UNIT)
     assert services.installed(joined.paths) == ()
     joined.run(claim(joined, "--prune backup"))
     assert timer.exists()
+    assert "removed" not in capsys.readouterr().out
+
+
+def test_machine_is_not_claimed_for_a_service_whose_unit_is_somebody_elses(system):
+    timer = f"{BACKUP.unit(system.paths)}.timer"
+    system.write(paths.UNITS / timer, THEIR_UNIT)
+    system.refuses(claim(system, "--service backup"), Code("unit-file-unmanaged", unit=timer))
+    system.run(claim(system))
 
 
 def test_unfinished_takeover_prunes_nothing(served, found):

@@ -3,9 +3,11 @@
 import os
 import re
 from dataclasses import replace
+from unittest import mock
 
 import pytest
 
+from etcd_component.agent.member.installation import own_files
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.system import locking, systemd
 from etcd_component.shared.adoption.adoption_record import (
@@ -54,6 +56,17 @@ def test_member_that_has_not_switched_is_not_restarted(adopted, etcd):
 def test_destroy_does_not_hand_back_during_another_run(adopted):
     adopted.busy_locks.add("etcd")
     adopted.refuses("guard --remove", "another etcd-node")
+
+
+def test_hand_back_that_has_left_only_the_claim_can_be_repeated(adopted, etcd):
+    with mock.patch.object(own_files, "remove_claim"):
+        adopted.run(HAND_BACK)
+    adopted.paths.adoption.unlink()
+    adopted.refuses("hand-back", "there is no former unit")
+    adopted.run(HAND_BACK)
+    assert not adopted.paths.claim.exists()
+    assert etcd.running == {FORMER}
+    assert node_state.holds_member(adopted.data)
 
 
 def test_member_that_was_not_adopted_is_not_handed_back(joined):

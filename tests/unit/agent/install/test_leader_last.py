@@ -4,6 +4,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from etcd_component.agent.etcd import leadership
 from etcd_component.agent.etcd.leadership import let_followers_stop
 from tests.waiting import NEVER
 
@@ -28,3 +29,16 @@ def test_the_wait_ends_with_the_last_answer(answers, seconds):
     client = Mock(metrics=Mock(side_effect=answers))
     let_followers_stop(client, "https://127.0.0.1:2379", seconds)
     assert client.metrics.call_count == len(answers)
+
+
+@pytest.mark.parametrize("lacks", ["nothing", "snapshot", "process", "configuration"])
+def test_only_a_running_member_that_keeps_a_snapshot_waits(joined, etcd, monkeypatch, lacks):
+    monkeypatch.setattr(leadership, "let_followers_stop", wait := Mock())
+    if lacks == "process":
+        etcd.running.clear()
+    if lacks == "configuration":
+        joined.paths.configuration.unlink()
+    option = "--no-final-snapshot" if lacks == "snapshot" else ""
+    joined.run(f"uninstall --owner ours --remove-data {option}")
+    assert wait.called is (lacks == "nothing")
+    assert not etcd.running

@@ -157,6 +157,13 @@ def test_data_snapshots_programs_and_user_stay_by_default(joined):
     assert "etcd" in joined.users
 
 
+def test_a_repeated_uninstall_leaves_the_owner_of_remaining_data(joined):
+    joined.add_user("etcd", COMMENT)
+    for _ in range(2):
+        joined.run("uninstall --owner ours")
+    assert "etcd" in joined.users
+
+
 def test_data_with_a_mount_inside_is_not_deleted(joined, capsys):
     joined.mount(joined.data / "member/wal")
     joined.run(ERASE)

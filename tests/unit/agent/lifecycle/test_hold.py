@@ -89,6 +89,14 @@ def test_a_hold_lifts_no_revocation(node):
     assert revoked(node) == [10, 11, 12]
 
 
+def test_a_hold_that_has_spared_no_certificate_is_released(node):
+    node.run("hold", logins := as_json(Hold(("pg",))))
+    install(node)
+    node.run("release", logins)
+    assert revoked(node) == [10, 11, 12]
+    assert not node.paths.hold.exists()
+
+
 def test_a_damaged_list_is_not_put_into_use(node):
     install(node)
     (node.paths.pki / "declared.crl").write_text("damaged")

@@ -165,6 +165,24 @@ def test_only_one_cluster_of_a_machine_provides_the_files(machine: Machine) -> N
     assert shared() == before
 
 
+def test_another_cluster_leaves_an_original_that_equals_the_provided_file(machine):
+    machine.configure()
+    machine.write(paths.CONFIGURATIONS / "ca.crt", CA.pem)
+    install(CA.issue_client())
+    adopt(machine, FINISHED)
+    provide()
+    provide(cluster="events", remove=True)
+    provide(remove=True)
+    assert shared() == {"ca.crt": CA.pem}
+
+
+def test_the_only_copy_of_an_original_is_not_deleted(machine):
+    have_originals(machine)
+    machine.write(copy := paths.CONFIGURATIONS / "server.key.before-etcd-node", "an earlier key")
+    provide(remove=True)
+    assert copy.read_text() == "an earlier key"
+
+
 def test_files_of_the_former_stack_stay_if_a_takeover_is_given_up(machine):
     install(CA.issue_client())
     provide()

@@ -169,6 +169,11 @@ def test_restored_data_stays_only_as_long_as_its_restore(machine, is_open):
     assert scratch.exists() == is_open
 
 
+def test_a_start_without_remains_of_a_restore_writes_no_list(machine):
+    restore_progress.discard_remains(Instance.load(machine.paths), node_state.read(machine.paths))
+    assert not machine.paths.own_data.exists()
+
+
 @pytest.mark.parametrize("has_left", [False, True])
 @pytest.mark.parametrize("is_between_renames", [False, True])
 @pytest.mark.parametrize("had_data", [True, False])

@@ -11,6 +11,7 @@ import pytest
 
 from etcd_component.agent.decide.current_scopes import MemberReading
 from etcd_component.agent.decide.node_state import Prepared
+from etcd_component.agent.member.process.scratch_etcd import NotRestorable
 from etcd_component.agent.restore import current, logins, patroni, root, steps
 from etcd_component.agent.runtime import markers
 from etcd_component.etcd_api.errors import ApiError
@@ -178,6 +179,12 @@ def test_a_scope_stays_that_the_source_lacks(joined, edits):
     databases.write_member(joined.data / "restore-1/member")
     joined.run(SWITCH)
     assert written_config(edits) == b"own"
+
+
+def test_data_whose_keys_cannot_be_read_is_not_restorable(system):
+    system.write(system.data / "restore-1/member/snap/db", "damaged")
+    with pytest.raises(NotRestorable):
+        patroni.note_old_keys(system.data / "restore-1")
 
 
 def test_only_a_repeated_switch_scans_the_restored_data(joined, edits, database, monkeypatch):

@@ -43,3 +43,10 @@ def test_a_scratch_directory_stays_as_long_as_its_process(tmp_path, monkeypatch)
             each.mkdir()
         scratch.directory("key-").cleanup()
         assert {*tmp_path.glob("key-*")} == {Path(in_use), theirs}
+
+
+def test_a_user_without_access_to_run_gets_a_private_directory_elsewhere(tmp_path, monkeypatch):
+    monkeypatch.setattr(os, "access", lambda *_: False)
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    with scratch.directory("key-") as made:
+        assert (Path(made).parent, Path(made).stat().st_mode & 0o777) == (tmp_path, 0o700)

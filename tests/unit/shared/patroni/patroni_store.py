@@ -18,7 +18,8 @@ class Store:
         self._lease_of = {key: lease for lease, key in self._leased.items()}
 
     def __call__(self, method, body):
-        self.calls.append((method, body))
+        self.calls.append(call := (method, body))
+        assert self.calls[-100:] != [call] * 100, "the reader repeats one request without end"
         return {"header": {"raft_term": "2"}, **getattr(self, "_" + method.split("/")[1])(body)}
 
     def _range(self, body):
