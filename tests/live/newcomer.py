@@ -26,7 +26,7 @@ class Newcomer:
         given = user_environment(lab, home, etcdctl.parent)
         path = [each for each in engine_environment()["PATH"].split(":") if ".venv" not in each]
         unset = ("PULUMI_CONFIG", "PULUMI_OPTION", "PULUMI_SKIP_CONFIRM", "XDG_", "PYTHON")
-        unset += ("PULUMI_PYTHON_CMD", "VIRTUAL_ENV")
+        unset += ("PULUMI_PYTHON_CMD", "VIRTUAL_ENV", "PYTEST_")
         unset += ("COLUMNS",)  # pytest's readline exports 80, and a status would omit columns.
         self.environment = {name: given[name] for name in given if not name.startswith(unset)} | {
             "PATH": ":".join([f"{home}/.local/bin", *path, str(etcdctl.parent)]),
