@@ -112,7 +112,7 @@ def install_client_files(stack: Stack, pair: Pair, patroni: str, directory: Path
 
 def leader_and_replica(pair: Pair) -> tuple[str, str]:
     """The names of the leader and the replica."""
-    names = {f"node{number}" for number in NUMBERS}
+    names = {f"node{number}" for number in pair.numbers}
     leader = None
 
     def answers() -> bool:
