@@ -97,7 +97,7 @@ class Apt:
         # An enabled service would start at the next boot. etcd-node's unit of this name takes
         # precedence.
         if not (paths.UNITS / "etcd.service").exists():
-            systemd.systemctl("disable", "-q", "etcd.service")
+            systemd.disable("etcd.service")
             systemd.stop("etcd.service")
 
     def is_held(self, name: str) -> bool:

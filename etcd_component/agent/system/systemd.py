@@ -220,6 +220,15 @@ def enable(unit: str) -> None:
         require("enable", "-q", unit)
 
 
+def disable(unit: str) -> None:
+    """Disable a unit, which may be missing. Raises Refusal if it stays enabled."""
+    if show(unit).enabled:
+        require("disable", "-q", unit)
+    else:
+        # The link of a deleted or masked unit would start it once it is back.
+        systemctl("disable", "-q", unit)
+
+
 def restart_without_waiting(unit: str) -> None:
     """Restart a unit without waiting for the result; see `await_member`. Raises Refusal."""
     if show(unit).active in {"inactive", "failed"}:

@@ -11,6 +11,7 @@ data directory. Both functions may be run again.
 
 from __future__ import annotations
 
+import contextlib
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -27,7 +28,7 @@ from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import dependents, mounts, systemd
 from etcd_component.shared.adoption.adoption_record import CLAIMED, RETURNING, SWITCHING
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import doing, refuse, warn
+from etcd_component.shared.io.output import Refusal, doing, refuse, warn
 from etcd_component.shared.machine.dependent_units import BINDS_TO
 from etcd_component.shared.machine.service import SERVICE_USER
 
@@ -84,7 +85,9 @@ def start_ours(instance: Instance, record: NodeAdoption) -> None:
         _stop(record.unit, instance)
         data_directory.prepare(instance)
         systemd.restart_without_waiting(paths.unit)
-    unit_pin.disable_blocked(paths)
+    # The drop-in blocks the former unit anyway, so this must not fail the switch.
+    with contextlib.suppress(Refusal):
+        unit_pin.disable_blocked(paths)
 
 
 def put_back(instance: Instance, record: NodeAdoption) -> None:

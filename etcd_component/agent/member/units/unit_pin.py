@@ -80,10 +80,13 @@ def remove(paths: Paths) -> None:
 
 
 def disable_blocked(paths: Paths) -> None:
-    """Disable the other units, which could bootstrap a cluster at a boot without ours."""
+    """Disable the other units, which could bootstrap a cluster at a boot without ours.
+
+    Raises Refusal.
+    """
     for file in installed(paths):
         if file != file_of(paths, paths.unit):
-            systemd.systemctl("disable", "-q", file.parent.stem)
+            systemd.disable(file.parent.stem)
 
 
 def uninstall(paths: Paths) -> None:

@@ -8,6 +8,7 @@ from unittest import mock
 import pytest
 
 from etcd_component.agent.member.installation import own_files
+from etcd_component.agent.member.units import unit_pin
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.system import locking, systemd
 from etcd_component.shared.adoption.adoption_record import (
@@ -256,3 +257,19 @@ def test_member_that_could_not_start_again_is_not_handed_back(adopted, etcd, doo
     with pytest.raises(Refusal, match="its WAL is gone"):
         adopted.run(HAND_BACK)
     assert etcd.changes == []
+
+
+@pytest.mark.parametrize("is_enabled", [True, False])
+def test_data_stays_while_the_former_unit_would_start_without_it(
+    adopted, etcd, monkeypatch, is_enabled
+):
+    adopted.run("adopted")
+    unit_pin.write(adopted.paths, FORMER)
+    etcd.enabled = {UNIT, FORMER} if is_enabled else {UNIT}
+    line, systemctl = "uninstall --owner ours --remove-data", systemd.systemctl
+    monkeypatch.setattr(systemd, "systemctl", lambda *argv: FORMER not in argv and systemctl(*argv))
+    if is_enabled:
+        adopted.refuses(line, f"`systemctl disable -q {FORMER}` failed")
+        systemctl("disable", "-q", FORMER)
+    adopted.run(line)
+    assert not node_state.holds_member(adopted.data)

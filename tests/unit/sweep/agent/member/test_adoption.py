@@ -186,6 +186,8 @@ def test_a_destroy_during_its_adoption_spares_the_data(node, switched, sweep):
 @pytest.mark.sweeps("etcd-node uninstall")
 def test_a_destroy_after_its_adoption_leaves_no_unit_that_starts(node, switched, unit, sweep):
     switched("adopted").run()
+    # A playbook has enabled the former unit again.
+    node.systemd("systemctl", "enable", unit)
     drop_ins = [empty_directory(f"units/{FORMER}.d")] if unit == FORMER else []
     end = sweep(node, switched("uninstall --remove-data"), SECOND_FINAL_SNAPSHOT, *drop_ins)
     assert f"{unit} enabled" not in end
