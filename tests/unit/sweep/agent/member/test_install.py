@@ -1,7 +1,11 @@
 """The steps that put files on a machine: claim, guard, binary, tls and config."""
 
+import os
+import pwd
+
 import pytest
 
+from etcd_component.agent.member.adopted import former_files
 from etcd_component.shared.io import files
 from etcd_component.shared.machine import paths
 from tests.unit.agent.fake_cluster import UNIT, VERSION
@@ -77,6 +81,28 @@ def test_an_archive_is_installed(node, steps, sweep, others):
 def test_a_package_is_installed_and_held(node, steps, packages, sweep):
     steps.claim().run()
     assert "etcd-server" in sweep(node, steps.binary("package"))["held packages"]
+
+
+@pytest.mark.slow
+@pytest.mark.sweeps("etcd-node binary")
+def test_a_package_that_takes_etc_is_installed_with_dnf(node, steps, packages, monkeypatch, sweep):
+    def dnf(*argv, **options):
+        done = packages.run(*argv, **options)
+        if "install" in argv:
+            os.chown(paths.CONFIGURATIONS, 999, 999)
+        return done
+
+    packages.use_dnf()
+    node.programs |= {"dnf": dnf, "rpm": packages.run}
+    steps.claim().run()
+    monkeypatch.setattr(former_files, "is_etc_open", lambda: paths.CONFIGURATIONS.stat().st_uid)
+    monkeypatch.setattr(pwd, "getpwuid", lambda uid: pwd.getpwnam("etcd" if uid else "root"))
+    closed = Permitted(
+        "etc/etcd",
+        "Only the first run knew the former mode. The second closes it, and etcd can still read.",
+        when=lambda _, found: found.owner == (0, 999),
+    )
+    assert sweep(node, steps.binary("package"), closed)["etc/etcd"].owner == (0, 0)
 
 
 @pytest.mark.slow
