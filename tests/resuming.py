@@ -69,19 +69,27 @@ class Recorder:
         reports.append(report)
         passed = report.when == "teardown" and all(each.passed for each in reports)
         if passed or report.failed:
-            seconds = round(sum(each.duration for each in reports))
-            result = {"test": report.nodeid, "passed": passed, "seconds": seconds}
-            with self._file.open("a") as lines:
-                lines.write(json.dumps(result | {"commit": self._commit}) + "\n")
+            self._store(report.nodeid, passed=passed)
         if time.monotonic() > self._deadline:
             # The processes then end in order, with their search for secrets.
             self._config.pluginmanager.get_plugin("dsession").sched.workqueue.clear()
+
+    def _store(self, test, *, passed):
+        seconds = round(sum(each.duration for each in self._reports[test]))
+        result = {"test": test, "passed": passed, "seconds": seconds, "commit": self._commit}
+        with self._file.open("a") as lines:
+            lines.write(json.dumps(result) + "\n")
 
     def pytest_testnodedown(self, node, error):
         if error == "keyboard-interrupt":
             self._is_interrupted = True
         elif not error:
             self._selected.update(node.workeroutput.get("selected", ()))
+            teardowns = [each[-1] for each in self._reports.values() if each[-1].node is node]
+            # The last one includes the search for secrets, which any of these may have exposed.
+            if teardowns and teardowns[-1].failed:
+                for each in teardowns:
+                    self._store(each.nodeid, passed=False)
 
     def _results(self):
         return [each for name, each in last_results(self._file).items() if name in self._selected]

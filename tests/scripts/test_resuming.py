@@ -73,6 +73,12 @@ def test_a_failure_stays_until_it_is_asked_for_again(run, capfd):
     assert run("--again", "-k", "test_e", e="fail") == ("e", 1)
 
 
+def test_a_failed_check_at_the_end_of_a_process_counts_for_all_its_tests(run):
+    assert run("--shard=2/2") == ("bd", 0)
+    assert run(e="error") == ("ace", 1)
+    assert run("--failed") == ("ace", 0)
+
+
 def test_it_goes_on_after_an_interruption_and_after_its_time(run, capfd):
     assert run(b="interrupt") == ("ab", pytest.ExitCode.INTERRUPTED)
     assert run("--minutes=0") == ("bc", 0)
