@@ -88,3 +88,17 @@ def test_lost_members_are_not_removed_without_quorum(nodes: Lab, project: Projec
         "Check the quorum" in refused.text
         or "voters must be healthy, but only 1 are" in refused.text
     )
+
+
+@pytest.mark.slow
+def test_lost_learner_makes_room_for_a_new_member_in_the_same_update(nodes, project, connect):
+    stack, voters = project.running(inventory(nodes, 3)), {1: {}, 2: {}, 3: {}}
+    before = processes(nodes, 3)
+    write_hosts(stack, nodes, voters | {4: {"etcd_learner": True}})
+    stack.up()
+    nodes.kill(FIRST + 3)
+
+    write_hosts(stack, nodes, voters | {4: {"etcd_learner": True, "etcd_lost": True}, 5: {}})
+    assert "etcd-4: the lost member was removed from the cluster" in stack.up().text
+    connect(stack).assert_one_healthy_cluster(*names(1, 2, 3, 5))
+    assert processes(nodes, 3) == before

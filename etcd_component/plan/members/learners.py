@@ -13,14 +13,17 @@ from etcd_component.shared.members.configuration import max_learners
 def no_room_to_join(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse a new member if learners leave no room for it.
 
-    Each joins as a learner first. Those that leave do so only when all others have joined.
+    Each joins as a learner first. Those that leave do so only when all others have joined, but
+    lost ones are removed before.
     """
     previous, cluster = plan.previous, plan.cluster
     if plan.restore:
         return
     members = previous.members
     promoted = {instance.name for instance in cluster.voters}
-    learners = [name for name in sorted(members - promoted) if previous.of(name).is_learner]
+    lost = {each.name for each in plan.lost_removals}
+    lost |= {name for name in members if previous.of(name).is_removed_as_lost}
+    learners = [name for name in sorted(members - promoted - lost) if previous.of(name).is_learner]
     joining = [each.name for each in plan.joining if members]
     allowed = max_learners(previous.etcd_config(cluster.voters))
     if joining and len(learners) >= allowed:

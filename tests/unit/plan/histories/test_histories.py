@@ -71,6 +71,12 @@ def test_replay_of_a_history(history):
     require_success(replay(history))
 
 
+@pytest.mark.parametrize("edits", ["lose-last grow", "lose-last+grow", "lose-last renumber"])
+def test_a_lost_learner_leaves_room_for_a_join(edits):
+    require_success(outcome := replay(f"builtin single grow-learner {edits}"))
+    assert not outcome.stack.refusals
+
+
 def test_each_edit_can_change_a_valid_inventory():
     """Histories leave out an invalid edit in silence."""
     stack, unused = Stack("builtin", "new"), {*EDITS}
