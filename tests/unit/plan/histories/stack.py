@@ -31,7 +31,7 @@ def _leaves_something_to_tidy(plan):
         or plan.unfinished_destroy
         or plan.unjoined_removals
         or plan.bootstrap.is_corrected
-        or any(each.node.corrects_origin for each in plan.present)
+        or any(each.node.corrects_origin or each.node.needs_guard_first for each in plan.present)
         or plan.access.root.releases_next
         or plan.delivery.hold
     )
