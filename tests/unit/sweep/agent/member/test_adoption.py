@@ -156,12 +156,19 @@ def test_its_adoption_is_finished(node, switched, sweep):
 def test_it_is_handed_back(node, switched, unit, sweep):
     switched("adopted").run()
     command = node.command("hand-back --name etcd-1 --yes")
+    drop_in = Permitted(
+        f"{FORMER} runs with unit",
+        "It has started with our drop-in, whose only condition held.",
+        REBOOT,
+        at=r"^delete units/\w+\.service\.d/",
+    )
+    by_unit = {UNIT: [EMPTY_SCRATCH], FORMER: [drop_in, empty_directory(f"units/{FORMER}.d")]}
     # Without a claim there is no member to name, and `uninstall` removes the agent.
     end = sweep(
         node,
         command,
         CLOSED_DIRECTORY,
-        *([EMPTY_SCRATCH] if unit == UNIT else []),
+        *by_unit[unit],
         again=lambda: command.run() if node.paths.claim.exists() else node.run("uninstall"),
     )
     assert end[f"{unit} runs with program"] == "theirs"
