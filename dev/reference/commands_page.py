@@ -3,7 +3,8 @@
 import posixpath
 
 from dev.reference.markdown import table
-from etcd_component.cli.arguments import ARGUMENTS, COMMANDS, GROUPS, exit_statuses
+from etcd_component.cli.arguments import ARGUMENTS, exit_statuses
+from etcd_component.cli.command_table import COMMANDS, GROUPS
 from etcd_component.cli.examples import EXAMPLES
 from etcd_component.manual import topics
 

@@ -10,7 +10,7 @@ import shlex
 from collections.abc import Iterator
 from typing import Final
 
-from etcd_component.cli.arguments import COMMANDS, PASS_ON, PROGRAM
+from etcd_component.cli.command_table import COMMANDS, PASS_ON, PROGRAM
 
 _QUOTED: Final = re.compile(
     r"(?P<past>\b(?:last|last successful|No) )?"

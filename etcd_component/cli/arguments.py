@@ -1,4 +1,4 @@
-"""The commands of `etcd-cluster` and their arguments. After a change run `make docs`."""
+"""The arguments of `etcd-cluster`, and their parser. After a change run `make docs`."""
 
 import argparse
 import re
@@ -8,90 +8,15 @@ from pathlib import Path
 from typing import Any, Final, NoReturn
 
 from etcd_component.cli import installation, project, suggestions
+from etcd_component.cli.command_table import COMMANDS, GROUPS, PASS_ON, PASSWORD_FLAGS, PROGRAM
 from etcd_component.cli.examples import EXAMPLES
 from etcd_component.model.stack_name import StackName
 
-PROGRAM: Final = "etcd-cluster"
 UNREADABLE: Final = 3
 """Exit status. Not 2, which `status` uses for a lost quorum."""
 
-_S3 = "--s3-credentials --use-proxy"
-_SETTINGS = "--inventory --ssh-user --ssh-key -K"
-_LOGIN = "--ssh-user --ssh-key --ssh-transport -K"
-_ANY_MACHINE = f"--inventory {_LOGIN}"
-_ANSWERS: Final = "--backend --passphrase-file --host-key --files-only"
-_PASSWORD = "--root-password-file --ask-root-password"  # noqa: S105 - the flags
-
-# By name: `module.function` in `commands`, which gets the arguments by name; arguments; purpose.
-# fmt: off
-COMMANDS: Final = {
-    "init": ("init.run",
-        f"folder --node --ssh-user --ssh-key -K --mirror --stack --typed --source {_ANSWERS}",
-        "write a new project and set it up; overwrites nothing"),
-    "inspect": ("inspect.run",
-        f"hosts --ssh-user --ssh-port --ssh-key --ssh-transport -K {_PASSWORD} --new-cluster",
-        "print an inventory that adopts or replaces a running cluster; changes nothing"),
-    "arrived": ("arrived.run",
-        f"stack --cluster --members --scope --old --wait {_LOGIN} {_PASSWORD}",
-        "check that all of Patroni has moved here from an old etcd; changes nothing"),
-    "preflight": ("preflight.run", f"stack --node {_ANY_MACHINE}",
-        "check whether the nodes can run members; changes nothing"),
-    "checksums": ("checksums.run", "version --from --proxy --typed",
-        "print the lines that select a release of etcd, from its SHA256SUMS"),
-    "preview": ("up.preview", "stack --diff -K", "say what an update would do; changes nothing"),
-    "up": ("up.up", "stack --yes --skip-preview --diff -K",
-        "run `pulumi up`, which creates or updates the clusters"),
-    "status": ("status.run",
-        "stack --json --no-ssh --all-scopes --fail-on-postgres --fail-on-clients -K",
-        "report the members' health, drift, Patroni's scopes, and the files of clients"),
-    "outputs": ("outputs.run", "stack --show-secrets",
-        "print endpoints, certificates, passwords and the program's exports as JSON"),
-    "etcdctl": ("etcdctl.run", "stack --cluster",
-        "print shell variables with which etcdctl reaches a cluster as root"),
-    "client": ("client.run", "stack name directory --at --cluster",
-        "write a client's configuration, certificate and key, with mode 0600"),
-    "client-replaced": ("client.replaced", "stack name --cluster",
-        "record that you have given each machine of a client its current files"),
-    "monitoring": ("monitoring.run", "stack directory --at --runbook-url",
-        "write targets, certificates, rules and dashboards for Prometheus or VictoriaMetrics"),
-    "dashboards": ("dashboards.run", "stack --port -K",
-        "open the monitor's dashboards through SSH"),
-    "backup": ("backups.take", f"stack --cluster {_ANY_MACHINE}", "take a backup now"),
-    "backups": ("backups.show", f"stack --cluster {_S3} {_ANY_MACHINE}",
-        "list the backups in all targets; works without the cluster"),
-    "backup-verify": ("backups.verify", f"stack --cluster --identity {_S3} {_ANY_MACHINE}",
-        "test the newest off-site backups in a scratch directory; the cluster is untouched"),
-    "backup-key": ("backups.print_keys", "stack --cluster --passphrase-file",
-        "print the private key with which `age` decrypts the backups"),
-    "defrag": ("defrag.run", "stack --cluster --compact --ssh-user --ssh-key -K",
-        "defragment one member after another, and disarm the alarm NOSPACE"),
-    "relogin": ("relogin.run", f"stack {_SETTINGS} --host-key",
-        "write the current SSH logins and script into the state, for removals and checks"),
-    "switch-transport": ("switch_transport.run", f"stack --to --cluster {_SETTINGS}",
-        "save the state and convert it to another SSH transport; no step runs"),
-    "migrate": ("migrate.run", "stack --new-outputs",
-        "save a state of release 0.1 and convert it; connects to no machine"),
-    "recover": ("recover.run", "stack",
-        "clean up after a killed run; file:// backends only, else use `pulumi cancel`"),
-    "removal": ("destroy.removal", "stack", "show what `destroy` would remove; changes nothing"),
-    "destroy": ("destroy.run", "stack --yes --skip-preview --skip-unreachable --all -K",
-        "remove the clusters and DELETE THEIR DATA, also if a machine is down; backups stay"),
-    "help": ("help.run", "topic", "list, show or search the pages of the manual"),
-    "completion": ("completion.run", "shell", "print the completion script for bash, zsh or fish"),
-}
-
-GROUPS: Final = {
-    "Start": "init inspect preflight arrived",
-    "Apply an edit of the inventory": "checksums preview up",
-    "Watch and maintain": "status dashboards defrag",
-    "Connect clients and monitoring": "etcdctl client client-replaced monitoring outputs",
-    "Back up": "backup backups backup-verify backup-key",
-    "Repair the Pulumi state": "recover relogin switch-transport migrate",
-    "Remove": "removal destroy",
-    "Get help": "help completion",
-}
-
 # By name: the name of the value, empty for a flag; help; further arguments of `add_argument`.
+# fmt: off
 ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
     "stack": ("STACK",
         "prod or ORG/prod; outside a project, ORG/PROJECT/STACK; if omitted, the selected one",
@@ -186,7 +111,6 @@ _STATUSES: Final = {
     "backups": ("all targets were read", "one was not"),
 }
 """The meanings of the exit statuses, from 0 on."""
-PASS_ON: Final = ("preview", "up")
 
 _NARROWEST, _WIDEST = 40, 100
 _INTRODUCTION: Final = (
@@ -285,7 +209,7 @@ def parser_of(name: str) -> _Parser:
         epilog=_epilog(name),
         formatter_class=argparse.RawDescriptionHelpFormatter,
         # As an abbreviation, --root-password would invite a password on the command line.
-        allow_abbrev=_PASSWORD not in arguments,
+        allow_abbrev=PASSWORD_FLAGS not in arguments,
     )
     failure = UNREADABLE if name in _STATUSES else 1
     parser.set_defaults(command=name, function=function, failure=failure)

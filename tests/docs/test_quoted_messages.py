@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.cli.arguments import COMMANDS
+from etcd_component.cli.command_table import COMMANDS
 from tests.docs.pages import PAGES, ROOT
 from tests.unit.helpers.source_code import parsed, walk
 

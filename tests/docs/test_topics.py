@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from etcd_component.cli.arguments import COMMANDS
+from etcd_component.cli.command_table import COMMANDS
 from etcd_component.cli.suggestions import TASKS
 from etcd_component.manual import index, pages, plain_text, topics
 from etcd_component.manual.pages import ROOT

@@ -1,1 +1,1 @@
-"""The commands of `etcd-cluster`, each in a module or a package. `cli/arguments.py` lists them."""
+"""The commands of `etcd-cluster`, each a module or a package. `cli/command_table.py` lists them."""

@@ -8,21 +8,21 @@ from argcomplete.completers import DirectoriesCompleter, FilesCompleter
 from argcomplete.finders import CompletionFinder
 from argcomplete.shell_integration import shellcode
 
-from etcd_component.cli import arguments, project
+from etcd_component.cli import arguments, command_table, project
 from etcd_component.cli.terminal import verbatim
 from etcd_component.manual import topics
 
 
 def run(shell: str) -> None:
     """Print the script with which a shell asks this program for completions."""
-    verbatim(shellcode([arguments.PROGRAM], use_defaults=False, shell=shell))
+    verbatim(shellcode([command_table.PROGRAM], use_defaults=False, shell=shell))
 
 
 def answer() -> None:
     """Give that script the completions that it asks for, and end the process."""
     parser = arguments.main_parser()
     commands = parser.add_subparsers()
-    for name, (_, _, purpose) in arguments.COMMANDS.items():
+    for name, (_, _, purpose) in command_table.COMMANDS.items():
         commands.add_parser(name, help=purpose, parents=[arguments.parser_of(name)], add_help=False)
     completer: Any = _values
     CompletionFinder()(parser, always_complete_options=False, default_completer=completer)

@@ -8,7 +8,7 @@ import shutil
 import sys
 from typing import Final
 
-from etcd_component.cli import arguments
+from etcd_component.cli import arguments, command_table
 from etcd_component.cli.terminal import say, verbatim
 from etcd_component.manual import entries, index, pages, topics
 from etcd_component.manual.plain_text import fill, render
@@ -29,7 +29,7 @@ def run(topic: list[str]) -> None:
     width = max(_NARROWEST, min(shutil.get_terminal_size().columns, _WIDEST))
     if not typed:
         _display(_contents(width))
-    elif typed in arguments.COMMANDS and typed not in topics.names():
+    elif typed in command_table.COMMANDS and typed not in topics.names():
         with contextlib.suppress(SystemExit):
             arguments.parse([typed, "--help"])
         verbatim("\nAll commands: `etcd-cluster help command-line`")
@@ -65,7 +65,7 @@ def _page(place: topics.ManualPlace, typed: str, width: int) -> str:
         notes.append("To follow a link [help TOPIC], run `etcd-cluster help TOPIC`.")
     if place.text != page.text:
         notes.append(f"The whole page: `etcd-cluster help {page.topic}`")
-    if typed in arguments.COMMANDS:
+    if typed in command_table.COMMANDS:
         notes.append(f"The arguments of the command: `etcd-cluster {typed} --help`")
     if "![" in place.text:
         notes.append(f"Pictures are below {pages.ROOT}")

@@ -18,6 +18,7 @@ ONLY_INVENTORIES = (
     "agent/first_contact/",
     "agent/runtime/options.py",
     "cli/arguments.py",
+    "cli/command_table.py",
     "cli/commands/dashboards/__init__.py",
     "cli/commands/init/__init__.py",
     "cli/commands/inspect/",

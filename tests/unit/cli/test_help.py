@@ -5,7 +5,8 @@ import shlex
 
 import pytest
 
-from etcd_component.cli.arguments import COMMANDS, parse
+from etcd_component.cli.arguments import parse
+from etcd_component.cli.command_table import COMMANDS
 from etcd_component.cli.main import main
 from etcd_component.manual import topics
 

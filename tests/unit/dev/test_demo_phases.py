@@ -146,3 +146,7 @@ def test_an_interrupted_update_ends_in_order(tmp_path, send, number):
         send(process.pid, number)
         assert process.communicate(timeout=NEVER) == ("stopped\n", "")
     assert process.returncode == 3
+
+
+def test_the_phases_before_the_environment_need_no_package():
+    subprocess.run([sys.executable, "-ES", "-c", "import dev.demo.prepare"], cwd=ROOT, check=True)

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.cli import arguments
+from etcd_component.cli import arguments, command_table
 from etcd_component.cli.commands.init.transport import why_openssh
 from etcd_component.inventory.schema.parameters import IGNORED
 from etcd_component.model.errors import InvalidValue
@@ -41,7 +41,7 @@ def given(monkeypatch):
 
 
 def test_each_command_that_logs_in_takes_the_flag():
-    without = {name for name, each in arguments.COMMANDS.items() if "-K" not in each[1].split()}
+    without = {name for name, each in command_table.COMMANDS.items() if "-K" not in each[1].split()}
     assert without == {
         *("checksums", "outputs", "etcdctl", "client", "client-replaced", "monitoring"),
         *("backup-key", "migrate", "recover", "removal", "help", "completion"),
