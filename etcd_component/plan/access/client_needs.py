@@ -81,7 +81,7 @@ def _needs(plan: ClusterPlan) -> Iterator[_Found]:
         yield from ((need, ()) for need in _of_members(plan))
         yield from _of_certificates(plan)
         yield from _of_revocations(plan)
-        yield from _of_users(plan, before)
+        yield from _of_users(plan)
     if settings.unmanaged_access == "remove" and plan.access.switches_pruning:
         yield table.PRUNING, ()
 
@@ -147,7 +147,7 @@ def _of_revocations(plan: ClusterPlan) -> Iterator[_Found]:
         yield table.REVOCATION, ()
 
 
-def _of_users(plan: ClusterPlan, before: Sequence[str]) -> Iterator[_Found]:
+def _of_users(plan: ClusterPlan) -> Iterator[_Found]:
     access, timers = plan.access, {backup.USER, defrag.USER}
     if users := [name for name in access.password_changes if name not in timers]:
         yield table.PASSWORD, users
@@ -158,7 +158,8 @@ def _of_users(plan: ClusterPlan, before: Sequence[str]) -> Iterator[_Found]:
     if access.restricted_users:
         yield table.LOST_PERMISSIONS, access.restricted_users
     staying = {declared_name(user.name) for user in plan.cluster.all_users} | timers
-    if removed := [name for name in before if name not in staying]:
+    dropped = dict.fromkeys(declared_name(name) for kind, name in access.dropped if kind == "user")
+    if removed := [name for name in dropped if name not in staying]:
         yield table.REMOVED_USER, removed
 
 

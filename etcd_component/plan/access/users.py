@@ -31,14 +31,18 @@ def planned(
     ]
     switches_pruning = previous.access.prunes != (cluster.settings.unmanaged_access == "remove")
     differs = any(before.get(kind, {}) != after[kind] for kind in ("users", "roles"))
+    dropped = tuple(_dropped(previous, after))
+    former = (
+        AccessEntry(kind, declared_name(name) if kind == "user" else name) for kind, name in dropped
+    )
     return AccessPlan(
         root=root,
         cert_logins=logins,
         turns_on_auth=cluster.settings.requires_login and previous.adoption.is_auth_off,
         created=_grouped((each for each in new if each not in old), clients),
         changed=_grouped((each for each in new if each in old and old[each] != new[each]), clients),
-        removed=_grouped((each for each in old if each not in new), _clients(before)),
-        dropped=tuple(_dropped(before, after)),
+        removed=_grouped((each for each in former if each not in new), _clients(before)),
+        dropped=dropped,
         switching_clients=tuple(_switching_clients(before, cluster)),
         password_changes=(*generated, *edited),
         has_uncompared_passwords=any(given.get(name) is None for name in configured),
@@ -48,7 +52,7 @@ def planned(
             for role in before.get("roles", ())
         ),
         switches_pruning=switches_pruning,
-        has_changes=differs or switches_pruning or root.changes or bool(generated),
+        has_changes=differs or switches_pruning or root.changes or bool(generated or dropped),
     )
 
 
@@ -76,9 +80,10 @@ def _grouped(entries: Iterable[AccessEntry], clients: Collection[str]) -> tuple[
     return tuple(sorted(dict.fromkeys(merged), key=lambda each: each.kind))
 
 
-def _dropped(before: _Document, after: _Document) -> Iterator[AccessEntry]:
+def _dropped(previous: ClusterRecord, after: _Document) -> Iterator[AccessEntry]:
     for kind in ("user", "role"):
-        for name in before.get(f"{kind}s", ()):
+        listed = previous.declared.get(f"{kind}s", ())
+        for name in dict.fromkeys((*listed, *previous.access.removable.get(kind, ()))):
             if name not in after[f"{kind}s"]:
                 yield AccessEntry(kind, name)
 

@@ -248,12 +248,12 @@ class Logins:
         )
 
     def _planned_rights(self) -> _Rights:
-        cluster, former = self._plan.cluster, self._plan.previous.declared
+        cluster, dropped = self._plan.cluster, self._plan.access.dropped
         users: dict[str, Collection[str]] = {}
         roles: dict[str, Collection[RangePermission]] = {}
         if self._settings.unmanaged_access != "remove":
-            users = {k: v for k, v in self._seen.users.items() if k not in former.get("users", ())}
-            roles = {k: v for k, v in self._seen.roles.items() if k not in former.get("roles", ())}
+            users = {k: v for k, v in self._seen.users.items() if ("user", k) not in dropped}
+            roles = {k: v for k, v in self._seen.roles.items() if ("role", k) not in dropped}
         hold = self._plan.delivery.hold
         users |= {k: v for k, v in self._seen.users.items() if k in hold.users}
         roles |= {k: v for k, v in self._seen.roles.items() if k in hold.roles}

@@ -40,6 +40,7 @@ def read(state: LastUpdate, cluster: str, present: Iterable[str]) -> AccessRecor
         applied_passwords={
             user: each for user, each in _passwords(state, declared).items() if user != ROOT
         },
+        removable={kind: tuple(_removable(state, cluster, kind)) for kind in ("user", "role")},
         rotations=credential_rotations.read(state, cluster),
     )
 
@@ -88,3 +89,11 @@ def _given(state: LastUpdate, cluster: str) -> Iterator[tuple[str, str]]:
         if credentials := state.credentials(name):
             _, password = credentials[-1]
             yield name.removeprefix(prefix), password
+
+
+def _removable(state: LastUpdate, cluster: str, kind: str) -> Iterator[str]:
+    """A step of a held user may have lost its script, and a cluster's name may have this prefix."""
+    prefix = f"{cluster}-{kind}-"
+    for name in state.command_names(prefix):
+        if f" drop-{kind} --cluster {cluster} " in state.commands[name].text("delete"):
+            yield name.removeprefix(prefix)

@@ -30,6 +30,11 @@ class AccessRecord:
     """By user, those that the last update was given."""
     applied_passwords: Mapping[str, str] = field(default_factory=dict, repr=False)
     """By user, those that an update has set in etcd, without root's. A hold defers that."""
+    removable: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """Under "user" and "role", the names whose step removes them from etcd when it is deleted.
+
+    After an interrupted update, the cluster's outputs may list them no longer, or not yet.
+    """
     rotations: CredentialRotations = field(default_factory=CredentialRotations)
 
     @property

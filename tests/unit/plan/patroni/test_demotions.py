@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from etcd_component.advice.text import in_argument_terms
-from etcd_component.model import Permission, Restore
+from etcd_component.model import Permission, Restore, Role, User
 from etcd_component.model.resource_types import CLUSTER, INSTANCE
 from etcd_component.observe import edit
 from etcd_component.observe.clients import scopes
@@ -177,6 +177,14 @@ def test_a_half_done_update_can_be_finished_or_reverted(before, after, seen):
         for wanted in (after, before):
             stack = planned(before, wanted, seen, previous=state)
             assert verdict(stack) != CERTAIN, (point, said(stack))
+
+
+def test_reverting_the_declaration_of_a_user_that_patroni_had_before_is_refused():
+    """The step that removes the user is in the state already."""
+    role, without = Role("app", (Permission("readwrite", "prefix", "/pg/"),)), used(clients=())
+    declared = used(clients=(), roles=(role,), users=(User("app", ("app",)),))
+    state = dict(half_done(without, declared))["after etcd-user-app"]
+    assert verdict(planned(declared, without, previous=state)) == CERTAIN
 
 
 def test_half_a_change_of_the_port_cuts_patroni_off_only_if_it_is_finished():
