@@ -124,6 +124,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(moves.without_certificate),
         _each_cluster(moves.of_learners),
         _each_cluster(learners.no_room_to_join),
+        learners.no_room_to_return,
         _each_cluster(replaced_machines.upcoming),
         _each_cluster(adopted_settings.unsupported_edits),
         _each_cluster(ca_rotation.skipped_steps),

@@ -26,7 +26,20 @@ def follow_status(site: Site, before: Cluster, after: Cluster) -> Cluster:
         status = eventually("advice", site.stack.status, SETTLED, accept=is_conclusive, pause=3)
     except TimedOut as timeout:
         raise Violation(ADVICE, f"status advises no edit:\n{timeout.last.text}") from None
-    return advised if status.status else after
+    return _with_room_to_rejoin(site, before, advised if status.status else after)
+
+
+def _with_room_to_rejoin(site: Site, before: Cluster, after: Cluster) -> Cluster:
+    """A rejoin beside a learner is refused, and the refusal says whom to promote."""
+    rejoins = any(after.hosts[seq].rejoin > host.rejoin for seq, host in before.voters.items())
+    if not (rejoins and before.learners):
+        return after
+    (seq,) = before.learners
+    site.write(after)
+    outcome = site.up()
+    invariants.is_refused(outcome, f"set etcd_learner: false on the host of {before.name(seq)}")
+    invariants.require("nothing changed by a refused update", outcome.changed, {})
+    return after.changing(seq, learner=False)
 
 
 def lose_writes(site: Site, before: Cluster, after: Cluster, seq: int) -> Cluster:

@@ -1,44 +1,79 @@
 """etcd limits the number of learners in a cluster."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from etcd_component.advice.codes import Coded
-from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.remedy import Action, Edit, Remedy, by_hand
 from etcd_component.model.words import join_words
+from etcd_component.plan.engine import replace_option
 from etcd_component.plan.problem import Problem
-from etcd_component.plan.types import ClusterPlan
+from etcd_component.plan.types import ClusterPlan, MemberAction, StackPlan
 from etcd_component.shared.members.configuration import max_learners
 
 
 def no_room_to_join(plan: ClusterPlan) -> Iterator[Problem]:
-    """Refuse a new member if learners leave no room for it.
+    """Refuse a new member if learners leave no room for it."""
+    joining = [each.name for each in plan.joining]
+    if joining and (learners := _blocking(plan)):
+        fix = f"promote or remove {join_words(learners)} in an update of its own first"
+        yield Problem(plan.place, _too_many(plan, joining, learners), by_hand(Action.OTHER, fix))
 
-    Each joins as a learner first. Those that leave do so only when all others have joined, but
-    lost ones are removed before.
+
+def no_room_to_return(stack: StackPlan) -> Iterator[Problem]:
+    """Refuse a rejoin or a `--replace` that would remove a voter, and could not add it again."""
+    replaced = replace_option.replaced_members(stack)
+    for plan in stack.clusters:
+        learners = _blocking(plan)
+        returning = [
+            each.name
+            for each in plan.members_to(MemberAction.KEEP)
+            if (each.is_rejoin_raised or each.name in replaced) and each.name not in learners
+        ]
+        if returning and learners:
+            yield Problem(
+                plan.place, _too_many(plan, returning, learners), _promotion(plan, learners)
+            )
+
+
+def _blocking(plan: ClusterPlan) -> list[str]:
+    """Return the members that are learners during the joins, if etcd allows no further one.
+
+    Those that leave do so only when all others have joined, but lost ones are removed before.
     """
-    previous, cluster = plan.previous, plan.cluster
+    previous = plan.previous
     if plan.restore:
-        return
+        return []
     members = previous.members
-    promoted = {instance.name for instance in cluster.voters}
+    promoted = {instance.name for instance in plan.cluster.voters}
     lost = {each.name for each in plan.lost_removals}
     lost |= {name for name in members if previous.of(name).is_removed_as_lost}
     learners = [name for name in sorted(members - promoted - lost) if previous.of(name).is_learner]
-    joining = [each.name for each in plan.joining if members]
-    allowed = max_learners(previous.etcd_config(cluster.voters))
-    if joining and len(learners) >= allowed:
-        yield Problem(
-            plan.place,
-            Coded(
-                "too-many-learners",
-                "{joining} cannot join beside the learner {learners}: each member joins as a"
-                " learner, and etcd allows {allowed} at a time",
-                joining=join_words(joining),
-                learners=join_words(learners),
-                allowed=allowed,
-            ),
-            by_hand(
-                Action.OTHER,
-                f"promote or remove {join_words(learners)} in an update of its own first",
-            ),
-        )
+    return learners if len(learners) >= _allowed(plan) else []
+
+
+def _allowed(plan: ClusterPlan) -> int:
+    return max_learners(plan.previous.etcd_config(plan.cluster.voters))
+
+
+def _too_many(plan: ClusterPlan, joining: Sequence[str], learners: Sequence[str]) -> Coded:
+    return Coded(
+        "too-many-learners",
+        "{joining} cannot join beside the learner {learners}: each member joins as a learner, and"
+        " etcd allows {allowed} at a time",
+        joining=join_words(joining),
+        learners=join_words(learners),
+        allowed=_allowed(plan),
+    )
+
+
+def _promotion(plan: ClusterPlan, learners: Sequence[str]) -> Remedy:
+    """An update of its own may fail at the voter that needs the rejoin."""
+    declared = [name for name in learners if name in plan.members]
+    if not declared:
+        return by_hand(Action.UNDO_EDIT, f"declare {learners[0]} again, as a voter")
+    return Remedy(
+        "set {voter} on the {host} of {name}, which promotes it in the same update; if its machine"
+        " is gone, set {etcd_lost:true} there instead",
+        voter=Edit("etcd_learner", value=False, instance=declared[0]),
+        name=declared[0],
+    )

@@ -1,0 +1,60 @@
+"""A voter does not leave its cluster if a learner would keep it from joining again."""
+
+import pytest
+
+from etcd_component.advice.remedy import Action, Edit
+from etcd_component.model.resource_types import INSTANCE
+from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.state.last_update import parse
+from tests.unit.helpers.codes import Code
+from tests.unit.helpers.model.models import setting, with_instance
+from tests.unit.helpers.plan.checking import in_run
+from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.helpers.program.recording import cluster
+from tests.unit.helpers.state.half_done import exported
+from tests.unit.helpers.state.states import after_update_to
+
+WITH_LEARNER = with_instance(cluster(4), 4, learner=True)
+REJOINING = with_instance(WITH_LEARNER, 3, rejoin=1)
+NO_ROOM = Code("too-many-learners", joining="etcd-3", learners="etcd-4")
+ROOM_FOR_TWO = setting(options={"max-learners": 2})
+
+
+def refusals(after, before=WITH_LEARNER):
+    return [*checked(stack_plan_of(after_update_to(before), after), CheckStage.EDIT).refusals]
+
+
+def test_a_rejoin_is_refused_with_the_edit_that_makes_room():
+    (refusal,) = refusals(REJOINING)
+    assert refusal == NO_ROOM
+    assert refusal.remedy.steps == (Edit("etcd_learner", value=False, instance="etcd-4"),)
+
+
+def test_the_replacement_of_a_voter_is_refused():
+    state = exported(WITH_LEARNER)
+    (step,) = (each for each in state["deployment"]["resources"] if "3-member" in each["urn"])
+    step["urn"] = step["urn"].replace(step["type"], f"{INSTANCE}${step['type']}")
+    stack = in_run(stack_plan_of(parse(state), WITH_LEARNER), replaced=("**::etcd-3-member",))
+    assert [*checked(stack, CheckStage.EDIT).refusals] == [NO_ROOM]
+
+
+def test_a_learner_that_leaves_makes_room_too_late():
+    (refusal,) = refusals(with_instance(cluster(3), 3, rejoin=1))
+    assert refusal == NO_ROOM
+    assert [step.action for step in refusal.remedy.steps] == [Action.UNDO_EDIT]
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        (WITH_LEARNER, with_instance(REJOINING, 4, learner=False)),
+        (WITH_LEARNER, with_instance(REJOINING, 4, lost=True)),
+        (WITH_LEARNER, with_instance(WITH_LEARNER, 4, rejoin=1)),
+        (ROOM_FOR_TWO(WITH_LEARNER), ROOM_FOR_TWO(REJOINING)),
+        (REJOINING, REJOINING),
+        (cluster(3), REJOINING),
+    ],
+    ids=["promoted", "lost", "its-own-rejoin", "higher-limit", "earlier-rejoin", "new-learner"],
+)
+def test_with_room_nothing_is_refused(before, after):
+    assert refusals(after, before) == []
