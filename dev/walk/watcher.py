@@ -52,14 +52,19 @@ class Watch:
 
 
 @contextmanager
-def watching(site: Site, first: int) -> Iterator[Watch]:
-    """Watch from this revision on."""
+def watching(site: Site, first: int, *, fails_over: bool = False) -> Iterator[Watch]:
+    """Watch from this revision on, at one member unless it `fails_over`.
+
+    With several, etcdctl may log in at one and watch at another, which cancels the watch if it has
+    not applied that login yet (etcd#18437).
+    """
     etcdctl = site.etcdctl
+    endpoints = etcdctl.endpoints if fails_over else etcdctl.endpoints[:1]
     with (
         (site.directory / f"watch-{first}").open("w") as file,
         subprocess.Popen(
             [etcdctl.program, "watch", "", "--prefix", f"--rev={first}", "-w", "json"],
-            env=etcdctl.environment,
+            env=etcdctl.environment | {"ETCDCTL_ENDPOINTS": ",".join(endpoints)},
             stdout=file,
             stderr=subprocess.PIPE,
             text=True,

@@ -58,7 +58,7 @@ def defragment(
     _write(site, [*range(_KEYS)] * 2)
     old = _mark(site)
     sizes, earlier = _sizes(site), invariants.defragment_in_turn(site, before)
-    with watching(site, _mark(site)) as watch:
+    with watching(site, _mark(site), fails_over=bool(fault)) as watch:
         if fault:
             with interrupted(site, before, **fault):
                 _run(site, command)
