@@ -111,7 +111,7 @@ POINTS: Mapping[Operation, tuple[Point, ...]] = {
     Operation.CERT_LOGINS: (
         Point("before", "etcd-2-rollout", update=LAST_UPDATE_OF_LOGINS),
         Point("before", "etcd-2-tls", update=2),
-        Point("after", "etcd-access", update=LAST_UPDATE_OF_LOGINS),
+        Point("after", "etcd-declared", update=LAST_UPDATE_OF_LOGINS),
         Point("before", "etcd-2-rollout"),
         Point("after", "etcd-1-rollout", update=3),
     ),
