@@ -89,10 +89,17 @@ def uncompared(plan: ClusterPlan, before: ScopesReading) -> str:
     may_end_outage = plan.restore or (before.doubt and plan.previous.is_formed)
     if not (may_end_outage and (is_declared or before.scopes or before.skipped)):
         return ""
-    return (
+    words = (
         f"Cluster {plan.cluster.name}: run `etcd-cluster status` to see whether PostgreSQL has a"
         " primary. This update has not checked that."
     )
+    # A restore does not wait until Patroni knows a member that stays.
+    if plan.restore and plan.lost:
+        words += (
+            " If Patroni is cut off, restart it once it has its new files, on the last primary"
+            " first: it may know only the lost members."
+        )
+    return words
 
 
 def _has_primary(scope: Scope) -> bool:

@@ -10,6 +10,7 @@ from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.status.collect import renewals
 from etcd_component.status.output.primaries import compared, destroyed, protection, uncompared
+from tests.unit.helpers.model.models import with_instance
 from tests.unit.helpers.plan.plans import plan_of
 from tests.unit.helpers.program.recording import cluster, recorded
 from tests.unit.helpers.state.exported import state_after
@@ -82,6 +83,14 @@ def test_an_update_after_an_outage_says_that_it_has_not_checked_a_declared_patro
     assert not uncompared(plan_of(state, used), ScopesReading())
     assert not uncompared(plan_of(LastUpdate(), used), unread)
     assert not uncompared(plan_of(state, cluster(3)), unread)
+
+
+def test_a_restore_without_lost_members_says_how_patroni_finds_the_others():
+    state, seen = state_after(recorded(cluster(3))), ScopesReading((scope(),), is_stale=True)
+    restored = cluster(3, restore=Restore(1, file="a"))
+    smaller = with_instance(restored, 1, lost=True)
+    assert "If Patroni is cut off, restart it" in uncompared(plan_of(state, smaller), seen)
+    assert "restart" not in uncompared(plan_of(state, restored), seen)
 
 
 def test_a_growth_says_from_when_the_new_members_protect_patroni():
