@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Edit, Remedy, by_hand
+from etcd_component.advice.text import Text
 from etcd_component.model.words import join_words
 from etcd_component.plan.engine import replace_option
 from etcd_component.plan.problem import Problem
@@ -70,10 +71,12 @@ def _promotion(plan: ClusterPlan, learners: Sequence[str]) -> Remedy:
     """An update of its own may fail at the voter that needs the rejoin."""
     declared = [name for name in learners if name in plan.members]
     if not declared:
-        return by_hand(Action.UNDO_EDIT, f"declare {learners[0]} again, as a voter")
+        again = "declare {name} again: as a voter, or with {etcd_lost:true} if its machine is gone"
+        return by_hand(Action.UNDO_EDIT, Text(again, name=learners[0]))
     return Remedy(
-        "set {voter} on the {host} of {name}, which promotes it in the same update; if its machine"
-        " is gone, set {etcd_lost:true} there instead",
+        "set {voter} on the {host} of {name}, which makes it a voter for good in the same update;"
+        " if its machine is gone, set {etcd_lost:true} there instead. If no member needs new data,"
+        " take back {etcd_rejoin} or `--replace`",
         voter=Edit("etcd_learner", value=False, instance=declared[0]),
         name=declared[0],
     )
