@@ -12,6 +12,7 @@ from etcd_component.plan.access.types import (
     RootPasswordPlan,
 )
 from etcd_component.render import desired_state
+from etcd_component.render.access import permission_words
 from etcd_component.state.records.cluster import ClusterRecord
 
 _Document = Mapping[str, Any]
@@ -31,6 +32,7 @@ def planned(
     ]
     switches_pruning = previous.access.prunes != (cluster.settings.unmanaged_access == "remove")
     differs = any(before.get(kind, {}) != after[kind] for kind in ("users", "roles"))
+    differs = differs or _has_other_grants(previous, cluster)
     dropped = tuple(_dropped(previous, after))
     former = (
         AccessEntry(kind, declared_name(name) if kind == "user" else name) for kind, name in dropped
@@ -83,9 +85,20 @@ def _grouped(entries: Iterable[AccessEntry], clients: Collection[str]) -> tuple[
 def _dropped(previous: ClusterRecord, after: _Document) -> Iterator[AccessEntry]:
     for kind in ("user", "role"):
         listed = previous.declared.get(f"{kind}s", ())
-        for name in dict.fromkeys((*listed, *previous.access.removable.get(kind, ()))):
+        for name in dict.fromkeys((*listed, *previous.access.managed.get(kind, ()))):
             if name not in after[f"{kind}s"]:
                 yield AccessEntry(kind, name)
+
+
+def _has_other_grants(previous: ClusterRecord, cluster: Cluster) -> bool:
+    """Tell whether a step has other roles or permissions, as an interrupted update leaves it."""
+    users, roles = (previous.access.managed.get(kind, {}) for kind in ("user", "role"))
+    return any(
+        users.get(user.name) not in (None, [*user.roles]) for user in cluster.all_users
+    ) or any(
+        roles.get(role.name) not in (None, [[*permission_words(p)] for p in role.permissions])
+        for role in cluster.all_roles
+    )
 
 
 def _switching_clients(before: _Document, cluster: Cluster) -> Iterator[Client]:

@@ -285,7 +285,7 @@ class Logins:
         if any(each.name == user for each in plan.cluster.all_users):
             return False
         heirs = (each.name for each in coverage.successors(plan, user))
-        return user in plan.previous.declared.get("users", ()) and not any(
+        return ("user", user) in plan.access.dropped and not any(
             name in self._after and self._suffices(name, scope) for name in heirs
         )
 

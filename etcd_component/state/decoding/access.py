@@ -6,7 +6,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from etcd_component.model import ROOT, resource_names, resource_types
 from etcd_component.state.decoding import credential_rotations
 from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.records.access import AccessRecord
+from etcd_component.state.records.access import AccessRecord, Grants
+from etcd_component.state.values import json_object
 
 
 def read(state: LastUpdate, cluster: str, present: Iterable[str]) -> AccessRecord:
@@ -40,7 +41,7 @@ def read(state: LastUpdate, cluster: str, present: Iterable[str]) -> AccessRecor
         applied_passwords={
             user: each for user, each in _passwords(state, declared).items() if user != ROOT
         },
-        removable={kind: tuple(_removable(state, cluster, kind)) for kind in ("user", "role")},
+        managed={kind: dict(_managed(state, cluster, kind)) for kind in ("user", "role")},
         rotations=credential_rotations.read(state, cluster),
     )
 
@@ -91,9 +92,10 @@ def _given(state: LastUpdate, cluster: str) -> Iterator[tuple[str, str]]:
             yield name.removeprefix(prefix), password
 
 
-def _removable(state: LastUpdate, cluster: str, kind: str) -> Iterator[str]:
+def _managed(state: LastUpdate, cluster: str, kind: str) -> Iterator[tuple[str, Grants | None]]:
     """A step of a held user may have lost its script, and a cluster's name may have this prefix."""
     prefix = f"{cluster}-{kind}-"
     for name in state.command_names(prefix):
         if f" drop-{kind} --cluster {cluster} " in state.commands[name].text("delete"):
-            yield name.removeprefix(prefix)
+            entry = json_object(state.stdin(name).rstrip("\n").rpartition("\n")[2])
+            yield name.removeprefix(prefix), entry.get("roles" if kind == "user" else "permissions")

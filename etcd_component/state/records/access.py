@@ -5,6 +5,9 @@ from dataclasses import dataclass, field
 
 from etcd_component.state.records.credential_rotation import CredentialRotations
 
+Grants = list[str] | list[list[str]]
+"""The roles of a user, or the permissions of a role as `render.access.permission_words`."""
+
 
 @dataclass(frozen=True, slots=True)
 class AccessRecord:
@@ -30,10 +33,11 @@ class AccessRecord:
     """By user, those that the last update was given."""
     applied_passwords: Mapping[str, str] = field(default_factory=dict, repr=False)
     """By user, those that an update has set in etcd, without root's. A hold defers that."""
-    removable: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    """Under "user" and "role", the names whose step removes them from etcd when it is deleted.
+    managed: Mapping[str, Mapping[str, Grants | None]] = field(default_factory=dict)
+    """Under "user" and "role", those whose step removes them from etcd when it is deleted.
 
-    After an interrupted update, the cluster's outputs may list them no longer, or not yet.
+    Their grants are None if they cannot be decrypted. After an interrupted update, the cluster's
+    outputs may be behind these steps, or ahead of them.
     """
     rotations: CredentialRotations = field(default_factory=CredentialRotations)
 

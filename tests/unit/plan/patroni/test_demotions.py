@@ -18,8 +18,10 @@ from etcd_component.preview.changes.clients import notices
 from etcd_component.shared.patroni.scope import ScopesReading, Server
 from etcd_component.state.last_update import parse
 from etcd_component.state.values import is_revealed
+from tests.unit.helpers.clients.simulated_servers import MAIN
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.model.models import setting, with_all, with_instance
+from tests.unit.helpers.pki.client_certificates import up
 from tests.unit.helpers.pki.external_cas import EXPIRED, OTHER
 from tests.unit.helpers.plan.checking import having_seen, in_run
 from tests.unit.helpers.plan.demotions import (
@@ -148,11 +150,14 @@ def test_a_recovery_does_not_excuse_another_edit():
 def half_done(before, after):
     """Yield the states of an interrupted update, which has not recorded the cluster's outputs."""
     old = exported(before)
-    outputs = {each["urn"]: each for each in old["deployment"]["resources"]}
     for point, state in interrupted_exports(old, exported(after, old)):
-        resources = state["deployment"]["resources"]
-        resources[:] = [outputs[r["urn"]] if r["type"] == CLUSTER else r for r in resources]
-        yield point, parse(with_client_certificates(deepcopy(state)))
+        yield point, parse(with_client_certificates(deepcopy(with_outputs_of(old, state))))
+
+
+def with_outputs_of(old, state):
+    (former,) = (each for each in old["deployment"]["resources"] if each["type"] == CLUSTER)
+    resources = [former if r["type"] == CLUSTER else r for r in state["deployment"]["resources"]]
+    return {"deployment": {"resources": resources}}
 
 
 @pytest.mark.parametrize(
@@ -179,12 +184,30 @@ def test_a_half_done_update_can_be_finished_or_reverted(before, after, seen):
             assert verdict(stack) != CERTAIN, (point, said(stack))
 
 
-def test_reverting_the_declaration_of_a_user_that_patroni_had_before_is_refused():
-    """The step that removes the user is in the state already."""
-    role, without = Role("app", (Permission("readwrite", "prefix", "/pg/"),)), used(clients=())
-    declared = used(clients=(), roles=(role,), users=(User("app", ("app",)),))
-    state = dict(half_done(without, declared))["after etcd-user-app"]
-    assert verdict(planned(declared, without, previous=state)) == CERTAIN
+def with_user(prefix="/pg/", roles=("app",)):
+    role = Role("app", (Permission("readwrite", "prefix", prefix),))
+    return used(clients=(), roles=(role,), users=(User("app", roles),))
+
+
+@pytest.mark.parametrize(
+    "before",
+    [used(clients=()), with_user("/pg/other/"), with_user(roles=())],
+    ids=["user", "permission", "role"],
+)
+def test_a_revert_does_not_take_away_what_a_half_done_update_has_given_to_patroni(before):
+    state = dict(half_done(before, with_user()))["after etcd-declared"]
+    assert verdict(planned(with_user(), before, previous=state)) == CERTAIN
+
+
+def test_neither_does_the_revert_to_a_delivered_client_with_other_keys():
+    def delivering(name, prefix):
+        permission = Permission("readwrite", "prefix", prefix)
+        return used(1, clients=(replace(MAIN, name=name, permission=permission),))
+
+    before, after = delivering("a", "/pg/other/"), delivering("b", "/pg/")
+    old = up(before)
+    state = parse(with_outputs_of(old, up(after, old)))
+    assert verdict(planned(after, before, previous=state)) == CERTAIN
 
 
 def test_half_a_change_of_the_port_cuts_patroni_off_only_if_it_is_finished():
