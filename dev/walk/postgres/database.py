@@ -58,8 +58,8 @@ class Database:
         return found
 
     def servers(self) -> list[int]:
-        """Return the numbers of both servers, the primary first."""
-        primaries = {each.server for each in self.primaries()}
+        """Return the numbers of both servers, the primary or the last one first."""
+        primaries = {each.server for each in self.primaries() or self.history.last_primaries}
         return sorted(self.pair.numbers, key=lambda number: f"node{number}" not in primaries)
 
     def patronictl(self, *argv: str) -> str:
