@@ -85,6 +85,8 @@ def declare(path, version, late):
         "clients": {"client": {"kind": "patroni", "prefix": "/pg/"}},
         "backup": {"targets": {"target": target(name)}},
     }
+    if "hosts" in path:
+        cluster["clients"]["client"]["hosts"] = [{"address": "10.10.10.40"}]
     if "restore" in path:
         cluster["restore"] = {"from": "latest", "number": 1}
     if path[1] in {"ca_cert", "ca_key"}:
