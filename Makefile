@@ -118,7 +118,7 @@ test-vm: ## power cuts, SELinux, fapolicyd and arm64 under QEMU (root); no other
 test-pairs: ## half-done operations meet others, on lab nodes (root, hours); goes on where it stopped; MINUTES=, CELLS='*:move@*', SHARD=1/2, FAILED=1; SEED= draws 100
 	@dev/pairs/run $(call flag,FAILED,--failed)
 
-test-guards: ## remove each guard of the agent and the guest in turn, and look for a unit test that fails; goes on where it stopped; ONLY=install/guard.py, AGAIN=1
+test-guards: ## remove each guard of the agent, the guest and the delivery in turn, and look for a unit test that fails; goes on where it stopped; ONLY=install/guard.py, AGAIN=1
 	@dev/guards/run $(call flag,AGAIN,--again) $$ONLY
 
 # The name in release 0.1.

@@ -1,4 +1,4 @@
-"""Removes each guard of the agent and the guest in turn, and looks for a unit test that fails.
+"""Removes each guard of the agent, the guest and the delivery, and looks for a test that fails.
 
 The exit status is 1 if a guard has no such test, and 2 if tests fail with all guards in place.
 """
@@ -18,7 +18,7 @@ from dev.guards.report import Report
 from dev.guards.switch import Switch
 from dev.guards.trials import Trials
 
-_PLACES = f"{AGENT}, shared or guest"
+_PLACES = f"{AGENT}, shared, guest, plan/delivery or resources/delivery"
 
 
 def _parser() -> argparse.ArgumentParser:

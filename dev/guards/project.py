@@ -18,14 +18,18 @@ if TYPE_CHECKING:
 AGENT = "etcd_component/agent"
 SHARED = "etcd_component/shared"
 GUEST = "etcd_component/guest"
-SOURCES = (AGENT, SHARED, GUEST)
+DELIVERY = ("etcd_component/plan/delivery", "etcd_component/resources/delivery")
+SOURCES = (AGENT, SHARED, GUEST, *DELIVERY)
 DECISIONS = (
     f"{AGENT}/decide",
     *(f"{SHARED}/{room}" for room in ("access", "members", "operations", "space")),
     *map(str, Path(SHARED).glob("adoption/adoption*.py")),
 )
 UNIT_TESTS = "tests/unit"
-OWN_TESTS = tuple(f"{UNIT_TESTS}/{Path(folder).name}" for folder in SOURCES)
+OWN_TESTS = (
+    *(folder.replace("etcd_component", UNIT_TESTS) for folder in SOURCES),
+    f"{UNIT_TESTS}/plan/patroni",  # These checks are the main callers of plan/delivery.
+)
 SWEEP = f"{UNIT_TESTS}/sweep"
 """Its cases run in processes of their own, where no trial sees which guards they reach."""
 EXCUSES = "dev/guards/excuses.toml"
@@ -47,7 +51,10 @@ class Project:
             for file, text in self._texts.items()
             if is_below(file, SOURCES)
         }
-        self.guards = [g for g in rule.find(self.trees) if not is_below(g.file, DECISIONS)]
+        delivery = {file: tree for file, tree in self.trees.items() if is_below(file, DELIVERY)}
+        actions = {file: tree for file, tree in self.trees.items() if file not in delivery}
+        self.guards = [g for g in rule.find(actions) if not is_below(g.file, DECISIONS)]
+        self.guards += rule.find_in_decisions(delivery)
         self.excuses: dict[str, str] = {
             f"{source_path(file)} {name}": reason
             for file, reasons in tomllib.loads(Path(EXCUSES).read_text()).items()
@@ -112,8 +119,9 @@ class Project:
 
 
 def source_path(name: str) -> str:
-    """The path of a file or a folder of the agent, unless it begins with `shared` or `guest`."""
-    return f"etcd_component/{name}" if is_below(name, ["shared", "guest"]) else f"{AGENT}/{name}"
+    """The path of a file or a folder of the agent, unless it is in another of the sources."""
+    path = f"etcd_component/{name}"
+    return path if is_below(path, SOURCES) else f"{AGENT}/{name}"
 
 
 def is_below(file: str, paths: Iterable[str]) -> bool:

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 KINDS = (
     *("refusal", "check", "lock", "exit", "condition", "objection", "evidence"),
-    *("operand", "filter", "safety", "rights"),
+    *("operand", "filter", "safety", "rights", "case", "part"),
 )
 _LOCK = re.compile(r"locking\.hold|fcntl\.flock|.*(turn\.take|take_turn|await_turn)")
 _LOCKED_BLOCK = re.compile(r"Turn\(.*|[\w.]*(\b|_)(lock|turn)|([\w.]*\.)?locked\(\)")
@@ -32,6 +32,8 @@ _FINDINGS = re.compile(r"(Iterator|list)\[MachineFinding\b.*")
 _NO_OBJECTION = {"''", "None", "[]", "Proceed()"}
 _PROCEED = "__import__('etcd_component.shared.operations.verdict', fromlist=['Proceed']).Proceed()"
 """Not every module that returns a verdict imports this class."""
+_DEFAULTS = (ast.Constant, ast.JoinedStr, ast.Tuple, ast.List, ast.Dict)
+"""A literal after `or` is a default value and decides nothing."""
 _WIDTH = 80
 
 
@@ -66,6 +68,12 @@ def find(trees: Mapping[str, ast.Module]) -> list[Guard]:
     """The guards in the files of a package."""
     functions = Functions(trees)
     return [guard for each in functions.all for guard in _Search(functions, each).guards()]
+
+
+def find_in_decisions(trees: Mapping[str, ast.Module]) -> list[Guard]:
+    """The guards in files where every condition counts, because other files act on the result."""
+    functions = Functions(trees)
+    return [guard for each in functions.all for guard in _DecisionSearch(functions, each).guards()]
 
 
 def _is_lock(value: ast.expr) -> bool:
@@ -228,3 +236,27 @@ class _Search:
             if isinstance(parent, ast.ExceptHandler) and parent.type:
                 return f"{verb} on {ast.unparse(parent.type)}"
         return text
+
+
+class _DecisionSearch(_Search):
+    """Also removes each part of a decision, since the syntax does not show which answer is safe."""
+
+    def _at(self, node: ast.AST) -> Iterator[_Found]:
+        match node:
+            case ast.If(test):
+                yield _Found("case", test, "False")
+            case ast.BoolOp(operator, values):
+                neutral = str(isinstance(operator, ast.And))
+                for value in values:
+                    if not isinstance(value, (ast.BoolOp, *_DEFAULTS)):
+                        yield _Found("operand", value, neutral)
+            case ast.comprehension(ifs=tests):
+                yield from (_Found("filter", test, "True") for test in tests)
+            case ast.Set([_, _, *_] as items):
+                for item in items:
+                    if isinstance(item, ast.Starred):
+                        yield _Found("part", item.value, "()")
+            case ast.Expr(ast.YieldFrom(value)):
+                yield _Found("part", value, "()")
+            case _:
+                yield from super()._at(node)

@@ -34,9 +34,9 @@ class Switch:
         self.reached.add(key)
         return key == self.removed
 
-    def branch(self, key: str, condition: object, instead: bool) -> bool:
-        """The truth of a condition. It is always evaluated, because it may bind a name."""
-        return instead if bool(condition) == instead or self.is_off(key) else not instead
+    def branch(self, key: str, condition: object, instead: bool) -> object:
+        """The value of a condition. It is always evaluated, because it may bind a name."""
+        return instead if bool(condition) != instead and self.is_off(key) else condition
 
     def block(self, key: str, manager: object) -> object:
         """The manager of a `with`, or one that does nothing."""

@@ -22,13 +22,13 @@ def findings() -> Iterator[MachineFinding]: yield MachineFinding()
 """
 
 
-def parsed(body, returns="None"):
+def parsed(body, returns="None", find=rule.find):
     head = f"from a import shared\nfrom a.shared import refuse\ndef act(x) -> {returns}:\n"
     trees = {
         "a/shared.py": ast.parse(SHARED),
         "a/b.py": ast.parse(head + textwrap.indent(body, " ")),
     }
-    return trees["a/b.py"], [guard for guard in rule.find(trees) if guard.file == "a/b.py"]
+    return trees["a/b.py"], [guard for guard in find(trees) if guard.file == "a/b.py"]
 
 
 @pytest.mark.parametrize(
@@ -137,11 +137,39 @@ def test_code_changes_only_while_its_guard_is_removed(body, returns, with_it, wi
     assert (state.reached, state.files) == ({guard.key}, {"a/b.py"})
 
 
+@pytest.mark.parametrize(
+    ("body", "with_all", "without"),
+    [
+        ("return x[1] or x[2]", 1, {"operand x[1]": 2, "operand x[2]": 1}),
+        ("y = x[0] and x[2]\nreturn y", 0, {"operand x[0]": 2, "operand x[2]": 0}),
+        ("return x or ()", [0, 1, 2], {"operand x": ()}),
+        ("return [y for y in x if y]", [1, 2], {"filter y": [0, 1, 2]}),
+        ("if x: return 1\nreturn 2", 1, {"case if x": 2}),
+        ("return {*x, 7}", {0, 1, 2, 7}, {"part x": {7}}),
+        ("def y(): yield from x\nreturn [*y()]", [0, 1, 2], {"part x": []}),
+    ],
+)
+def test_each_part_of_a_decision_is_a_guard(body, with_all, without):
+    tree, guards = parsed(body, find=rule.find_in_decisions)
+    del tree.body[:2]
+    state = switch.Switch()
+    names = {"__switch__": state}
+    wiring = switch._Wiring("a/b.py", {guard.node: guard for guard in guards})
+    exec(compile(wiring.visit(tree), "b", "exec"), names)
+    assert names["act"]([0, 1, 2]) == with_all
+    results = {}
+    for guard in guards:
+        state.removed = guard.key
+        results[f"{guard.kind} {guard.name.partition(': ')[2]}"] = names["act"]([0, 1, 2])
+    assert results == without
+
+
 def test_each_excuse_names_a_guard_and_gives_a_reason(monkeypatch, pytestconfig):
     monkeypatch.chdir(pytestconfig.rootpath)
     project = Project()
     assert project.stale_excuses() == []
     assert all(reason.endswith(".") for reason in project.excuses.values())
     assert {guard.kind for guard in project.guards} == set(rule.KINDS)
-    assert {guard.file.split("/")[1] for guard in project.guards} == {"agent", "guest", "shared"}
+    packages = {guard.file.split("/")[1] for guard in project.guards}
+    assert packages == {"agent", "guest", "shared", "plan", "resources"}
     assert len({guard.key for guard in project.guards}) == len(project.guards)
