@@ -195,11 +195,7 @@ def _predicted(
     if text is not None:
         config = found.installation.config
         # A link that dangles now will be read too.
-        entries = (
-            [*config.glob("*.yml"), *config.glob("*.yaml"), config, config / own.name]
-            if config
-            else []
-        )
+        entries = [*configuration.entries(config), config, config / own.name] if config else []
         after.update({path: text for path in entries if safe_files.is_same(path, own)})
         if link:
             after[link] = text

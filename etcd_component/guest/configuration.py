@@ -140,10 +140,15 @@ def read(installation: Installation) -> ProgramConfiguration:
     return evaluated(installation, texts)
 
 
+def entries(config: Path) -> list[Path]:
+    """Return the names that Patroni tries if `config` is a directory, also dangling links."""
+    paths = config.iterdir() if config.is_dir() else ()
+    return sorted(path for path in paths if path.name.endswith((".yml", ".yaml")))
+
+
 def _files(config: Path | None) -> list[Path]:
     if config and config.is_dir():
-        named = (path for path in config.iterdir() if path.name.endswith((".yml", ".yaml")))
-        return sorted(path for path in named if path.is_file())
+        return [path for path in entries(config) if path.is_file()]
     return [config] if config and config.exists() else []
 
 

@@ -17,6 +17,7 @@ from etcd_component.guest import (
     memory,
     placement,
     reporting,
+    safe_files,
     survey,
     systemd,
     writing,
@@ -103,7 +104,8 @@ class Visit:
                     if each.found and each.changes.result
                 ]
                 try:
-                    writing.apply(self._request, missing, found, affected)
+                    with memory.keeping_proofs(self._survey.ours):
+                        writing.apply(self._request, missing, found, affected)
                 except Refusal as refusal:
                     self._errors.append(str(refusal))
                 self._look()
@@ -117,7 +119,14 @@ class Visit:
             return  # The next visit needs the former set to tell former members from proxies.
         for directory in (each.changes.place.directory for each in self._targets):
             if file_set.unused(directory):
-                with contextlib.suppress(OSError, Refusal), memory.locked():
+                # Patroni may read this very directory.
+                readers = (
+                    each
+                    for each in self._survey.ours
+                    if safe_files.is_same(each.installation.config or "", directory)
+                )
+                keeping_proofs = memory.keeping_proofs(readers)
+                with contextlib.suppress(OSError, Refusal), memory.locked(), keeping_proofs:
                     file_set.remove_unused(directory)
 
     def _reload(self) -> None:

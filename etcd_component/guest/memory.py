@@ -12,11 +12,11 @@ import json
 import os
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-from etcd_component.guest import file_set, safe_files
+from etcd_component.guest import configuration, file_set, safe_files
 from etcd_component.guest.access import TlsPaths
 from etcd_component.guest.configuration import ProgramConfiguration
 from etcd_component.guest.processes import Process
@@ -41,18 +41,25 @@ def recall(found: ProgramConfiguration, process: Process) -> Loaded:
     """Return what a process has loaded."""
     note = json_object(files.read_text(_note(process)))
     paths = TlsPaths(*note.get("paths", found.access.paths))
-    times = change_times(found)
-    config = found.installation.config
-    # Only the directory shows that a file was deleted.
-    listed = [config.stat().st_ctime] if config and config.is_dir() else []
-    is_as_started = not note and max([*times, *listed], default=0) < process.started
-    if is_as_started or note.get("loaded") == times:
+    if _is_unchanged(found, process, note):
         return Loaded(paths, has_login=True)
     if not note and paths.cert and _birth(Path(paths.cert).parent) > process.started:
         paths = (
             TlsPaths()
         )  # They were edited by hand since its start, and the former ones are lost.
     return Loaded(paths, reload_is_due=bool(note.get("due")))
+
+
+def _is_unchanged(found: ProgramConfiguration, process: Process, note: dict[str, Any]) -> bool:
+    """Return whether every reload since the note, or else the start, has read the same files."""
+    times, lookup = change_times(found), _lookup_times(found)
+    if not note:
+        return max([*times, *lookup], default=0) < process.started
+    if note.get("loaded") != times:
+        return False
+    if "lookup" not in note:  # Written by release 0.8 or earlier.
+        return max(lookup, default=0) <= _note(process).stat().st_mtime
+    return lookup <= {*note["lookup"]}
 
 
 def note_start(found: ProgramConfiguration) -> None:
@@ -63,7 +70,26 @@ def note_start(found: ProgramConfiguration) -> None:
     with contextlib.suppress(OSError, Refusal), locked():
         times, loaded = change_times(found), recall(found, process)
         if loaded.has_login:
-            remember(process, loaded.paths, times, due=False)
+            remember(found, loaded.paths, times, due=False)
+
+
+@contextlib.contextmanager
+def keeping_proofs(programs: Iterable[ProgramConfiguration]) -> Iterator[None]:
+    """Keep our own writes from counting as a change, unless they bring another login.
+
+    The caller holds the lock. Raises Refusal, OSError.
+    """
+    running = [
+        (each, recall(each, process))
+        for each in programs
+        if each.is_patroni and (process := each.installation.process)
+    ]
+    yield
+    for before, loaded in running:
+        now = configuration.read(before.installation)
+        is_same = (now.access.login, now.older_login) == (before.access.login, before.older_login)
+        if loaded.has_login and is_same:
+            remember(now, loaded.paths, change_times(now), due=False)
 
 
 def _birth(path: Path) -> int:
@@ -73,9 +99,13 @@ def _birth(path: Path) -> int:
     return 0
 
 
-def remember(process: Process, paths: TlsPaths, loaded: list[float] | None, *, due: bool) -> None:
+def remember(
+    found: ProgramConfiguration, paths: TlsPaths, loaded: list[float] | None, *, due: bool
+) -> None:
     """Note the paths of a process, and the `change_times` of files whose login it has."""
-    text = json.dumps({"paths": paths, "loaded": loaded, "due": due})
+    process, lookup = found.installation.process, sorted(_lookup_times(found))
+    assert process
+    text = json.dumps({"paths": paths, "loaded": loaded, "lookup": lookup, "due": due})
     safe_files.replace(_note(process), safe_files.File(text, os.getuid(), os.getgid()))
 
 
@@ -86,6 +116,33 @@ def change_times(found: ProgramConfiguration) -> list[float]:
         current = path.resolve().parent.parent / file_set.CURRENT
         links = [path, current] if safe_files.is_same(current, path.resolve().parent) else [path]
         times += [path.stat().st_ctime, *(link.lstat().st_ctime for link in links)]
+    return times
+
+
+def _lookup_times(found: ProgramConfiguration) -> set[float]:
+    """Return the change times of the links and directories that decide which files are read.
+
+    A file that Patroni has loaded may have been deleted or swapped since, and only these show it.
+    """
+    config = found.installation.config
+    if config is None:
+        return set()
+    times = {config.stat().st_ctime} if config.is_dir() else set()
+    pending, seen = {config, *configuration.entries(config)}, set()
+    while pending:
+        seen.add(path := pending.pop())
+        pending.add(path.parent)
+        if path.is_symlink():
+            times.add(path.lstat().st_ctime)
+            pending.add(Path(os.path.realpath(path.parent), path.readlink()))
+        elif path.is_dir():
+            # A rename sets only the change time. A new entry, which is harmless, sets both.
+            status = path.stat()
+            if status.st_ctime != status.st_mtime:
+                times.add(status.st_ctime)
+        elif not path.exists() and path.parent.exists():
+            times.add(path.parent.stat().st_ctime)
+        pending -= seen
     return times
 
 

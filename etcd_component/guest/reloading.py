@@ -72,12 +72,14 @@ def reload(found: ProgramConfiguration, process: Process) -> None:
         raise Refusal(
             f"{title} has not finished its reload, so it may keep its former login. {fix}"
         )
-    memory.remember(process, paths, times, due=False)
+    memory.remember(found, paths, times, due=False)
 
 
 def _obstacle(found: ProgramConfiguration, process: Process) -> str:
     if not process.catches_hangup:
         return "it is just starting, and the signal would end it. Fix: update again"
+    if not found.texts:
+        return "it has no configuration file. Fix: put that back, or restart it in a pause"
     for key in ("data_dir", "config_dir"):
         directory = found.directory("postgresql", key)
         if directory.is_dir() and shutil.disk_usage(directory).free < _FREE_BYTES:

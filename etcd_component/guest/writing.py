@@ -8,7 +8,6 @@ from pathlib import Path
 
 from etcd_component.etcd_api import errors
 from etcd_component.guest import (
-    configuration,
     etcd_login,
     file_edit,
     file_set,
@@ -38,16 +37,16 @@ def apply(
     `affected` has all programs of the client, before and after: they may share these files.
     """
     running = [
-        (before, process, memory.recall(before, process), before.access.login != after.access.login)
+        (before, memory.recall(before, process), before.access.login != after.access.login)
         for before, after in affected
         if before.is_patroni and (process := before.installation.process)
     ]
 
     def prepare(staged: Path) -> None:
         _test(request, changes, found, staged)
-        for before, process, loaded, is_new in running:
+        for before, loaded, is_new in running:
             times = memory.change_times(before) if loaded.has_login else None
-            memory.remember(process, loaded.paths, times, due=loaded.reload_is_due or is_new)
+            memory.remember(before, loaded.paths, times, due=loaded.reload_is_due or is_new)
 
     path = directory = changes.place.directory
     try:
@@ -67,10 +66,6 @@ def apply(
             f"{path} cannot be written ({error.strerror}), and keeps its former content."
             f" {write_errors.advice(path, error.errno)} and update again"
         ) from None
-    for before, process, loaded, _ in running:
-        now = configuration.read(before.installation)
-        if loaded.has_login and now.access.login == before.access.login:
-            memory.remember(process, loaded.paths, memory.change_times(now), due=False)
 
 
 def _test(
