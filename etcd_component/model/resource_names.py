@@ -205,9 +205,9 @@ def token_key(cluster: str, generation: int) -> str:
     return _numbered(f"{cluster}-token", generation)
 
 
-def is_token_key(cluster: str, name: str) -> bool:
-    """Whether that is the name of such a key, of any generation."""
-    return _number(token_key(cluster, 1), name) is not None
+def token_generation(cluster: str, names: Iterable[str]) -> int:
+    """Return the highest generation of `token_key` among the names; 0 if there is no such key."""
+    return max((_number(token_key(cluster, 1), name) or 0 for name in names), default=0)
 
 
 def admin_certificate(cluster: str) -> str:
@@ -243,6 +243,17 @@ def certificate_key(certificate: str, own_generation: int, generation: int) -> s
     """
     own = f":{own_generation}" if own_generation > 1 else ""
     return f"{certificate}{own}" + (f"-g{generation}" if generation > 1 else "")
+
+
+def key_generations(certificate: str, names: Iterable[str]) -> tuple[int, int]:
+    """Return the highest of both generations of `certificate_key` among the names, or else 0.
+
+    The name of a client's key may include the label of its ended certificates.
+    """
+    pattern = re.compile(rf"{re.escape(certificate)}(?::ended-\d+)?(?::(\d+))?(?:-g(\d+))?")
+    found = [match for name in names if (match := pattern.fullmatch(name))]
+    own, shared = (max((int(each[group] or 1) for each in found), default=0) for group in (1, 2))
+    return own, shared
 
 
 def _numbered(name: str, number: int) -> str:

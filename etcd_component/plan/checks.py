@@ -11,7 +11,7 @@ from itertools import takewhile
 from typing import Final
 
 from etcd_component.plan import conflicts
-from etcd_component.plan.access import cert_logins, former_files, root_password
+from etcd_component.plan.access import cert_logins, former_files, generations, root_password
 from etcd_component.plan.adoption import adopted_settings, adoption_refusals
 from etcd_component.plan.delivery import early_edits, lockouts, stored_logins
 from etcd_component.plan.destroy import erased_members
@@ -162,6 +162,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(adopted_settings.expiring_certificates),
         _each_cluster(cert_logins.only_prepared),
         _each_cluster(etcd_bugs.known_bugs),
+        _each_cluster(generations.lowered),
         _each_cluster(revocations.unknown_generations),
         _each_cluster(unreachable.skipped_members),
         _each_cluster(fence_warnings.weakened_fence),

@@ -48,7 +48,7 @@ def token_key(pki: PkiRecord, cluster: Cluster) -> TokenKeyPlan:
         return TokenKeyPlan("", "", is_replaced=False)
     name = resource_names.token_key(cluster.name, cluster.settings.auth_token_generation)
     public_key = pki.public_keys.get(name) or None
-    had_key = any(resource_names.is_token_key(cluster.name, each) for each in pki.public_keys)
+    had_key = resource_names.token_generation(cluster.name, pki.public_keys) > 0
     return TokenKeyPlan(name, public_key, is_replaced=had_key and public_key is None)
 
 
