@@ -95,11 +95,19 @@ def selected_stack() -> str:
     try:
         return _shortest(backend.full_name(""))
     except backend.PulumiError as error:
-        if isinstance(error, backend.NoAccessError) and file():
-            raise ReportedError(error.reason) from None
+        if file() and not isinstance(error, backend.NoStackError):
+            raise unreadable_state_error(error) from None
         reason = error.reason if file() else "there is no Pulumi project here"
         fix = "Name a stack after the command; `pulumi stack ls --all` lists them"
         raise ReportedError(f"{reason}. {fix}") from None
+
+
+def unreadable_state_error(error: backend.PulumiError) -> ReportedError:
+    """Return the error for a state that the backend or its secrets provider does not hand out."""
+    return ReportedError(
+        f"cannot read the state: {error.reason}\n"
+        "etcd runs without the state. To see its health, run `etcd-node status` as root on a node."
+    )
 
 
 def require_cluster(stack: str, name: str | None, names: Collection[str]) -> None:

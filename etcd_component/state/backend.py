@@ -46,6 +46,10 @@ class NoAccessError(PulumiError):
     """The login to the backend or the passphrase is missing."""
 
 
+class NoStackError(PulumiError):
+    """No stack is selected, or the backend has none of that name."""
+
+
 def missing_access(error: str) -> str:
     """The advice if an error of Pulumi is about a missing login or passphrase; else empty."""
     return next((advice for part, advice in _NO_ACCESS.items() if part in error), "")
@@ -161,6 +165,8 @@ def _pulumi(
         if process.returncode == 0:
             return process.stdout
         reason = process.stderr.strip().removeprefix("error: ") or "unknown error"
+        if "no stack selected" in process.stderr or "no stack named" in process.stderr:
+            raise NoStackError(stack, action, reason)
     if advice := missing_access(reason):
         raise NoAccessError(stack, action, advice)
     raise PulumiError(stack, action, reason)

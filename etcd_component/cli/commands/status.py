@@ -7,8 +7,9 @@ import sys
 from dataclasses import replace
 
 from etcd_component.cli import advised_commands, progress, terminal
-from etcd_component.cli.project import selected_stack
+from etcd_component.cli.project import selected_stack, unreadable_state_error
 from etcd_component.model.errors import ReportedError
+from etcd_component.state import backend
 from etcd_component.status.output.formats import as_json, as_text
 from etcd_component.status.survey import status
 from etcd_component.status.triage.fix import steps_of
@@ -26,8 +27,13 @@ def run(
     fail_on_clients: bool = False,
 ) -> int:
     """Print a report for each cluster; return the worst exit status. Raises ReportedError."""
-    with progress.shown(f"Checking the members of the stack {stack}"):
-        reports = status(stack, over_ssh=not no_ssh)
+    try:
+        with progress.shown(f"Checking the members of the stack {stack}"):
+            reports = status(stack, over_ssh=not no_ssh)
+    except backend.NoStackError:
+        raise
+    except backend.PulumiError as error:
+        raise unreadable_state_error(error) from None
     if any(map(steps_of, reports)) and not _is_selected(stack):
         reports = [replace(report, stack=stack) for report in reports]
     counted = {"fail_on_postgres": fail_on_postgres, "fail_on_clients": fail_on_clients}
