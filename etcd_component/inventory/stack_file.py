@@ -115,6 +115,12 @@ def settings(stack: str, project: Path, file: Path | None = None) -> Mapping[str
         return {}
 
 
+def top_level(stack: str, project: Path, file: Path | None = None) -> Mapping[str, str]:
+    """Return the stack file's own keys, with the text of each scalar; none if it is unreadable."""
+    nodes = _document(file or _default_file(stack, project))
+    return {key: n.value if isinstance(n, yaml.ScalarNode) else "" for key, n in nodes.items()}
+
+
 def _setting_nodes(file: Path) -> Mapping[str, yaml.Node]:
     """The YAML nodes of the project's settings, by key without its namespace."""
     config = _document(file).get("config")

@@ -4,13 +4,15 @@ import contextlib
 import json
 import os
 from collections.abc import Mapping, Sequence
-from typing import Final
+from pathlib import Path
+from typing import Any, Final
 
-from etcd_component.cli import advised_commands, virtualenv
+from etcd_component.cli import advised_commands, secrets_provider, virtualenv
 from etcd_component.cli.commands.recover import recover
 from etcd_component.cli.engine.run import pulumi
 from etcd_component.cli.terminal import say
 from etcd_component.model.errors import ReportedError
+from etcd_component.model.pulumi_command_line import PulumiCommandLine
 from etcd_component.state import backend
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.records.stack import StackRecord
@@ -22,30 +24,43 @@ MAX_BYTES: Final = 128 * 1024
 def preview(stack: str, options: Sequence[str] = (), *, diff: bool = False) -> int:
     """Return Pulumi's exit status. Raises ReportedError."""
     _prepare(stack)
-    # Pulumi would offer to create a stack that does not exist.
-    backend.export_state(stack, secrets=False)
+    # This fails for a stack that does not exist, which Pulumi would offer to create.
+    _check_stack_file(stack, options, backend.export_state(stack, secrets=False))
     return pulumi("preview", stack, *options, diff=diff)
 
 
 def up(stack: str, options: Sequence[str] = (), **flags: bool) -> int:
     """Return Pulumi's exit status. Raises ReportedError."""
     _prepare(stack)
-    before = _record(stack)
+    before = _exported(stack)
+    _check_stack_file(stack, options, before)
     status = pulumi("up", stack, *options, question="", **flags)
-    if status == 0 and (after := _record(stack)):
-        _say_how_to_connect(stack, before, after)
+    if status == 0 and (after := _record(_exported(stack))):
+        _say_how_to_connect(stack, _record(before), after)
     return status
 
 
-def _record(stack: str) -> StackRecord | None:
+def _exported(stack: str) -> Mapping[str, Any] | None:
     with contextlib.suppress(ReportedError):
-        return from_export(backend.export_state(stack, secrets=False))
+        return backend.export_state(stack, secrets=False)
+    return None
+
+
+def _record(state: Mapping[str, Any] | None) -> StackRecord | None:
+    with contextlib.suppress(ReportedError):
+        return from_export(state) if state else None
     return None
 
 
 def _prepare(stack: str) -> None:
     virtualenv.require_working(stack)
     recover(stack)
+
+
+def _check_stack_file(stack: str, options: Sequence[str], state: Mapping[str, Any] | None) -> None:
+    if state:
+        file = PulumiCommandLine.parse(["pulumi", *options], os.environ).value("config-file")
+        secrets_provider.require_current(stack, state["deployment"], Path(file) if file else None)
     try:
         size = length(backend.configuration(stack))
     except ReportedError:
