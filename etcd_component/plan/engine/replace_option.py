@@ -97,7 +97,7 @@ def _objection(resource: ResourceRecord) -> tuple[Coded, Remedy] | None:
             (
                 Remedy(
                     "raise {repair} on its {host} to reinstall its files, or {etcd_rejoin} to have"
-                    " it join again with the data of the others",
+                    " it join again if other voters have the data",
                     repair=Edit("etcd_repair", EditKind.RAISE),
                 )
             ),

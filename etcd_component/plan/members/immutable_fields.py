@@ -5,7 +5,7 @@ from collections.abc import Container, Iterator, Sequence
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.model import Instance
+from etcd_component.model import Cluster, Instance
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan
 
@@ -25,13 +25,22 @@ def refusals(plans: Sequence[ClusterPlan], refused: Container[str]) -> Iterator[
             recorded = plan.previous.of(member.name).origin
             if not recorded:
                 continue
-            error = refusal(member.instance, recorded, has_moved=member.move is not None)
+            has_moved = member.move is not None
+            error = refusal(plan.cluster, member.instance, recorded, has_moved=has_moved)
             if error and error.place not in refused and recorded[0] not in refused:
                 yield error
 
 
+def removal_advice(cluster: Cluster, instance: Instance) -> str:
+    """Return the steps that remove a member, so that its machine can join as a new one."""
+    steps = Text("delete the {line} of {location}, run `pulumi up`", location=instance.node.address)
+    if any(voter.name != instance.name for voter in cluster.voters):
+        return steps
+    return "add a voter on another machine to take over the data, " + steps
+
+
 def refusal(
-    instance: Instance, recorded: Sequence[str] | None, *, has_moved: bool = False
+    cluster: Cluster, instance: Instance, recorded: Sequence[str] | None, *, has_moved: bool = False
 ) -> Problem | None:
     """Say why a member cannot have this address, data directory or role; None if it can.
 
@@ -70,10 +79,9 @@ def refusal(
             by_hand(
                 Action.UNDO_EDIT,
                 Text(
-                    "restore {etcd_data}; or delete the {line} of {location}, run `pulumi up`, and"
-                    " add it again with a new {etcd_seq} and the new {etcd_data}: the new member"
-                    " copies the data from the others",
-                    location=location,
+                    "restore {etcd_data}; or {remove}, and add it again with a new {etcd_seq} and"
+                    " the new {etcd_data} on its {line}",
+                    remove=removal_advice(cluster, instance),
                 ),
             ),
         )
@@ -89,9 +97,9 @@ def refusal(
             by_hand(
                 Action.UNDO_EDIT,
                 Text(
-                    "remove {etcd_learner} from its {line}; or delete the {line} of {location}, run"
-                    " `pulumi up`, and add it again with a new {etcd_seq}",
-                    location=location,
+                    "remove {etcd_learner} from its {line}; or {remove}, and add it again with a"
+                    " new {etcd_seq}",
+                    remove=removal_advice(cluster, instance),
                 ),
             ),
         )

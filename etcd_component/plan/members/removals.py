@@ -96,9 +96,9 @@ def _renumbered(plans: Iterable[ClusterPlan], occupants: Occupants) -> Iterable[
                 by_hand(
                     Action.UNDO_EDIT,
                     Text(
-                        "restore {etcd_seq:{seq}}; to have the machine join as a new member, delete"
-                        " its {line}, run `pulumi up`, then add it again with"
-                        " {etcd_seq:{new}}",
+                        "restore {etcd_seq:{seq}}; to have the machine join as a new member,"
+                        " {remove}, then add it again with {etcd_seq:{new}}",
+                        remove=immutable_fields.removal_advice(cluster, instance),
                         seq=record.of(seen or holder.name).seq,
                         new=instance.seq,
                     )

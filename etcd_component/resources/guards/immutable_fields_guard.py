@@ -2,16 +2,17 @@
 
 from collections.abc import Sequence
 
-from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
+from etcd_component.model import Cluster
 from etcd_component.plan.members import immutable_fields
 from etcd_component.plan.types import MemberPlan
 from etcd_component.resources.messages import display
 
 
-def require_match(member: MemberPlan, stashed: Sequence[str] | None, terms: Terms) -> None:
+def require_match(member: MemberPlan, stashed: Sequence[str] | None, cluster: Cluster) -> None:
     """Compare a member with the origin that the engine returns for its Stash. Raises RunError."""
     model, has_moved = member.instance, member.move is not None
-    if not model.lost and (error := immutable_fields.refusal(model, stashed, has_moved=has_moved)):
+    error = immutable_fields.refusal(cluster, model, stashed, has_moved=has_moved)
+    if error and not model.lost:
         refusal = str(error) + f". No changes were made to {model.name}"
-        raise display.run_error(render(refusal, terms))
+        raise display.run_error(render(refusal, cluster.terms))

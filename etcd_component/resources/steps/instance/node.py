@@ -54,7 +54,7 @@ def _unless_moved(steps: Steps) -> pulumi.Output[Sequence[str]]:
     )
 
     def checked(subject: Sequence[str], stashed: Sequence[str] | None) -> Sequence[str]:
-        immutable_fields_guard.require_match(member, stashed, steps.cluster.terms)
+        immutable_fields_guard.require_match(member, stashed, steps.cluster)
         return subject
 
     return pulumi.Output.all(steps.subject, recorded.output).apply(lambda known: checked(*known))

@@ -74,7 +74,7 @@ WORDS = {
     "**etcd-2-node": (
         "--replace etcd-2-node: this would uninstall etcd-2 with its data, while it is a member of"
         " the cluster; raise etcd_repair on its host to reinstall its files, or etcd_rejoin to have"
-        " it join again with the data of the others"
+        " it join again if other voters have the data"
     ),
     "**monitor-1.2.3.4-node": (
         "--replace monitor-1.2.3.4-node: this would uninstall the monitor and not install it again;"

@@ -42,13 +42,13 @@ def with_first(model: Cluster, **changes: object) -> Cluster:
 def test_a_member_cannot_change_its_address_or_data_directory(
     origin: list[str] | None, reason: Code | None
 ) -> None:
-    assert refusal(cluster(1).instances[0], origin) == reason
+    assert refusal(cluster(3), cluster(1).instances[0], origin) == reason
 
 
 def test_the_words_of_each_refusal() -> None:
     learner = dataclasses.replace(cluster(1).instances[0], learner=True)
     origins = (["10.10.10.99", *ORIGIN[1:]], [ORIGIN[0], "/data/other", "voter"], ORIGIN)
-    moved, other_directory, demoted = (refusal(learner, each).text for each in origins)
+    moved, other_directory, demoted = (refusal(cluster(3), learner, each).text for each in origins)
     assert moved == (
         "according to its record, etcd-1 is a member on 10.10.10.99 and cannot be moved to"
         " 10.10.10.10 while the state is unknown, or has it as lost"
@@ -64,8 +64,8 @@ def test_the_words_of_each_refusal() -> None:
 
 def test_a_voter_cannot_become_a_learner() -> None:
     learner = dataclasses.replace(cluster(1).instances[0], learner=True)
-    assert refusal(learner, ORIGIN) == Code("voter-made-learner", name="etcd-1")
-    assert refusal(learner, [*ORIGIN[:2], "learner"]) is None
+    assert refusal(cluster(3), learner, ORIGIN) == Code("voter-made-learner", name="etcd-1")
+    assert refusal(cluster(3), learner, [*ORIGIN[:2], "learner"]) is None
 
 
 def test_new_addresses_are_left_to_the_machines() -> None:
@@ -82,3 +82,12 @@ def test_new_addresses_are_left_to_the_machines() -> None:
     for model in (moved, lost, dataclasses.replace(moved, instances=exchanged)):
         assert unsafe(stack_plan_of(readable, model)) == []
     assert unsafe(stack_plan_of(UNAVAILABLE, moved)) == []
+
+
+@pytest.mark.parametrize("edit", [{"data_dir": "/data/other"}, {"seq": 9}])
+@pytest.mark.parametrize("size", [1, 3])
+def test_the_only_voter_is_told_to_add_another_before_it_leaves(edit: dict, size: int) -> None:
+    state = parse(export(recorded(cluster(size)), revealed=True))
+    (error,) = unsafe(stack_plan_of(state, with_first(cluster(size), **edit)))
+    first, _ = str(error).split("delete the line")
+    assert ("add a voter on another machine" in first) == (size == 1)
