@@ -148,6 +148,11 @@ def test_a_certificate_is_reported_from_30_days_before_its_end(seen):
     assert found(report(replace(seen, time=begin), server())) == "server-expiring"
 
 
+def test_a_certificate_that_is_due_needs_only_an_update(seen):
+    (finding,) = report(replace(seen, time=GOOD.end - DAY), server()).clients.findings
+    assert finding.remedy.startswith("run `pulumi up")
+
+
 def test_a_live_member_outside_hosts_is_named(seen):
     scope = replace(MAIN, servers=(*MAIN.servers, Server("db-2")))
     assert found(report(seen, server(), scope)) == "server-unlisted"

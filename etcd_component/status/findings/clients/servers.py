@@ -156,6 +156,5 @@ def _expiry(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
         if CERTIFICATE in row.differs:
             remedy = by_hand(Action.REFER, "it is not the stack's, so follow the other findings")
         else:
-            renew = by_hand(Action.OTHER, f"raise `cert_generation` of {row.client}")
-            remedy = view.then_update(renew)
+            remedy = view.then_update() + ", which renews it"
         yield Finding(EXPIRING, problem, remedy, row.client)
