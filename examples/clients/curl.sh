@@ -9,7 +9,7 @@ etcd() { # etcd PATH JSON: send a request to the first endpoint, with $token if 
     curl -sS -K - --cacert "$ETCDCTL_CACERT" --cert "$ETCDCTL_CERT" --key "$ETCDCTL_KEY"
 }
 quoted() { printf '%s' "$1" | sed 's/[\\"]/\\&/g'; }
-encoded() { printf '%s' "$1" | base64 -w 0; }
+encoded() { printf '%s' "$1" | base64 | tr -d '\n'; }
 
 login=$(printf '{"name": "%s", "password": "%s"}' "$ETCDCTL_USER" "$(quoted "$ETCDCTL_PASSWORD")")
 token=$(etcd auth/authenticate "$login" | sed 's/.*"token":"\([^"]*\)".*/\1/')

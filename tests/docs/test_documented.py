@@ -32,7 +32,8 @@ def outline(todo):
     for step in todo:
         program, argument, *_ = [*re.findall(r"[\w-]+", step.command), ""]
         name = argument if program in {"etcd-cluster", "etcdctl", "pulumi", "make"} else program
-        found.append({"sed": "edit", "printf": "file"}.get(name, name) + ">" * bool(step.output))
+        name = {"sed": "edit", "perl": "edit", "printf": "file"}.get(name, name)
+        found.append(name + ">" * bool(step.output))
     return " ".join(found)
 
 
