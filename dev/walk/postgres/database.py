@@ -44,6 +44,7 @@ class Database:
         self.silent: set[int] = set()
         """The servers that this machine does not reach."""
         pair.run_on_both("systemctl -q enable patroni")
+        self._last_primaries: list[Primary] = []
         self.await_recovery()
         self.history = History(self.primaries, pair.lab.say)
         self.rows = Rows(pair)
@@ -55,11 +56,12 @@ class Database:
             timeline, _, started = self.pair.sql_on(number, _PRIMARY).partition("|")
             if started:
                 found.append(Primary(f"node{number}", int(timeline, 16), started))
+        self._last_primaries = found or self._last_primaries
         return found
 
     def servers(self) -> list[int]:
         """Return the numbers of both servers, the primary or the last one first."""
-        primaries = {each.server for each in self.primaries() or self.history.last_primaries}
+        primaries = {each.server for each in self.primaries() or self._last_primaries}
         return sorted(self.pair.numbers, key=lambda number: f"node{number}" not in primaries)
 
     def patronictl(self, *argv: str) -> str:

@@ -24,8 +24,6 @@ class History:
         """`observe` returns all primaries of the moment."""
         self._observe, self._say = observe, say
         self._primaries = observe()
-        self.last_primaries = self._primaries
-        """Those of the last look that found any."""
         self._excuses: list[str] = []
         self.unexcused: list[str] = []
         """The changes that violate the invariant."""
@@ -33,7 +31,6 @@ class History:
     def look(self) -> None:
         """Judge the change since the last look, if there is one."""
         former, self._primaries = self._primaries, self._observe()
-        self.last_primaries = self._primaries or self.last_primaries
         if self._primaries != former:
             change = f"{former or 'no primary'} became {self._primaries or 'no primary'}"
             self._say(f"    {change}; excuses: {', '.join(self._excuses) or 'none'}")

@@ -58,6 +58,19 @@ def on_call():
     return OnCall(DatabaseInMemory(), mock.Mock(), lambda: Outcome(0, ""))
 
 
+def test_the_last_primary_is_known_if_it_vanishes_during_the_start(monkeypatch):
+    fake, orders = DatabaseInMemory(), []
+
+    def await_recovery(database):
+        for present in ([], [SECOND], []):
+            fake.present = present
+            orders.append(database.servers())
+
+    monkeypatch.setattr(Database, "await_recovery", await_recovery)
+    Database(fake.pair).rows.stop()
+    assert orders == [[21, 22], [22, 21], [22, 21]]
+
+
 def violated(on_call, *primaries):
     """End a step with these primaries. Return the invariant that fails, if any."""
     on_call.database.present = primaries
