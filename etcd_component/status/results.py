@@ -25,6 +25,8 @@ from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
 from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.collect.servers import ServerReports
 
+COPY_IS_KEPT = "a copy of its data is kept"
+
 
 class ExitStatus(IntEnum):
     """`etcd-cluster status` exits with one of these codes."""
@@ -210,8 +212,15 @@ class Row:
         )
         return Edit("etcd_rejoin", used + 1, self.name)
 
-    def rejoinable(self, type_: FindingType, problem: str, effect: str) -> Finding:
-        """Return a finding about this member that `etcd_rejoin` fixes; `effect` follows "to"."""
+    def rejoinable(
+        self, type_: FindingType, problem: str, effect: str, kept: str = COPY_IS_KEPT
+    ) -> Finding:
+        """Return a finding about this member that `etcd_rejoin` fixes; `effect` follows "to".
+
+        `kept` says what happens to its data, and is left out if the node reports that it has none.
+        """
+        if self.facts is None or self.facts.data != "none":
+            effect = f"{effect}; {kept}"
         remedy = Remedy(
             "raise {etcd_rejoin} to {effect}", effect=effect, rejoin=self.next_rejoin, up=UP
         )

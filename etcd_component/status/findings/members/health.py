@@ -185,7 +185,7 @@ def _membership_findings(row: Row, member: DesiredMember) -> Iterator[Finding]:
         yield row.rejoinable(
             NOT_A_MEMBER,
             "not a member of the cluster: it was removed, or never joined",
-            "let it join; a copy of its data is kept",
+            "let it join",
         )
     if (entry := row.observed.listed) is None:
         return

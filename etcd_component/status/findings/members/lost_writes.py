@@ -40,7 +40,7 @@ def lost_write_findings(view: ClusterView) -> Iterator[Finding]:
             problem += ", and makes their leader crash while it runs"
         if voters and may_remove(len(voters), len(able)):
             # The rejoin stops it first, which gives the others their quorum back.
-            yield row.rejoinable(WRITES_ONLY_HERE, problem, "let it join again; " + ONLY_COPY)
+            yield row.rejoinable(WRITES_ONLY_HERE, problem, "let it join again", ONLY_COPY)
         else:
             yield rejoin_finding(WRITES_ONLY_HERE, problem, row, rows, ONLY_COPY)
 

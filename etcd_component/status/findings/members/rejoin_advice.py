@@ -7,7 +7,7 @@ from etcd_component.shared.diagnosis.finding_type import FindingType
 from etcd_component.shared.members.version import is_change, without_member
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.status.results import Finding, Row
+from etcd_component.status.results import COPY_IS_KEPT, Finding, Row
 
 _RESTORE = Remedy(
     "restore a snapshot",
@@ -26,7 +26,7 @@ def rejoin_finding(
     problem: str,
     row: Row,
     rows: tuple[Row, ...],
-    kept: str = "a copy of its data is kept",
+    kept: str = COPY_IS_KEPT,
 ) -> Finding:
     """A finding that proposes a rejoin if the other voters have a quorum without the member."""
     voters = [voter for voter in rows if voter.observed.is_voter]
@@ -39,7 +39,7 @@ def rejoin_finding(
     if voters and may_remove(len(voters), healthy):
         if first := _for_version(row, voters):
             return Finding(type_, problem, first, row.name)
-        return row.rejoinable(type_, problem, "remove it and let it join again; " + kept)
+        return row.rejoinable(type_, problem, "remove it and let it join again", kept)
     if len(voters) == 1:
         fix = Remedy("no other member has the data: {restore}", restore=_RESTORE)
     else:

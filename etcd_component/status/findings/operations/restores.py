@@ -44,7 +44,7 @@ def restore_findings(view: ClusterView) -> Iterator[Finding]:
     missed = missed_restore(observation)
     yield from former_cluster(observation, missed)
     problem = "the cluster was restored without it, and it still has the former data"
-    effect = "let it join the restored cluster; a copy of its data is kept"
+    effect = "let it join the restored cluster"
     for row in view.rows:
         if row.declared and row.name in missed:
             yield row.rejoinable(MISSED_RESTORE, problem, effect)

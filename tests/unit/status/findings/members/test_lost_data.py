@@ -60,6 +60,14 @@ def test_a_rejoin_is_proposed_if_etcd_crashes_because_of_its_data(message: str) 
     assert edits(observation) == REJOIN
 
 
+@pytest.mark.parametrize(("data", "is_kept"), [("none", False), ("part", True)])
+def test_a_copy_is_promised_only_if_some_data_is_left(data: str, is_kept: bool) -> None:
+    lost = with_status(with_facts(three(), 2, stage="lost", data=data), 2, **SILENT)
+    for observation, key in ((lost, "data-lost"), (wiped(three(), data=data), "wiped")):
+        assert ("a copy" in finding_of(observation, key).message) == is_kept
+        assert edits(observation) == REJOIN
+
+
 def test_no_rejoin_is_proposed_if_the_other_voters_have_no_quorum() -> None:
     observation = with_status(crashed(three(), TOCOMMIT, "data"), 3, **SILENT)
     finding = finding_of(observation, "data-broken")
