@@ -1,11 +1,12 @@
 """What an edit retires of the clients with `hosts`, and who takes its place."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from etcd_component.advice.clients import PATRONI, VIP_MANAGER
 from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import Client, Cluster, Permission
+from etcd_component.model.rbac import Kind
 from etcd_component.plan.delivery.types import CredentialRotation, CredentialRotations, DeliveryPlan
 from etcd_component.plan.pki.revocations import serials_of
 from etcd_component.plan.pki.types import RevocationPlan
@@ -36,13 +37,14 @@ def planned(previous: ClusterRecord, cluster: Cluster, revocations: RevocationPl
     return DeliveryPlan(clients, rotations, frozenset(revoked & {*rotations.hold.serials}))
 
 
-def _former_clients(previous: ClusterRecord, clients: Iterable[Client]) -> list[CredentialRotation]:
+def _former_clients(previous: ClusterRecord, clients: Sequence[Client]) -> list[CredentialRotation]:
     """Return a rotation for each client that a server may use: the recorded or an empty one.
 
     `previous.declared` lacks the clients that an interrupted update has created.
     """
     recorded, declared = previous.access.rotations.unfinished, previous.declared
-    known = {each.name: (each.kind, each.permission.key) for each in clients}
+    known = dict(_half_created(previous, clients))
+    known |= {each.name: (each.kind, each.permission.key) for each in clients}
     known |= {name: (each.kind, each.keys) for each in recorded for name in each.successors}
     for name, kind in declared.get("clients", {}).items():
         keys = (Permission(*each).key for each in declared["roles"].get(name, ()))
@@ -52,6 +54,28 @@ def _former_clients(previous: ClusterRecord, clients: Iterable[Client]) -> list[
     }
     found = empty | {each.client: each for each in recorded}
     return [found[name] for name in sorted(found)]
+
+
+def _half_created(
+    previous: ClusterRecord, clients: Sequence[Client]
+) -> Iterator[tuple[str, tuple[Kind, str]]]:
+    """Yield name, kind and keys of the clients that only the steps of their roles may record.
+
+    No step records a kind, so assume that of a new client with the same access to related keys.
+    Prefer Patroni, whose rotation has the strictest checks.
+    """
+    new = [each for each in clients if each.name not in previous.declared.get("clients", ())]
+    for name, grants in previous.access.managed.get("role", {}).items():
+        if not grants or name not in previous.pki.clients:
+            continue
+        access, _, keys, *_ = grants[0]
+        kinds = [c.kind for c in new if c.permission.access == access and _overlaps(c, keys)]
+        if kinds:
+            yield name, (PATRONI if PATRONI in kinds else kinds[0], keys)
+
+
+def _overlaps(client: Client, keys: str) -> bool:
+    return keys.startswith(client.permission.key) or client.permission.key.startswith(keys)
 
 
 def _successors(
@@ -68,7 +92,7 @@ def _successors(
     alike = [each for each in clients if each.delivery and each.kind == former.kind]
     established = {*previous.declared.get("clients", ())} - {*former.successors}
     covering = [each for each in alike if former.keys.startswith(each.permission.key)]
-    related = [e for e in alike if e in covering or e.permission.key.startswith(former.keys)]
+    related = [each for each in alike if _overlaps(each, former.keys)]
     new = [each for each in related if each.name not in established]
     # Clients of one scope are alternatives, but other programs may merely share their keys.
     if former.kind not in {PATRONI, VIP_MANAGER} or any(each in covering for each in new):
@@ -80,7 +104,11 @@ def _successors(
 def _retired_login(previous: ClusterRecord, cluster: Cluster, client: str) -> Hold:
     """Return the client's users that are removed or get a password, and their removed roles."""
     before = previous.declared.get("users", {})
-    existing = {*before, *previous.access.applied_passwords}
+    existing = {
+        *before,
+        *previous.access.applied_passwords,
+        *previous.access.managed.get("user", ()),
+    }
     if previous.pki.issued(client).login == "certificate":
         existing.add(client + CERT_SUFFIX)
     users = (existing & {client, client + CERT_SUFFIX}) - {u.name for u in cluster.all_users}

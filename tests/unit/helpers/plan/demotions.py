@@ -3,7 +3,7 @@
 from dataclasses import replace
 from functools import cache
 
-from etcd_component.model import Client, Permission
+from etcd_component.model import Client, Permission, Role, User
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import demotions, logins
 from etcd_component.render.desired_state import cluster_document
@@ -39,6 +39,11 @@ def of_members(*numbers, **settings):
 def grown(founders):
     """Return the state of a cluster that has grown to three members."""
     return state(recorded(used(3), before=state(recorded(used(founders)))))
+
+
+def user(*permissions, roles=("app",)):
+    role = Role("app", tuple(Permission(*each) for each in permissions))
+    return used(clients=(), roles=(role,), users=(User("app", roles),))
 
 
 def client(**fields):

@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from etcd_component.advice.text import in_argument_terms
-from etcd_component.model import Permission, Restore, Role, User
+from etcd_component.model import Permission, Restore
 from etcd_component.model.resource_types import CLUSTER, INSTANCE
 from etcd_component.observe import edit
 from etcd_component.observe.clients import scopes
@@ -34,6 +34,7 @@ from tests.unit.helpers.plan.demotions import (
     said,
     scope,
     used,
+    user,
     verdict,
 )
 from tests.unit.helpers.plan.plans import stack_plan_of
@@ -184,19 +185,17 @@ def test_a_half_done_update_can_be_finished_or_reverted(before, after, seen):
             assert verdict(stack) != CERTAIN, (point, said(stack))
 
 
-def with_user(prefix="/pg/", roles=("app",)):
-    role = Role("app", (Permission("readwrite", "prefix", prefix),))
-    return used(clients=(), roles=(role,), users=(User("app", roles),))
+NAMESPACE = "readwrite", "prefix", "/pg/"
 
 
 @pytest.mark.parametrize(
     "before",
-    [used(clients=()), with_user("/pg/other/"), with_user(roles=())],
+    [used(clients=()), user(("readwrite", "prefix", "/pg/other/")), user(NAMESPACE, roles=())],
     ids=["user", "permission", "role"],
 )
 def test_a_revert_does_not_take_away_what_a_half_done_update_has_given_to_patroni(before):
-    state = dict(half_done(before, with_user()))["after etcd-declared"]
-    assert verdict(planned(with_user(), before, previous=state)) == CERTAIN
+    state = dict(half_done(before, user(NAMESPACE)))["after etcd-declared"]
+    assert verdict(planned(user(NAMESPACE), before, previous=state)) == CERTAIN
 
 
 def test_neither_does_the_revert_to_a_delivered_client_with_other_keys():
@@ -208,6 +207,21 @@ def test_neither_does_the_revert_to_a_delivered_client_with_other_keys():
     old = up(before)
     state = parse(with_outputs_of(old, up(after, old)))
     assert verdict(planned(after, before, previous=state)) == CERTAIN
+
+
+@pytest.mark.parametrize("earlier", [(), (MAIN,)], ids=["added", "renamed"])
+@pytest.mark.parametrize("delivery", [MAIN.delivery, None], ids=["hosts", "no hosts"])
+def test_a_client_whose_first_update_was_interrupted_can_be_renamed(earlier, delivery):
+    first = used(1, clients=(replace(MAIN, name="a", delivery=delivery),))
+    renamed = used(1, clients=(replace(MAIN, name="b"),))
+    states = dict(half_done(used(1, clients=earlier), first))
+    # The step that creates the user may have run without being recorded.
+    for point in ("after etcd-user-a", "after etcd-declared"):
+        stack = planned(first, renamed, previous=states[point])
+        assert verdict(stack) == HARMLESS, (point, said(stack))
+        rotation = stack.clusters[0].delivery.rotations.of("a")
+        assert (rotation.hold.users, rotation.hold.roles) == (("a",), ("a",))
+        assert (rotation.kind, rotation.successors) == ("patroni", ("b",))
 
 
 def test_half_a_change_of_the_port_cuts_patroni_off_only_if_it_is_finished():

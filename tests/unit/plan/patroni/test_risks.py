@@ -7,7 +7,7 @@ from cryptography import x509
 
 from etcd_component.advice import clients as table
 from etcd_component.inventory.schema.parameters import PARAMETERS
-from etcd_component.model import Backup, Permission, Role, User
+from etcd_component.model import Backup, Permission
 from etcd_component.model.adoption import Adoption
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.model.models import with_all, with_instance
@@ -24,6 +24,7 @@ from tests.unit.helpers.plan.demotions import (
     said,
     scope,
     used,
+    user,
     verdict,
 )
 from tests.unit.helpers.program.recording import node
@@ -37,11 +38,6 @@ BY_NAME = replace(SECOND, kind="generic", login="certificate")
 NEW_ROOT = {"root_password": None, "root_password_generation": 2}
 AS_ROOT, OLD = used(clients=()), scope(version="4.0.7")
 HALVES = [("readwrite", "range", "/pg/", "/pg/main/m"), ("readwrite", "range", "/pg/main/m", "/q")]
-
-
-def user(*permissions, roles=("app",)):
-    role = Role("app", tuple(Permission(*each) for each in permissions))
-    return used(clients=(), roles=(role,), users=(User("app", roles),))
 
 
 def adopted(**settings):
