@@ -14,6 +14,9 @@ FIND_CONFIGURATION = (
     r"$(systemctl show -p ExecStart patroni | grep -oP '\S+(?= ; ignore)')"
 )
 PREPARE = f"On a database server, begin as root with `{FIND_CONFIGURATION}`"
+IF_CUT_OFF = (
+    "If Patroni is cut off, restart it once it has its new files, on the last primary first"
+)
 WITH_CONFIGURATION = "give patronictl `-c` with the configuration in `systemctl cat patroni`"
 """A message with a single command has this in the place of `PREPARE`."""
 EACH_GROUP = "in each scope and Citus group"

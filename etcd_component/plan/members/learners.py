@@ -68,7 +68,10 @@ def _too_many(plan: ClusterPlan, joining: Sequence[str], learners: Sequence[str]
 
 
 def _promotion(plan: ClusterPlan, learners: Sequence[str]) -> Remedy:
-    """An update of its own may fail at the voter that needs the rejoin."""
+    """Return the advice to promote a learner in the same update as the rejoin.
+
+    A separate update for the promotion could fail, because the voter to rejoin is still broken.
+    """
     declared = [name for name in learners if name in plan.members]
     if not declared:
         again = "declare {name} again: as a voter, or with {etcd_lost:true} if its machine is gone"

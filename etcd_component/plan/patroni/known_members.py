@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.database_servers import IF_CUT_OFF
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.patroni.types import Departure, DepartureKind, Wait
@@ -25,10 +26,6 @@ _UNREAD = Scope("")
 _WHILE_WAITING = (
     "The database servers must be able to reach those members. It is safe to interrupt the wait;"
     " the next update waits for the rest"
-)
-_IF_CUT_OFF = (
-    "Run `etcd-cluster status` afterwards. If Patroni is cut off, restart it once it has its new"
-    " files, on the primary first"
 )
 
 
@@ -76,7 +73,7 @@ def wait_before(
             "{reason}. A recovery comes first, so the update does not wait for that",
             reason=reason,
         )
-        return Wait(0, subject, text, _IF_CUT_OFF)
+        return Wait(0, subject, text, f"Run `etcd-cluster status` afterwards. {IF_CUT_OFF}")
     seconds = math.ceil(longest - age)
     text = Coded(
         "departure-waits",

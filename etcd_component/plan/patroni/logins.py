@@ -282,8 +282,6 @@ class Logins:
     def _is_abandoned(self, user: str, scope: Scope) -> bool:
         """Tell whether this edit removes a client, and none of its successors can run the scope."""
         plan = self._plan
-        if any(each.name == user for each in plan.cluster.all_users):
-            return False
         heirs = (each.name for each in coverage.successors(plan, user))
         return ("user", user) in plan.access.dropped and not any(
             name in self._after and self._suffices(name, scope) for name in heirs

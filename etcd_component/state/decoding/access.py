@@ -93,7 +93,11 @@ def _given(state: LastUpdate, cluster: str) -> Iterator[tuple[str, str]]:
 
 
 def _managed(state: LastUpdate, cluster: str, kind: str) -> Iterator[tuple[str, Grants | None]]:
-    """A step of a held user may have lost its script, and a cluster's name may have this prefix."""
+    """Yield name and grants of each user or role that the deletion of its step removes from etcd.
+
+    The delete script decides, because a step's name is not enough: the step of a held user may have
+    no script, and the steps of a cluster named like `etcd-user-x` have the same prefix.
+    """
     prefix = f"{cluster}-{kind}-"
     for name in state.command_names(prefix):
         if f" drop-{kind} --cluster {cluster} " in state.commands[name].text("delete"):

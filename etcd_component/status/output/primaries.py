@@ -5,7 +5,7 @@ import time
 from collections.abc import Collection, Sequence
 
 from etcd_component.advice.clients import PATRONI
-from etcd_component.advice.database_servers import WITH_CONFIGURATION
+from etcd_component.advice.database_servers import IF_CUT_OFF, WITH_CONFIGURATION
 from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.types import ClusterPlan, MemberAction
 from etcd_component.shared.patroni.discovery import discovery_seconds
@@ -95,10 +95,7 @@ def uncompared(plan: ClusterPlan, before: ScopesReading) -> str:
     )
     # A restore does not wait until Patroni knows a member that stays.
     if plan.restore and plan.lost:
-        words += (
-            " If Patroni is cut off, restart it once it has its new files, on the last primary"
-            " first: it may know only the lost members."
-        )
+        words += f" {IF_CUT_OFF}: it may know only the lost members."
     return words
 
 

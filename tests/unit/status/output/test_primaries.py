@@ -85,7 +85,7 @@ def test_an_update_after_an_outage_says_that_it_has_not_checked_a_declared_patro
     assert not uncompared(plan_of(state, cluster(3)), unread)
 
 
-def test_a_restore_without_lost_members_says_how_patroni_finds_the_others():
+def test_a_restore_that_leaves_out_lost_members_says_how_patroni_finds_the_others():
     state, seen = state_after(recorded(cluster(3))), ScopesReading((scope(),), is_stale=True)
     restored = cluster(3, restore=Restore(1, file="a"))
     smaller = with_instance(restored, 1, lost=True)
