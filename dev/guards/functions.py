@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
 
+Definition = ast.FunctionDef | ast.AsyncFunctionDef
 _CHANGE = re.compile(
     r"mkdir|rmdir|rmtree|unlink|rename|touch|symlink_to|write_text|write_bytes|f?chmod|f?chown"
     r"|fsync|_?systemctl"
@@ -39,7 +40,7 @@ class Function:
 
     file: str
     name: str
-    node: ast.FunctionDef
+    node: Definition
 
     @cached_property
     def nodes(self) -> list[ast.AST]:
@@ -180,7 +181,7 @@ def walk(nodes: Iterable[ast.AST]) -> Iterator[ast.AST]:
     stack = list(nodes)[::-1]
     while stack:
         yield (node := stack.pop())
-        if not isinstance(node, (ast.FunctionDef, ast.ClassDef, ast.Name, ast.Constant)):
+        if not isinstance(node, (Definition, ast.ClassDef, ast.Name, ast.Constant)):
             stack += list(ast.iter_child_nodes(node))[::-1]
 
 
@@ -210,14 +211,14 @@ def imports(tree: ast.Module) -> dict[str, str]:
 def _statements(block: Iterable[ast.AST], *, enter: bool) -> Iterator[ast.AST]:
     for node in block:
         yield node
-        if enter or not isinstance(node, (ast.FunctionDef, ast.ClassDef)):
+        if enter or not isinstance(node, (Definition, ast.ClassDef)):
             for field in ("body", "handlers", "orelse", "finalbody"):
                 yield from _statements(getattr(node, field, ()), enter=enter)
 
 
 def _defined(file: str, block: list[ast.stmt], prefix: str = "") -> Iterator[Function]:
     for node in _statements(block, enter=False):
-        if isinstance(node, ast.FunctionDef):
+        if isinstance(node, Definition):
             yield Function(file, prefix + node.name, node)
-        if isinstance(node, (ast.FunctionDef, ast.ClassDef)):
+        if isinstance(node, (Definition, ast.ClassDef)):
             yield from _defined(file, node.body, f"{prefix}{node.name}.")

@@ -9,7 +9,7 @@ from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from types import CodeType, ModuleType
 from typing import TYPE_CHECKING
 
-from dev.guards.functions import module_of
+from dev.guards.functions import Definition, module_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -86,7 +86,7 @@ class _Wiring(ast.NodeTransformer):
 
     def visit(self, node: ast.AST) -> ast.AST:
         self.generic_visit(node)
-        if isinstance(node, ast.FunctionDef):
+        if isinstance(node, Definition):
             note = _parsed(f"{_NAME}.files.add({self._file!r})", node)
             node.body.insert(1 if ast.get_docstring(node, clean=False) else 0, note)
         return _switched(self._guards[node]) if node in self._guards else node

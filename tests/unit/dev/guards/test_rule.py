@@ -164,6 +164,11 @@ def test_each_part_of_a_decision_is_a_guard(body, with_all, without):
     assert results == without
 
 
+def test_a_coroutine_has_guards_too():
+    (guard,) = parsed("async def wait():\n if x: return", find=rule.find_in_decisions)[1]
+    assert guard.name == "act.wait: if x"
+
+
 def test_each_excuse_names_a_guard_and_gives_a_reason(monkeypatch, pytestconfig):
     monkeypatch.chdir(pytestconfig.rootpath)
     project = Project()
