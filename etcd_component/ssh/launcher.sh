@@ -451,41 +451,41 @@ send_with_password() {
 
 # The login's own sh runs this on the machine. At a prompt, sudo takes the end of its input for a wrong password, and
 # sudo-rs for three. So if the launcher gives up or the connection breaks, `feed` kills sudo before that input ends.
+# The script is an argument of a second shell, because bash 4.4 crashes if it reads this from its standard input.
+# It must therefore have no single quote.
 remote_script() {
 	cat <<-'END'
+		exec sh -c '
 		feed() {
 			LC_ALL=C
 			unset line
 			while IFS= read -r line; do
-				printf '%s\n' "${line#password }"
+				printf "%s\n" "${line#password }"
 				[ "$line" != start ] || exec cat
 			done
-			# Until its prompt, sudo may be beyond this user's signals. If the shell has ended, so has sudo.
+			# Until its prompt, sudo may be beyond the signals of this user. If the shell has ended, so has sudo.
 			for try in 1 2 3 4 5 6 7 8 9; do
 				kill -0 $$ || break
 				kill -KILL "$1" && break
 				sleep 1
 			done
 		}
-		# Descriptor 3 is the session's input. `feed` writes it to 5, a pipe that sudo reads as 4.
+		# Descriptor 3 is the input of the session. `feed` writes it to 5, a pipe that sudo reads as 4.
 		supervise() {
 			# Linux opens the other end of a pipe by this name.
 			exec 4<&0 5>/proc/self/fd/0
 			# The prompt ends with a newline, so that the launcher can read it.
-			LANGUAGE=C sudo -S -k -p 'etcd-sudo-asks
-			' sh -c 'echo etcd-sudo-accepts >&2 && read -r start && exec "$@"' sh "$@" <&4 3<&- 4<&- 5>&- &
+			LANGUAGE=C sudo -S -k -p "etcd-sudo-asks
+			" sh -c "echo etcd-sudo-accepts >&2 && read -r start && exec \"\$@\"" sh "$@" <&4 3<&- 4<&- 5>&- &
 			sudo=$!
 			exec >&5 2>/dev/null 4<&- 5>&-
 			feed $sudo <&3 &
 			exec >&-
 			wait $sudo
 		}
-		# The shell reads this block as a whole, and then no more of its input.
-		{
-			exec 3<&0
-			: | supervise "$@"
-			exit
-		}
+		exec 3<&0
+		: | supervise "$@"
+		' sh "$@"
 	END
 }
 

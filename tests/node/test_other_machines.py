@@ -20,13 +20,13 @@ from etcd_component.model import Login
 from etcd_component.remote_agent import agent_file, command_line
 from etcd_component.ssh import client, config, dial, host_keys, probe, trial
 from etcd_component.ssh.errors import LoginError
+from tests.conda import conda
 from tests.node.members import OWNER, PASSWORD, Members, in_parallel, program
 
 pytestmark = [pytest.mark.feature("install"), pytest.mark.slow]
 
 PYTHON, OPENSSH = "3.15.1", "10.5p1"
 """The newest releases on conda-forge."""
-ROOT = Path(__file__).parents[2]
 NODE, PORT = 10, 2222
 MINOR = PYTHON.rpartition(".")[0]
 
@@ -41,11 +41,6 @@ systemd-run -q --collect --unit=newest-sshd {ssh}/bin/sshd -D -e -p {port}
 """
 _JOURNAL = "journalctl -u newest-sshd -u 'etcd*' -n 40 --no-pager"
 _LIMIT = "/proc/sys/user/max_user_namespaces"
-
-
-def conda(package: str) -> Path:
-    done = subprocess.run([ROOT / "dev/get-conda", package], stdout=subprocess.PIPE, check=True)
-    return Path(done.stdout.decode().strip())
 
 
 def copy(lab: Lab, source: Path, target: Path | str) -> None:

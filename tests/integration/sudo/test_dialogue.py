@@ -14,11 +14,25 @@ from dev.waiting import eventually
 from etcd_component.manual import topics
 from etcd_component.ssh import launcher, launcher_log, sharing
 from etcd_component.ssh.sudo_password import ASKPASS, RUN
+from tests.conda import OLDEST_BASH, conda
 from tests.integration.sudo.fake_site import RIGHT, WRONG, login, site, step
 from tests.terminal import converse
 from tests.waiting import NEVER, has_ended, written_pid
 
 __all__ = ["site"]
+
+
+@pytest.fixture(scope="module")
+def oldest_bash():
+    """Its scope puts it before `site`, which replaces the home with the cache."""
+    return conda(OLDEST_BASH) / "bin/bash"
+
+
+@pytest.fixture(params=["dash", "bash", OLDEST_BASH])
+def each_remote_shell(site, oldest_bash, request):
+    """Replace the machine's `sh`. The launcher itself runs in /bin/sh."""
+    shell = oldest_bash if request.param == OLDEST_BASH else shutil.which(request.param)
+    (site.folder / "sh").symlink_to(shell)
 
 
 def problem(done):
@@ -31,6 +45,7 @@ def started(machine="node"):
     return subprocess.Popen(argv, stdin=subprocess.DEVNULL, start_new_session=True)
 
 
+@pytest.mark.usefixtures("each_remote_shell")
 @pytest.mark.parametrize("shell", ["dash", "bash", "zsh"])
 def test_a_line_has_only_its_own_input_output_and_status(site, shell):
     data = "a line\n" * 50_000
@@ -39,6 +54,7 @@ def test_a_line_has_only_its_own_input_output_and_status(site, shell):
     assert (site.lines("asked"), site.lines("attempts")) == (["node admin"], [])
 
 
+@pytest.mark.usefixtures("each_remote_shell")
 def test_a_sudo_that_does_not_ask_needs_no_program_and_outlasts_a_refusal(site):
     site.askpass(WRONG)
     assert problem(step())
@@ -165,6 +181,7 @@ def test_the_program_has_no_terminal(site, has_setsid):
     assert converse(f"{line} </dev/null", [], site.folder, os.environ) == "ran\n"
 
 
+@pytest.mark.usefixtures("each_remote_shell")
 def test_a_launcher_that_is_killed_at_the_prompt_costs_no_attempt(site):
     site.askpass('echo $$ >"$SITE/pid"; exec sleep 9999')
     with started() as process:
