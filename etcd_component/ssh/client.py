@@ -21,12 +21,13 @@ from functools import partial
 from pathlib import Path
 from typing import Any, BinaryIO
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model.login import Login
 from etcd_component.ssh import denials, launcher, paths, sharing, sudo_password
 from etcd_component.ssh.errors import InspectionError, NoLoginError, StalledError
-from etcd_component.ssh.failures import NO_AGENT, failure
+from etcd_component.ssh.failures import NO_AGENT, Failure, Kind, failure
 from etcd_component.ssh.host_keys import HOST_KEY_TYPES
 from etcd_component.ssh.launcher_log import GREETED
 
@@ -41,12 +42,14 @@ _Stream = BinaryIO | socket.socket | int
 
 _STARTED = "etcd-command-begins"
 """Printed before each command. It ends the output of start files, and proves the login."""
+_SUDO = "sudo -n "
+_SUDO_WITH_MARK = f"""{_SUDO}sh -c 'echo {_STARTED}; exec "$@"' sh """
+"""Prints it a second time, which ends the output of PAM, and proves that sudo has worked."""
 WENT_AWAY = (
     "the machine went away during the command, or only the connection did; `etcd-cluster status`"
     " shows which. Repeat the command once the login works"
 )
 """The last line of the log if the connection has ended after the start of a command."""
-_STALLED = "; the login worked, so the machine is too slow, or went away during the command"
 
 _OTHER_USER = re.compile(r'^Please login as the user "([\w.-]+)" rather than.*', re.MULTILINE)
 """What the forced command prints that cloud-init gives root's key. It then sleeps for 10 s."""
@@ -315,9 +318,10 @@ def session(
         "stdout": subprocess.PIPE,
         "stderr": subprocess.PIPE,
     }
+    has_sudo = command.startswith(_SUDO)
     start = partial(
         client.start,
-        command,
+        _SUDO_WITH_MARK + command.removeprefix(_SUDO) if has_sudo else command,
         *["-v"] * verbose,
         before=f"echo {_STARTED}; ",
         seconds=seconds,
@@ -335,7 +339,7 @@ def session(
             process = start()
     except NoLoginError as failed:
         return SshSession(UNREACHABLE, "", failed.log)
-    if sudo_password.is_usable(client.login) and command.startswith("sudo "):
+    if sudo_password.is_usable(client.login) and has_sudo:
         seconds += sudo_password.SECONDS
     try:
         stdout, stderr = process.communicate(data, timeout=seconds)
@@ -343,10 +347,10 @@ def session(
         end(process)
         stdout, stderr = expired.stdout or b"", expired.stderr or b""
         if not _OTHER_USER.search(stdout.decode(errors="replace")):
-            late = f"ssh timed out after {seconds:g} s"
-            if _STARTED.encode() in stdout:
-                raise StalledError(failure(late + _STALLED)) from None
-            raise InspectionError(late) from None
+            if starts := stdout.count(_STARTED.encode()):
+                reason = _stalled(client.login, seconds, has_sudo=has_sudo, starts=starts)
+                raise StalledError(reason) from None
+            raise InspectionError(f"ssh timed out after {seconds:g} s") from None
     output, log = stdout.decode(errors="replace"), stderr.decode(errors="replace")
     if refusal := _OTHER_USER.search(output):
         return SshSession(UNREACHABLE, "", f"{log}{refusal[0]}\n")
@@ -361,7 +365,31 @@ def session(
         return SshSession(process.returncode, output, log)
     if process.returncode == UNREACHABLE:
         log += f"\n{WENT_AWAY}\n"
-    return SshSession(process.returncode, own, log, greeting)
+    return SshSession(process.returncode, own.split(f"{_STARTED}\n", 1)[-1], log, greeting)
+
+
+def _stalled(login: Login, seconds: float, *, has_sudo: bool, starts: int) -> Failure:
+    """Return the failure of a command that timed out after printing `_STARTED` so many times."""
+    if has_sudo and starts == 1:
+        problem = Coded(
+            "sudo-is-slow",
+            "the login worked, but sudo did not start the command within {seconds} s",
+            seconds=f"{seconds:g}",
+        )
+    else:
+        problem = Coded(
+            "command-is-slow",
+            "the login worked, but the command timed out after {seconds} s, so the machine is too"
+            " slow, or went away",
+            seconds=f"{seconds:g}",
+        )
+    words = f"check the load and the disks of {login.host}"
+    if has_sudo:
+        words = (
+            f"run `time sudo true` on {login.host}. If that is slow, check the machine's name"
+            " servers, its own name in /etc/hosts and any LDAP server; otherwise its load and disks"
+        )
+    return failure(problem, by_hand(Action.LOOK, words), Kind.SLOW)
 
 
 def _is_stuck(client: SshClient, process: subprocess.Popen[bytes]) -> bool:

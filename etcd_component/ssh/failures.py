@@ -57,6 +57,8 @@ class Kind(Enum):
     DENIED = auto()
     """The server accepts none of the keys."""
     SUDO = auto()
+    SLOW = auto()
+    """The login has worked, and the command has timed out. A step waits longer, and may succeed."""
     UNCLEAR = auto()
     """A proxy has made no connection, and only other machines can show whose fault that is."""
     OTHER = auto()

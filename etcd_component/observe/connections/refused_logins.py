@@ -25,7 +25,7 @@ def observed(plan: StackPlan, names: Collection[str]) -> dict[str, Failure]:
     return {
         name: failed
         for name, failed in zip(tried, reasons, strict=True)
-        if isinstance(failed, Failure) and failed.remedy
+        if isinstance(failed, Failure) and failed.remedy and failed.kind is not Kind.SLOW
         # If another login works, the proxy is likely to work too, and this machine to be down.
         if failed.kind is not Kind.UNCLEAR or all(reasons)
         if not any(each.name == name and _may_boot(each, failed) for each in machines.to_ask(plan))

@@ -1,6 +1,8 @@
 """A machine that goes away during a command or a step."""
 
+import subprocess
 import time
+from unittest.mock import Mock
 
 import pulumi
 import pytest
@@ -9,6 +11,8 @@ from etcd_component.observe.connections import logins
 from etcd_component.resources.messages import lost_connections
 from etcd_component.ssh import client, plugin_errors
 from etcd_component.ssh.command_failures import failure_reason
+from etcd_component.ssh.errors import StalledError
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.nodes.local_shell import NODE, with_start_file
 from tests.unit.helpers.program.recording import cluster, record
 
@@ -97,3 +101,23 @@ def test_a_bastion_that_rejects_the_way_has_answered(reason, words):
 def test_every_command_names_the_rate_limit():
     log = "ssh: connect to host node port 22: Connection refused"
     assert "`ufw limit`" in failure_reason(NODE.login, 255, log)
+
+
+@pytest.mark.parametrize(
+    ("line", "starts", "code"),
+    [
+        ("sudo -n id", 1, "sudo-is-slow"),
+        ("sudo -n id", 2, "command-is-slow"),
+        ("id", 1, "command-is-slow"),
+    ],
+)
+def test_a_timeout_after_the_login_names_what_was_slow(monkeypatch, line, starts, code):
+    late = subprocess.TimeoutExpired("ssh", 9, f"{client._STARTED}\n".encode() * starts)
+    process = Mock(**{"communicate.side_effect": late})
+    monkeypatch.setattr(client.SshClient, "start", lambda *_, **__: process)
+    monkeypatch.setattr(client, "end", Mock())
+    with pytest.raises(StalledError) as raised:
+        client.session(NODE, line, b"", 9)
+    (reason,) = raised.value.args
+    assert reason.problem == Code(code)
+    assert ("name servers" in reason) is line.startswith("sudo")

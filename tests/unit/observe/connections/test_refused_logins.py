@@ -125,3 +125,9 @@ def test_a_deletion_that_would_fail_lets_a_recovery_run_first(
     else:
         with pytest.raises(pulumi.RunError, match="nothing is deleted"):
             asyncio.run(check)
+
+
+def test_a_slow_sudo_holds_up_no_update(monkeypatch, previous):
+    slow = client._stalled(cluster(1).instances[0].node.login, 9, has_sudo=True, starts=1)
+    monkeypatch.setattr(logins, "problem", lambda _: slow)
+    assert outcome(cluster(3, log_level="warn"), previous) == ""
