@@ -433,7 +433,9 @@ send_as_root() {
 # it as a wrong password.
 #
 #   _event     what sudo has done last: asks, accepts, hangs or ends
+#   _text      the line of that event
 #   _said      its last line before that
+#   _account   the user whose password it wants
 #   _password  what the program has printed
 #   _run       the prefix of the files that the launchers of this run share
 #   _machine   the same for this login
@@ -474,8 +476,8 @@ remote_script() {
 		supervise() {
 			# Linux opens the other end of a pipe by this name.
 			exec 4<&0 5>/proc/self/fd/0
-			# The prompt ends with a newline, so that the launcher can read it.
-			LANGUAGE=C sudo -S -k -p "etcd-sudo-asks
+			# The prompt names the login and the owner of the password. Its newline lets the launcher read it.
+			LANGUAGE=C sudo -S -k -p ":%u:%p:etcd-sudo-asks
 			" sh -c "echo etcd-sudo-accepts >&2 && read -r start && exec \"\$@\"" sh "$@" <&4 3<&- 4<&- 5>&- &
 			sudo=$!
 			exec >&5 2>/dev/null 4<&- 5>&-
@@ -508,13 +510,23 @@ authenticate() {
 	if [ "$_event" = asks ]; then
 		[ "$_attempt" != none ] || give_up 'sudo: a password is required'
 		[ "$(command -v printf)" = printf ] || give_up 'etcd-ssh: /bin/sh has no builtin printf, which a password needs'
+		find_account
 		find_run
 		give_up_after "$_run.refused"
 		read_password
 		try_password
 	fi
-	[ "$_event" != hangs ] || give_up "sudo: no answer on $_host; check its PAM modules, and any ForceCommand"
+	[ "$_event" != hangs ] || give_up "sudo: no answer on $_host; check its name servers, its PAM modules, and any ForceCommand"
 	[ "$_event" = accepts ]
+}
+
+# With targetpw, rootpw or runaspw, the two names in the prompt differ, and a failure counts against the second.
+find_account() {
+	_names=${_text%:*}
+	_account=${_names##*:}
+	case $_names in
+	*":$_account:$_account" | *%p) _account=$_user ;;
+	esac
 }
 
 # await_sudo SECONDS: reads up to the next event, and keeps the other lines in sudo.log.
@@ -653,16 +665,31 @@ try_password() {
 
 # Gives up unless the password is known to be right. A site can reword sudo's refusal, so any unknown error is one.
 check_attempt() {
-	case "$_event $_said" in
+	[ "$_event" = accepts ] || check_account
+	case "$_event ${_said:+$(cat "$_work/sudo.log")}" in
 	accepts*) true >"$_machine.accepted" ;;
 	ends*' is not in the sudoers'* | ends*' is not allowed to '* | ends*'I/O plugin'*) ;;
-	asks* | 'ends '?*)
-		end_attempts "sudo on $_host has refused the password of $_user (${_said:-it asks again})" \
-			'repeat the command with the right password'
-		;;
+	asks* | 'ends '?*) end_refused ;;
 	# A machine that dies in the middle of a run holds up no others.
 	*) [ -e "$_machine.accepted" ] || end_unconfirmed "$_host" ;;
 	esac
+}
+
+check_account() {
+	_reason=$(grep -Ei -m 1 'expired|account (is )?locked|account management|change your password' "$_work/sudo.log") || return
+	end_attempts "sudo on $_host has refused the account $_account ($_reason)" "unlock or renew it; $(account_advice)"
+}
+
+# PAM usually answers for a locked account as it does for a wrong password.
+end_refused() {
+	_wanted='the right password'
+	[ "$_account" = "$_user" ] || _wanted="the password of $_account, not of $_user, since sudoers has targetpw, rootpw or runaspw"
+	end_attempts "sudo on $_host has refused the password of $_account (${_said:-it asks again})" \
+		"give $_wanted. If you did, the account may be locked; $(account_advice)"
+}
+
+account_advice() {
+	printf %s "as root there, check \`faillock --user $_account\`, \`passwd -S $_account\` and \`chage -l $_account\`"
 }
 
 lock_attempt() {
@@ -687,7 +714,7 @@ take_lock() (
 # end_unconfirmed HOST
 end_unconfirmed() {
 	end_attempts "sudo on $1 has neither accepted nor refused the password" \
-		'check that sudo works there and that the password has not expired, and repeat the command'
+		'check that sudo works there, that it does not wait for a name server, and that the password has not expired'
 }
 
 # end_attempts PROBLEM FIX

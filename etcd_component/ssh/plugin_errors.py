@@ -72,6 +72,8 @@ def explanation(
 
 
 def _of_login(error: str) -> str:
+    if sudoers.BAD_ACCOUNT.search(error):
+        return f"the login's account is locked or has expired; {sudoers.PASSWORD_HELP}"
     if sudoers.ASKS.search(error):
         is_builtin = _BUILTIN_FAILED in error
         way = sudoers.SWITCH_AND_GIVE_PASSWORD if is_builtin else sudoers.GIVE_PASSWORD

@@ -1,6 +1,7 @@
 """Why sudo has not run a command, and the password or the lines of sudoers that cure it."""
 
 import re
+import shlex
 from collections.abc import Iterable
 
 from etcd_component.advice.codes import Coded, code_of
@@ -36,11 +37,16 @@ _FROM_SUDO = re.compile(
 )
 """Its errors, without the warnings after which it runs the command."""
 _OUT_OF_ORDER = re.compile(
-    r"setuid|nosuid|new privileges|container|PAM|expired|plugin|unable to change|command not found"
+    r"setuid|nosuid|new privileges|container|PAM|plugin|unable to change|command not found"
 )
 """Its errors that no rule cures, as from an unusable runcwd, runchroot or secure_path."""
-_LOCKED = re.compile(r"incorrect (password|authentication) attempt|is your account locked")
-"""With a locked account, PAM may fail all attempts without a prompt."""
+BAD_ACCOUNT = re.compile(
+    r"^(sudo(-rs)?: .*(expired|account (is )?locked|account management"
+    r"|incorrect (password|authentication) attempt)|Password change required but no TTY).*",
+    re.MULTILINE | re.IGNORECASE,
+)
+"""The words of sudo and sshd on a locked or expired account, after which sudo may still say `ASKS`.
+With a locked account, PAM may fail all attempts without a prompt."""
 _FROM_A_COMMAND = re.compile(r"^(etcd-node|Traceback|sh: )", re.MULTILINE)
 NO_EXEC = re.compile(
     r"^(\S*/)?sh: (line )?\d+: (exec: )?(\S*/)?"
@@ -71,10 +77,9 @@ def refusal(login: Login, log: str) -> Failure | None:
         lines = [defaults(login, "!noexec"), rule(login, "EXEC:")]
     elif _OTHER_USER.search(log):
         return not_root(login)
-    elif (errors := [*_FROM_SUDO.finditer(log)]) and not _FROM_A_COMMAND.search(log):
-        said = errors[-1][0].strip().rstrip(".")[:200]
+    elif said := _own_error(log):
         problem = f"{login.user} cannot become root ({said})"
-        if ASKS.search(said):
+        if ASKS.search(log):
             problem = Coded("sudo-without-password", "{problem}", problem=problem)
         return failure(problem, _cure(login, said, log), Kind.SUDO)
     else:
@@ -82,17 +87,28 @@ def refusal(login: Login, log: str) -> Failure | None:
     return failure(problem, by_hand(Action.OTHER, addition(login, *lines, first=first)), Kind.SUDO)
 
 
+def _own_error(log: str) -> str:
+    """Return the line that says why the command has not started; empty if it has started."""
+    errors = [*_FROM_SUDO.finditer(log)]
+    found = BAD_ACCOUNT.search(log) or (errors[-1] if errors else None)
+    return found[0].strip().rstrip(".")[:200] if found and not _FROM_A_COMMAND.search(log) else ""
+
+
 def _cure(login: Login, said: str, log: str) -> Remedy:
     """Return the remedy for an error of sudo itself."""
     has_password = sudo_password.is_usable(login)
+    if BAD_ACCOUNT.search(log):
+        user = shlex.quote(login.user)
+        words = (
+            f"check that the account is not locked or expired: as root on {login.host}, run"
+            f" `faillock --user {user}` and `chage -l {user}`; {PASSWORD_HELP}"
+        )
+        return by_hand(Action.LOOK, words)
     if re.search(r"\btty\b", said, re.IGNORECASE):
         return by_hand(Action.OTHER, addition(login, defaults(login, "!requiretty"), rule(login)))
     if _OUT_OF_ORDER.search(log):
         check = "sudo true" if has_password else "sudo -n true"
         words = f"as root on {login.host}, mend sudo until `{check}` works for {login.user}"
-        return by_hand(Action.LOOK, words)
-    if _LOCKED.search(log):
-        words = f"check that the account is not locked or expired on {login.host}; {PASSWORD_HELP}"
         return by_hand(Action.LOOK, words)
     words = addition(login, rule(login)) if has_password else _ways_to_root(login, log)
     return by_hand(Action.OTHER, words)

@@ -38,7 +38,9 @@ for _ in range(3):
     if words[0] == "-n":
         note("attempts", machine)
         sys.exit("sudo-rs: interactive authentication is required")
-    os.write(2, f"[sudo: {{words[3]}}] Password: ".encode())
+    owner = "root" if machine == "targetpw" else "admin"
+    prompt = words[3].replace("%u", "admin").replace("%p", owner)
+    os.write(2, f"[sudo: {{prompt}}] Password: ".encode())
     given = sys.stdin.buffer.readline()
     note("answered", machine)
     if os.path.exists(f"{{site}}/{{machine}}.frozen"):
@@ -52,7 +54,9 @@ for _ in range(3):
 else:
     sys.exit(1)
 if machine == "stranger":
-    sys.exit("admin is not in the sudoers file.")
+    sys.exit("admin is not in the sudoers file.\\nGoodbye")
+if machine == "expired":
+    sys.exit("sudo: Account expired or PAM config lacks a section\\nsudo: a password is required")
 if machine == "full":
     sys.exit("sudo: error initializing I/O plugin sudoers_io")
 os.execvp("sh", [each.replace("~root", "/") for each in words[words.index("sh"):]])

@@ -233,3 +233,17 @@ def test_the_state_gets_neither_comments_nor_indentation():
 def test_a_refusal_names_a_present_topic_of_the_manual(site):
     site.askpass(WRONG)
     assert "`etcd-cluster help nodes/sudo-passwords`" in step().stderr
+
+
+def test_a_refusal_names_the_account_whose_password_sudo_wants(site):
+    assert step("targetpw").stdout == "input\n"
+    site.askpass(WRONG)
+    refusal, fix = launcher_log.password_error(step("targetpw").stderr)
+    assert "has refused the password of root" in refusal
+    assert ("rootpw" in fix, "`faillock --user root`" in fix) == (True, True)
+
+
+def test_an_expired_account_is_not_taken_for_a_wrong_password(site):
+    refusal, fix = launcher_log.password_error(step("expired").stderr)
+    assert "has refused the account admin (sudo: Account expired" in refusal
+    assert ("right password" in fix, "`chage -l admin`" in fix) == (False, True)

@@ -97,3 +97,24 @@ def test_other_settings_are_not_taken_for_a_missing_rule():
     assert "runas_default=root" in sudoers.refusal(LOGIN, "sh: 1: cd: can't cd to /root")
     assert "mend sudo" in sudoers.refusal(LOGIN, "sudo: sh: command not found")
     assert not sudoers.refusal(LOGIN, "sh: 1: cannot create /data/a: Permission denied")
+
+
+@pytest.mark.parametrize(
+    "said",
+    [
+        'sudo: Account expired or PAM config lacks an "account" section for sudo',
+        "sudo: PAM account management error: Permission denied",
+        "sudo: account validation failure, is your account locked?",
+        "sudo: Account or password is expired, reset your password and try again",
+    ],
+)
+def test_an_unusable_account_is_not_taken_for_a_missing_password(said):
+    log = f"{said}\nsudo: a password is required\n"
+    failed = sudoers.refusal(LOGIN, log)
+    assert (said in failed.problem, "`chage -l admin`" in failed) == (True, True)
+    assert "locked or" in explanation("step", "", 22, f'status 1: running "sudo -n":\n{log}', str)
+
+
+def test_sshd_reports_an_expired_password_before_sudo_can():
+    log = "WARNING: Your password has expired.\nPassword change required but no TTY available.\n"
+    assert "`chage -l admin`" in sudoers.refusal(LOGIN, log)

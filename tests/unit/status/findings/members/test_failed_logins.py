@@ -45,9 +45,9 @@ CLOSED = "kex_exchange_identification: Connection closed by remote host\r\n"
         (255, "debug1: Authenticating to 10.10.10.12:22 as 'root'", "log of sshd"),
         (1, "sudo: Ein Passwort ist notwendig", "admin ALL=(ALL) NOPASSWD: ALL"),
         (1, "sudo-rs: interactive authentication is required", "NOPASSWD"),
-        (1, "sudo: Account or password is expired", "mend sudo"),
+        (1, "sudo: Account or password is expired", "chage -l"),
         (127, "fish: Unknown command: sudo\nfish:\nsudo -n sh\n^", "install the package sudo"),
-        (1, "Password change required but no TTY available.", "Password change required"),
+        (1, "Password change required but no TTY available.", "chage -l"),
     ],
 )
 def test_the_fix_mends_the_login(well, silent, status, log, advice):
