@@ -15,9 +15,7 @@ class Call(NamedTuple):
     key: str = ""
     """A key of the JSON document that it must print, if any."""
     has_proof: bool = True
-    """Whether it must end with the line that `command_line.proves` looks for."""
-    allows_logout_text: bool = False
-    """Whether the login may print more after that line, which would fail a step."""
+    """Whether it must print the line that `command_line.proves` looks for."""
     name_flag: str = "--name"
     """The option that takes the instance's name; empty if the command applies to any."""
     answers_despite_failure: Callable[[Mapping[str, Any]], bool] = lambda _: False
@@ -26,17 +24,16 @@ class Call(NamedTuple):
 
 _report = partial(Call, has_proof=False, name_flag="")
 """A read-only command that needs no claim. Its document is its proof."""
-_maintenance = partial(Call, allows_logout_text=True)
 _rotation = partial(Call, 150, name_flag="--instance")
 
 CALLS: Final = {
     "archive-check": _report(120, "available"),
-    "backup": _maintenance(3600, name_flag=""),
+    "backup": Call(3600, name_flag=""),
     "backup-files": _report(300, "files"),
-    "backup-verify": _maintenance(3600, "keys", name_flag=""),
+    "backup-verify": Call(3600, "keys", name_flag=""),
     "contents": _report(90, contents.KEY),
-    "defrag": _maintenance(3 * 3600, "space"),
-    "disarm": _maintenance(3 * 3600),
+    "defrag": Call(3 * 3600, "space"),
+    "disarm": Call(3 * 3600),
     "endpoint": Call(40, "serving"),
     # The agent reports within 12 s of its start, whatever hangs, and the login may take 9 s.
     "facts": _report(25, "schema"),

@@ -201,11 +201,6 @@ def _answer(agent: Agent, call: Call, ended: _Ended) -> CallAnswer:
     status, stdout, stderr = ended
     document, output = _split(stdout, call.key)
     has_ended = not call.has_proof or command_line.proves(stdout)
-    if status == 0 and not has_ended and any(map(command_line.proves, stdout.split("\n"))):
-        if not call.allows_logout_text:
-            fix = by_hand(Action.OTHER, "remove what prints it, such as a trap on EXIT")
-            raise CallError(agent, failure("its login prints text after the command", fix), 0)
-        has_ended = True
     if status == 0 and has_ended and (document or not call.key):
         return CallAnswer(agent, output, document)
     if status and document and call.answers_despite_failure(document):
@@ -217,10 +212,12 @@ def _answer(agent: Agent, call: Call, ended: _Ended) -> CallAnswer:
 
 
 def _split(stdout: str, key: str) -> tuple[dict[str, Any], str]:
-    """Return the last line that is a JSON object with this key, and the other lines."""
+    """Return the last line that ends in a JSON object with this key, and the other lines."""
     lines = stdout.split("\n")
     for index in reversed(range(len(lines))) if key else ():
-        if key in (document := json_object(lines[index])):
+        # Another program may have printed text without a newline before it.
+        _, start, rest = lines[index].partition('{"')
+        if key in (document := json_object(start + rest)):
             return document, "\n".join(lines[:index] + lines[index + 1 :])
     return {}, stdout
 

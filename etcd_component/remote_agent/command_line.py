@@ -14,7 +14,7 @@ from etcd_component.remote_agent import agent_file, guest_file
 from etcd_component.shared.machine.python import INSTALL_PYTHON, MINORS, TRIAL
 
 _PLAIN = re.compile(r"[A-Za-z0-9_./:,@+-][A-Za-z0-9_./:,@+=%-]*")
-_SUCCESS = re.compile(r"\S.* \[etcd-(node|monitor) [a-z-]+ done\]")
+_SUCCESS = re.compile(r". \[etcd-(node|monitor) [a-z-]+ done\]\r?$", re.MULTILINE)
 
 DIRECTORY = ".etcd-node"
 """Directory of the agent's file, relative to the login's home: SFTP and commands start there."""
@@ -218,9 +218,15 @@ def proves(stdout: str) -> bool:
     """Whether this output is from a completed run of the agent.
 
     Exit status 0 is no proof: the key may have a forced command, or the login shell may ignore its
-    arguments. Even a shell that echoes its input does not print this last line.
+    arguments. Even a shell that echoes its input does not print the agent's last line. Other text
+    may follow that line: sudo flushes the messages of PAM only when it exits.
     """
-    return _SUCCESS.fullmatch(stdout.rstrip().rpartition("\n")[2]) is not None
+    return _SUCCESS.search(stdout) is not None
+
+
+def labelled(stdout: str, label: str) -> str:
+    """Return the value that a script has printed as `LABEL: VALUE` among other text, if any."""
+    return stdout.partition(f"{label}: ")[2].partition("\n")[0]
 
 
 def no_proof(name: str, where: str, output: str | None) -> str:

@@ -1,5 +1,7 @@
 """Why a command on a machine has failed, from its exit status and its output."""
 
+import re
+
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.model.login import Login
 from etcd_component.shared.machine.python import INSTALL_PYTHON
@@ -8,6 +10,8 @@ from etcd_component.ssh.failures import failure
 
 _COMMAND_NOT_FOUND = 127
 """Exit status of a shell."""
+_OWN_ERROR = re.compile(r"etcd-node: |^sh: .*python3.*not found", re.MULTILINE)
+"""Where the agent's error begins, or its shell's. The login may print more lines after it."""
 
 
 def failure_reason(login: Login, status: int, stderr: str, stdout: str = "") -> str:
@@ -15,7 +19,7 @@ def failure_reason(login: Login, status: int, stderr: str, stdout: str = "") -> 
     if advice := client.other_user(stderr):
         return failure(advice)
     if status != client.UNREACHABLE:
-        text = _last_words(status, stderr, stdout)
+        text = _own_error(stderr) or _last_words(status, stderr, stdout)
         refusal = sudoers.refusal(route.effective(login), stderr)
         return refusal or _no_python(login, status, text) or failure(text)
     if failed := failures.of_login(login, stderr):
@@ -31,6 +35,12 @@ def failure_reason(login: Login, status: int, stderr: str, stdout: str = "") -> 
     return failures.with_hint(_last_words(status, log, stdout))
 
 
+def _own_error(stderr: str) -> str:
+    starts = [found.start() for found in _OWN_ERROR.finditer(stderr)]
+    lines = stderr[starts[-1] :].splitlines() if starts else []
+    return "; ".join(filter(None, map(str.strip, lines)))
+
+
 def _last_words(status: int, stderr: str, stdout: str) -> str:
     text = stderr.strip().rpartition("\n")[2].strip()
     if not text:
@@ -43,7 +53,7 @@ def _last_words(status: int, stderr: str, stdout: str) -> str:
 def _no_python(login: Login, status: int, text: str) -> failures.Failure | None:
     """Return the failure if the shell has found no Python, or only one that is too old."""
     is_missing = "python3" in text and (status == _COMMAND_NOT_FOUND or "not found" in text)
-    if not (is_missing or text.endswith(INSTALL_PYTHON)):
+    if not (is_missing or INSTALL_PYTHON in text):
         return None
     return failure(
         "the node has no Python 3.9 or newer, which updates, backups and the fence need",

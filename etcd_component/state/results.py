@@ -3,7 +3,8 @@
 import json
 import re
 from collections.abc import Mapping
-from itertools import takewhile
+from contextlib import suppress
+from itertools import dropwhile
 from typing import Any
 
 from etcd_component.remote_agent.command_line import proves
@@ -11,6 +12,7 @@ from etcd_component.shared.protocol.result import VERSION, Result
 from etcd_component.state import release_0_2
 
 _LINE = re.compile(r"result v(\d+): (.*)")
+_FIRST_LINE = re.compile(r"result v(\d+): \{")
 
 
 def read(inputs: Mapping[str, Any], stdout: str) -> Result:
@@ -19,23 +21,32 @@ def read(inputs: Mapping[str, Any], stdout: str) -> Result:
 
 
 def decode(stdout: str) -> Result | None:
-    """The result in an output; None without one. Raises ValueError that names an unknown kind."""
-    before_last = map(_LINE.fullmatch, reversed(stdout.rstrip().splitlines()[:-1]))
-    lines = [line for line in takewhile(bool, before_last) if line][::-1]
-    if not lines or not proves(stdout):
-        return None
-    if lines[0][1] != str(VERSION):
-        raise ValueError(f"results of version {lines[0][1]}")
-    try:
-        values = json.loads("".join(line[2] for line in lines))
-        return Result(**{name: _typed(name, value) for name, value in values.items()})
-    except (ValueError, TypeError, AttributeError):
-        raise ValueError("a damaged result") from None
+    """The result in an output; None without one. Raises ValueError that names an unknown kind.
+
+    Other programs may have written before, between and after its lines. So the result consists of
+    the fewest such lines before the proof that form a JSON document.
+    """
+    lines = [*dropwhile(lambda line: not proves(line), reversed(stdout.splitlines()))][1:]
+    text = ""
+    for part in filter(None, map(_LINE.fullmatch, lines)):
+        text = part[2] + text
+        if part[1] == str(VERSION):
+            with suppress(ValueError, TypeError, AttributeError):
+                values = json.loads(text)
+                return Result(**{name: _typed(name, value) for name, value in values.items()})
+    for first in filter(None, map(_FIRST_LINE.match, lines)):
+        if first[1] != str(VERSION):
+            raise ValueError(f"results of version {first[1]}")
+    # A result that another program has torn apart must not make the state unreadable.
+    if lines and _LINE.match(lines[0]):
+        raise ValueError("a damaged result")
+    return None
 
 
 def messages(stdout: str) -> list[str]:
     """The lines of an output that are for people: all but the result and the proof."""
-    return [line for line in stdout.splitlines() if not (_LINE.fullmatch(line) or proves(line))]
+    lines = filter(None, stdout.splitlines())
+    return [line for line in lines if not (_LINE.fullmatch(line) or proves(line))]
 
 
 def _typed(name: str, value: Any) -> Any:

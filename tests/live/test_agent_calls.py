@@ -31,7 +31,6 @@ def test_the_advice_about_a_login_works_at_once(nodes, project):
     fixes = {
         "a login shell that runs commands": "usermod -s /bin/bash admin",
         "remove the key's forced command": f"sed -i 's|^command=\"true\" ||' {keys}",
-        "such as a trap on EXIT": f"sed -i /Goodbye/d {start_file}",
     }
     try:
         for advice, fix in fixes.items():

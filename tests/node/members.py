@@ -253,7 +253,7 @@ class Members:
         if done.returncode == 0 and subcommand not in _READ_ONLY:
             # The last line proves to Pulumi that the command has finished; tests do not need it.
             assert command_line.proves(done.stdout), done.stdout
-            lines = done.stdout.rstrip().split("\n")[:-1]
+            lines = done.stdout.replace("\n\nresult v", "\nresult v").rstrip().split("\n")[:-1]
             done.stdout = (
                 "\n".join(line for line in lines if not line.startswith("result v")) + "\n"
             )

@@ -41,7 +41,7 @@ def went_away(login: Login, since: float) -> bool:
     except InspectionError as error:
         return isinstance(error.__context__, TimeoutExpired) and not failures.kind_of(str(error))
     # A container has the uptime of its host. With `hidepid`, its init process is not shown.
-    if times := re.match(r"(\d+\.\d+) .*\n(?:.*\) (?:\S+ ){19}(\d+))?", output):
+    if times := re.search(r"(?s)(\d+\.\d+) \d+\.\d+\n(?:.*?\) (?:\S+ ){19}(\d+))?", output):
         return float(times[1]) - int(times[2] or 0) / _TICKS < time.monotonic() - since
     return status == client.UNREACHABLE and not failures.of_login(login, log)
 

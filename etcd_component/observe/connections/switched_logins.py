@@ -1,19 +1,18 @@
 """Whether a machine's login of the other transport can take the place of the recorded one."""
 
-import re
 from dataclasses import dataclass
 from typing import Final
 
 from etcd_component.observe.connections.logins import SECONDS
-from etcd_component.remote_agent.command_line import with_sudo
+from etcd_component.remote_agent.command_line import labelled, with_sudo
 from etcd_component.ssh import Login, client, route, sudo_password, sudoers
 from etcd_component.ssh.command_failures import failure_reason
 from etcd_component.ssh.errors import InspectionError
 
 # Containers share the boot ID of their host, but not its network namespace.
 _SCRIPT: Final = (
-    b'echo "machine: $(id -u) $(cat /proc/sys/kernel/random/boot_id) $(readlink /proc/self/ns/net)"'
-    b"\n"
+    b'echo "etcd-machine: $(id -u) $(cat /proc/sys/kernel/random/boot_id)'
+    b' $(readlink /proc/self/ns/net)"\n'
 )
 
 
@@ -48,11 +47,11 @@ def _machine(login: Login, *, as_root: bool) -> tuple[str, str]:
         status, printed, log = client.run_once(login, line, _SCRIPT, SECONDS)
     except InspectionError as error:
         return "", str(error)
-    found = re.search(r"^machine: (\d+) (.*)", printed, re.MULTILINE)
+    uid, _, identity = labelled(printed, "etcd-machine").partition(" ")
     if status:
         return "", failure_reason(login, status, log, printed)
-    if not found:
+    if not uid.isdecimal():
         return "", "the login runs no commands"
-    if as_root and int(found[1]):
+    if as_root and int(uid):
         return "", sudoers.not_root(route.effective(login))
-    return found[2], ""
+    return identity, ""

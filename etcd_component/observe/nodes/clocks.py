@@ -3,6 +3,7 @@
 from etcd_component.model import Login
 from etcd_component.observe.connections import logins
 from etcd_component.plan.types import StackPlan
+from etcd_component.remote_agent.command_line import labelled
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
@@ -22,6 +23,7 @@ def observed(stack: StackPlan) -> dict[str, int]:
 
 def _time_on(login: Login) -> int:
     try:
-        return int(client.run_once(login, "sh -s", b"date +%s\n", logins.SECONDS)[1])
+        _, printed, _ = client.run_once(login, "sh -s", b"date '+etcd-time: %s'\n", logins.SECONDS)
+        return int(labelled(printed, "etcd-time"))
     except (InspectionError, ValueError):
         return 0

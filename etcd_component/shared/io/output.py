@@ -159,9 +159,9 @@ def prove(program: str, command: str, result: str = "") -> None:
     come directly before, however much was printed.
     """
     last = printable_message(_State.last).strip().rpartition("\n")[2].strip() or "done"
-    if result and not _State.last:
-        # A start file of the login may have printed text without a newline.
-        sys.stdout.write("\n")
+    if result:
+        # Another program of the login may have printed text without a newline.
+        result = f"\n{result}"
     sys.stdout.write(f"{result}{last[:_LINE]} [{program} {command} done]\n")
     sys.stdout.flush()
 

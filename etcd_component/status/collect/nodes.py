@@ -35,10 +35,10 @@ def inspect(
 def login_failure(login: Login, seconds: float = SECONDS) -> str:
     """Why a login or its sudo fails; empty if they work. Raises InspectionError."""
     command = command_line.with_sudo("sh -s", sudo=login.sudo)
-    status, stdout, stderr = client.run_once(login, command, b"id -u\n", seconds)
+    status, stdout, stderr = client.run_once(login, command, b"echo etcd-uid: $(id -u)\n", seconds)
     if status == client.UNREACHABLE:
         return failure_reason(login, status, stderr)
     if status:
         return sudoers.refusal(route.effective(login), stderr) or ""
-    uid = stdout.strip()
+    uid = command_line.labelled(stdout, "etcd-uid")
     return sudoers.not_root(route.effective(login)) if uid.isdecimal() and int(uid) else ""

@@ -39,7 +39,7 @@ class Nodes:
             self.on_defrag(name)
             self.change(name, size=90)
         space = f"{self.space()}\n" if command == "defrag" else ""
-        return f"{name}: ok\n{space}result v1: {{}}\n{name}: ok [etcd-node {command} done]\n"
+        return f"{name}: ok\n{space}\nresult v1: {{}}\n{name}: ok [etcd-node {command} done]\n"
 
     @property
     def defragmented(self):

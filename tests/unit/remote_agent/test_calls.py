@@ -81,12 +81,11 @@ def test_the_document_of_an_unfinished_run_is_no_answer_and_is_not_quoted(ssh, s
     assert "hunter2" not in str(error_of("restore-read"))
 
 
-@pytest.mark.parametrize("command", ["backup", "backup-verify", "defrag", "disarm"])
-def test_text_at_logout_fails_preflight_but_no_maintenance(ssh, command):
+@pytest.mark.parametrize("command", ["backup", "backup-verify", "defrag", "disarm", "preflight"])
+def test_text_at_logout_fails_no_call(ssh, command):
     printed = '{"keys": 1, "space": [], "passed": true}' + PROOF + "Goodbye\n"
     ssh.return_value = client.SshSession(0, printed, "")
     assert PROOF.strip() in AGENT.call(command).output
-    assert "its login prints text after the command" in str(error_of("preflight"))
 
 
 def test_an_answer_has_the_document_apart_from_the_messages(ssh):

@@ -40,7 +40,10 @@ def test_first_commands_run_the_script_on_standard_input() -> None:
         "This account is currently not available.\n",
         "sudo -n sh -s -- claim --cluster etcd\n",
         command_line.start("etcd-node"),
-        "it ran [etcd-node rollout done]\nand then something else\n",
+        "it ran [etcd-node rollout done] and then something else\n",
+        command_line.log_in("etcd-node"),
+        command_line.if_present("etcd-1"),
+        command_line.if_claimed(),
         "[etcd-node rollout done]",
     ],
 )

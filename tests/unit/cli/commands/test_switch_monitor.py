@@ -25,7 +25,7 @@ MODELS = {"monitor": cluster(1, name="monitor"), "": Monitor(node("10.10.10.50")
 def test_the_advice_converts_only_what_was_refused(component, monkeypatch, tmp_path):
     monkeypatch.setenv("HOME", str(tmp_path))
     monkeypatch.setattr(config, "SYSTEM_FILE", tmp_path / "none")
-    monkeypatch.setattr(client, "run_once", lambda *_: (0, "machine: 0 the same\n", ""))
+    monkeypatch.setattr(client, "run_once", lambda *_: (0, "etcd-machine: 0 the same\n", ""))
     monkeypatch.setattr(Stack, "configuration", lambda *_: None)
     monkeypatch.chdir(tmp_path)
     agent_file.put()

@@ -51,7 +51,7 @@ def answers(monkeypatch, tmp_path):
         if login.obstacle:
             raise client.InspectionError(login.obstacle[0])
         machine = found.get((login.host, login.transport), "the same")
-        return (0, f"machine: 0 {machine}\n", "") if machine else (255, "", "no answer")
+        return (0, f"etcd-machine: 0 {machine}\n", "") if machine else (255, "", "no answer")
 
     (tmp_path / "home" / ".ssh").mkdir(parents=True)
     monkeypatch.setenv("HOME", str(tmp_path / "home"))

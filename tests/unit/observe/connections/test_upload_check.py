@@ -87,7 +87,9 @@ def test_openssh_needs_only_roots_home(monkeypatch):
 
 @pytest.mark.parametrize(("uid", "fault"), [("0", "it is closed"), ("65534", "")])
 def test_the_home_is_not_blamed_if_sudo_gives_no_root(monkeypatch, uid, fault):
-    answers = iter([json.dumps({"home": "it is closed", "cure": "", "sftp": ""}), uid])
+    answers = iter(
+        [json.dumps({"home": "it is closed", "cure": "", "sftp": ""}), f"etcd-uid: {uid}"]
+    )
     monkeypatch.setattr(client, "session", lambda *_, **__: client.SshSession(0, next(answers), ""))
     login = Login("node", 22, "admin", sudo=True)
     assert uploads.trial(uploads.Upload(login, 1)).home_fault == fault
