@@ -29,7 +29,7 @@ if [ -n "$units" ]; then
 fi
 for point in $(findmnt -rno TARGET | grep ^/data | sort -r); do umount $point; done
 rm -rf $files {foreign.PATHS} /data /etc/etcd /opt/etcd /srv/etcd* /usr/local/*bin/etcd* \
-  /run/etcd* /run/lock/etcd* /var/tmp/etcd* /var/lib/etcd-node /var/backups/etcd \
+  /run/etcd* /run/lock/etcd* /var/tmp/etcd* /etc/.etcd-node* /var/lib/etcd-node /var/backups/etcd \
   /var/lib/systemd/timers/*etcd* /root/.etcd-node /home/*/.etcd-node
 rmdir /etc/systemd/system/sockets.target.wants {foreign.PACKAGED} /usr/local/lib/systemd
 ! grep -q ^etcd: /etc/passwd || userdel -f etcd

@@ -22,7 +22,7 @@ from etcd_component.shared.adoption.found import Wanted
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, say
 from etcd_component.shared.machine.finding import MachineFinding
-from etcd_component.shared.machine.paths import CONFIGURATIONS, VERSIONS
+from etcd_component.shared.machine.paths import CONFIGURATIONS, FORMER_ETC_OWNER, VERSIONS
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
@@ -111,12 +111,13 @@ def begin(subject: Subject, found: Found) -> None:
         peer_key_file=peer.key,
         peer_ca_file=peer.ca,
         former_files=[path for path in dict.fromkeys(read) if os.path.lexists(path)],
-        owners={**owners, **(before.owners if before else {})},
+        owners={**owners, **former_files.noted_etc_owner(), **(before.owners if before else {})},
     )
+    former_files.note_etc_owner(record.owners)
     former_files.close_etc(paths)
     files.make_directory(paths.etc)
-    # The record comes first, because a repeated run no longer sees who has owned /etc/etcd.
     markers.note_adoption(paths, record)
+    files.remove(FORMER_ETC_OWNER)
     former_files.keep(paths, record)
     say(f"{subject.options.name}: adopts {found.name} of {found.unit}, which keeps running")
 

@@ -145,9 +145,14 @@ def _uninstall_handed_back(run: Run, state: NodeState) -> None:
     removal.keep(f"The member and its data stay with {record.unit}.")
     # The former files are in their places.
     files.remove_tree(paths.former)
+    if _is_last(paths):
+        former_files.note_etc_owner(record.owners)
     _uninstall(run, removal)
-    if not clusters():
-        former_files.restore_owner(record, CONFIGURATIONS)
+
+
+def _is_last(paths: Paths) -> bool:
+    """Whether no other cluster has an instance on this machine."""
+    return all(cluster == paths.cluster for cluster in clusters())
 
 
 def _uninstall(run: Run, removal: _Removal) -> None:
@@ -305,7 +310,7 @@ def _clear_snapshot_directory(removal: _Removal) -> None:
 def _remove_what_is_shared(removal: _Removal) -> None:
     """Remove the program, the user and the versions, if no other cluster uses them."""
     paths = removal.paths
-    if [cluster for cluster in clusters() if cluster != paths.cluster]:
+    if not _is_last(paths):
         own_files.remove_claim(paths)
         return
     files.remove_if_empty(paths.current.parent)
@@ -322,6 +327,7 @@ def _remove_what_is_shared(removal: _Removal) -> None:
     if removal.name and not (removal.data_stay or is_shared) and _is_our_user():
         process.run("userdel", SERVICE_USER)
     own_files.remove_claim(paths)
+    former_files.reopen_etc()
     files.remove(PROGRAM)
     # Do not wait for this lock: its holder may be waiting for a lock of this run.
     locking.forget_if_free(RUN, "programs")

@@ -10,6 +10,8 @@ from etcd_component.advice import codes
 from etcd_component.shared.io.output import refuse
 
 CONFIGURATIONS = Path("/etc/etcd")
+FORMER_ETC_OWNER = Path("/etc/.etcd-node-former-owner")
+"""The former owner of /etc/etcd, while no adoption's record in it can hold that."""
 SOFTWARE = Path("/opt/etcd")
 VERSIONS = SOFTWARE / "versions"
 UNITS = Path("/etc/systemd/system")

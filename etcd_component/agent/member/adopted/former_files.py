@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import pwd
 import stat
@@ -12,7 +13,7 @@ from etcd_component.advice import codes
 from etcd_component.agent.system import service_account
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
-from etcd_component.shared.machine.paths import CONFIGURATIONS
+from etcd_component.shared.machine.paths import CONFIGURATIONS, FORMER_ETC_OWNER
 
 if TYPE_CHECKING:
     from etcd_component.shared.adoption.adoption_record import NodeAdoption
@@ -85,13 +86,33 @@ def owner_of(directory: Path) -> list[int]:
     return [status.st_uid, status.st_gid, stat.S_IMODE(status.st_mode)]
 
 
-def restore_owner(record: NodeAdoption, directory: Path) -> None:
+def restore_owner(owners: dict[str, list[int]], directory: Path) -> None:
     """Give a directory the owner and mode that it had, if it exists. Raises OSError."""
-    if str(directory) in record.owners and directory.is_dir() and not directory.is_symlink():
-        user, group, mode = record.owners[str(directory)]
+    if str(directory) in owners and directory.is_dir() and not directory.is_symlink():
+        user, group, mode = owners[str(directory)]
         os.chown(directory, user, group)
         directory.chmod(mode)
         files.synchronize(directory)
+
+
+def note_etc_owner(owners: dict[str, list[int]]) -> None:
+    """Save the former owner of /etc/etcd outside it, in case the run is interrupted.
+
+    The adoption's record is in that directory, so it may exist only while root owns the directory.
+    """
+    noted = {path: each for path, each in owners.items() if path == str(CONFIGURATIONS)}
+    files.atomic_write(FORMER_ETC_OWNER, json.dumps(noted))
+
+
+def noted_etc_owner() -> dict[str, list[int]]:
+    """What `note_etc_owner` has saved; empty if there is no note."""
+    return dict(json.loads(files.read_text(FORMER_ETC_OWNER) or "{}"))
+
+
+def reopen_etc() -> None:
+    """Give /etc/etcd back to its noted owner, if there is one. Raises OSError."""
+    restore_owner(noted_etc_owner(), CONFIGURATIONS)
+    files.remove(FORMER_ETC_OWNER)
 
 
 def is_etc_open() -> bool:

@@ -102,7 +102,7 @@ def put_back(instance: Instance, record: NodeAdoption) -> None:
     if record.user != SERVICE_USER:
         user, group, _ = record.owners[str(instance.real)]
         files.chown_tree(instance.real / "member", user, group)
-    former_files.restore_owner(record, instance.real)
+    former_files.restore_owner(record.owners, instance.real)
     _restore_unit(paths, record)
     if not is_former:
         shutdown.begin("restart", record.unit, instance.data)

@@ -3,6 +3,7 @@
 import os
 import re
 from dataclasses import replace
+from unittest import mock
 
 import pytest
 
@@ -10,7 +11,7 @@ from etcd_component.agent.adopt import discover
 from etcd_component.agent.member.data import data_directory
 from etcd_component.agent.member.units import boot_drop_in, services
 from etcd_component.agent.preflight import fapolicyd
-from etcd_component.agent.runtime import claim_file, markers
+from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.shared.adoption.adoption_record import SWITCHING, NodeAdoption
 from etcd_component.shared.io.output import Refusal
@@ -286,6 +287,22 @@ def test_adoption_writes_through_no_link_of_the_former_user(system, found):
     paths.CONFIGURATIONS.mkdir(parents=True)
     system.paths.etc.symlink_to(system.home)
     system.refuses(claim(system, ADOPT), Code("directory-not-of-root"))
+
+
+@pytest.mark.root
+def test_interrupted_adoption_records_the_former_owner_and_only_what_exists(system, found):
+    paths.CONFIGURATIONS.mkdir(parents=True)
+    paths.CONFIGURATIONS.chmod(0o770)
+    with (
+        mock.patch.object(markers, "note_adoption", side_effect=InterruptedError),
+        pytest.raises(InterruptedError),
+    ):
+        system.run(claim(system, ADOPT))
+    system.run(claim(system, ADOPT))
+    record = node_state.read(system.paths).adoption
+    assert record.owners == {str(paths.CONFIGURATIONS): [0, 0, 0o770]}
+    assert found[0].client.key not in record.former_files
+    assert not paths.FORMER_ETC_OWNER.exists()
 
 
 @pytest.mark.root

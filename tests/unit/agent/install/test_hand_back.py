@@ -227,6 +227,21 @@ def test_former_owner_does_not_get_the_directory_with_the_keys_of_another_cluste
     assert (paths.CONFIGURATIONS.stat().st_mode & 0o777 == 0o770) is not is_shared
 
 
+def test_former_owner_gets_the_directory_after_a_crash_that_has_lost_the_record(adopted, etcd):
+    owners = {str(paths.CONFIGURATIONS): [os.getuid(), os.getgid(), 0o770]}
+    markers.note_adoption(adopted.paths, replace(etcd.state.adoption, owners=owners))
+    adopted.write(paths.CONFIGURATIONS / "etcd.conf", "theirs")
+    with (
+        mock.patch.object(own_files, "remove_claim", side_effect=InterruptedError),
+        pytest.raises(InterruptedError),
+    ):
+        adopted.run(HAND_BACK)
+    adopted.paths.adoption.unlink()
+    adopted.run(HAND_BACK)
+    assert paths.CONFIGURATIONS.stat().st_mode & 0o777 == 0o770
+    assert not paths.FORMER_ETC_OWNER.exists()
+
+
 def test_failed_hand_back_does_not_finish_an_interrupted_switch(adopted, etcd):
     markers.note_adoption(adopted.paths, etcd.state.adoption.at(SWITCHING))
     etcd.crashing.add(FORMER)

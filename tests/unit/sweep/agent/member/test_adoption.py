@@ -33,13 +33,6 @@ EMPTY_SCRATCH = Permitted(
     "The directory in which a copy was prepared is empty, and the next copy removes it.",
     at="^rmdir",
 )
-CLOSED_DIRECTORY = Permitted(
-    "etc/etcd",
-    "Root gives it back only after its own files, with the record of the owner, are gone."
-    " The former etcd reads it through the group.",
-    at="claim$|sbin/etcd-node$|^chown etc/etcd$",
-    when=lambda expected, found: found == replace(expected, owner=(0, 999)),
-)
 
 
 @pytest.fixture
@@ -96,16 +89,7 @@ def switched(node, prepared):
 
 @pytest.mark.sweeps("etcd-node claim")
 def test_a_member_of_another_tool_is_claimed(node, theirs, sweep):
-    former_owner = Permitted(
-        r"etc/etcd/etcd/adoption\.json",
-        "Root takes /etc/etcd before it writes there who has owned it. A hand-back then leaves it"
-        " to root, and the former etcd reads it through the group.",
-        at=r"adoption\.json",
-        when=lambda expected, found: found.content == expected.content.replace(b" 999,", b" 0,", 1),
-    )
-    assert "etc/etcd/etcd/adoption.json" in sweep(
-        node, theirs.claim(ADOPT), former_owner, EMPTY_SCRATCH
-    )
+    assert "etc/etcd/etcd/adoption.json" in sweep(node, theirs.claim(ADOPT), EMPTY_SCRATCH)
 
 
 @pytest.mark.sweeps("etcd-node binary")
@@ -167,7 +151,6 @@ def test_it_is_handed_back(node, switched, unit, sweep):
     end = sweep(
         node,
         command,
-        CLOSED_DIRECTORY,
         *by_unit[unit],
         again=lambda: command.run() if node.paths.claim.exists() else node.run("uninstall"),
     )
@@ -182,9 +165,7 @@ def test_a_destroy_during_its_adoption_spares_the_data(node, switched, sweep):
         "Without the adoption's record, --remove-software deletes our copies, which nothing uses.",
         when=lambda _, found: found is None,
     )
-    end = sweep(
-        node, switched("uninstall --remove-data --remove-software"), CLOSED_DIRECTORY, copies
-    )
+    end = sweep(node, switched("uninstall --remove-data --remove-software"), copies)
     assert end["etcd.service runs with program"] == "theirs"
     assert "data/member/snap/db" in end
 
