@@ -52,7 +52,7 @@ class Member:
     @property
     def label(self) -> str:
         """The name, or `member-ID` if it has none."""
-        return self.name or f"member-{self.id}"
+        return self.name or f"member-{self.id:x}"
 
     def is_at(self, peer_urls: Iterable[str]) -> bool:
         """Whether it has one of these peer URLs."""

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from dev.waiting import eventually
 from tests.node.conftest import SUBNET, Cluster
-from tests.node.members import SHORT_WAITS, Members, change, credentials
+from tests.node.members import PASSWORD, SHORT_WAITS, Members, change, credentials, in_parallel
 
 pytestmark = [pytest.mark.feature("members"), pytest.mark.slow]
 
@@ -54,6 +56,39 @@ def test_unstarted_and_stopped_learners_do_not_block_a_rollout(cluster: Cluster)
     four.shell(4, "systemctl disable -q etcd; rm -rf /data/etcd/member")
     assert "removed from the cluster" in four.leave(4).stdout
     assert len(four.roles()) == 3
+
+
+def test_a_rejoin_beside_a_learner_waits_for_its_promotion(cluster: Cluster) -> None:
+    four = cluster(4, waits={**SHORT_WAITS, "add": 20}).bootstrap([1, 2, 3], access=True)
+    four.join(4, "--learner")
+    former = four.member_id(3)
+    four.wipe(3)
+    refused = four.join(3, "--rejoin", "1", check=False)
+    assert "set etcd_learner: false" in refused.stderr
+    assert four.member_id(3) == former
+
+    in_parallel(lambda seq: four.join(seq, "--rejoin", str(int(seq == 3))), [3, 4])
+    assert [*four.roles().values()] == ["voter"] * 4
+
+
+def test_a_voter_keeps_its_data_until_an_unmanaged_learner_is_removed(cluster: Cluster) -> None:
+    four = cluster(4).bootstrap([1, 2, 3], access=True)
+    four.join(4, "--learner")
+    four.put(1, "kept", "yes")
+    former = four.member_id(3)
+    four.stop(3)
+    four.shell(3, "for log in /data/etcd/member/wal/*.wal; do echo broken >$log; done")
+    declared = ",".join(f"etcd-{seq}={four.instance(seq).peer_url}" for seq in (1, 2))
+    rejoin = "--rejoin", "1", "--peers", declared
+    refused = four.join(3, *rejoin, check=False)
+    advice = re.search(r"`(etcdctl member remove \w+)`", refused.stderr)
+    assert advice, refused.stderr
+    assert (four.member_id(3), four.shell(3, "ls /data/etcd")) == (former, "member")
+
+    four.shell(1, f"{advice[1]} --user root", stdin=f"{PASSWORD}\n")
+    assert f"the former member {int(former):x} is removed" in four.join(3, *rejoin).stdout
+    assert [*four.roles().values()] == ["voter"] * 3
+    assert four.get(3, "kept") == "yes"
 
 
 def test_stopped_voter_blocks_a_rollout_until_it_leaves(cluster: Cluster) -> None:

@@ -241,7 +241,7 @@ def test_wiped_member_rejoins_only_with_etcd_rejoin(cluster: Cluster) -> None:
     refused = three.join(3, founders=three.seqs, check=False)
 
     assert refused.returncode == 1
-    assert f"it is member {former} of the cluster" in refused.stderr
+    assert f"it is member {int(former):x} of the cluster" in refused.stderr
     assert "set etcd_rejoin on this host to 1" in refused.stderr
     assert three.member_id(3) == former
     assert not three.is_active(3)

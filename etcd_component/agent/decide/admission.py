@@ -6,6 +6,7 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.text import Text
 from etcd_component.etcd_api.quorum import may_remove, quorum
 from etcd_component.shared.members.peer import parse_peers
 from etcd_component.shared.operations.verdict import Refuse
@@ -44,7 +45,7 @@ def decide_admission(seen: Observed, own: Member | None) -> Admission | Refuse:
                 " run `pulumi up` to remove it and join it again with the data of the others",
                 name=seen.name,
                 data=seen.data,
-                id=own.id,
+                id=f"{own.id:x}",
                 number=seen.rejoin_done + 1,
             )
         )
@@ -105,12 +106,45 @@ def abandoned_learners(members: Sequence[Member], peers: str) -> list[Member]:
 
     etcd does not accept another learner while one exists. Empty if `peers` is empty.
     """
-    urls = {peer.url for peer in parse_peers(peers)}
     return [
         member
         for member in members
-        if urls and member.is_learner and not member.started and not member.is_at(urls)
+        if member.is_learner and not member.started and is_unmanaged(member, peers)
     ]
+
+
+def blocking_learners(others: Sequence[Member], peers: str, allowed: int) -> list[Member]:
+    """The learners among the other members if etcd accepts no further one; otherwise empty."""
+    abandoned = abandoned_learners(others, peers)
+    learners = [each for each in others if each.is_learner and each not in abandoned]
+    return learners if len(learners) >= allowed else []
+
+
+def is_unmanaged(member: Member, peers: str) -> bool:
+    """Whether the inventory lacks another member. False if `peers` is empty."""
+    return bool(peers) and not member.is_at(peer.url for peer in parse_peers(peers))
+
+
+def no_room_to_rejoin(name: str, learner: Member, peers: str) -> str:
+    """The refusal of a rejoin that a learner blocks."""
+    if is_unmanaged(learner, peers):
+        fix = Text(
+            "That learner is unmanaged: run `etcdctl member remove {id}` on a healthy member",
+            id=f"{learner.id:x}",
+        )
+    else:
+        fix = Text(
+            "On that learner's {host}, set {etcd_learner:false}, or {etcd_lost:true} if its machine"
+            " is gone"
+        )
+    return Coded(
+        "rejoin-beside-learner",
+        "{name} cannot rejoin beside the learner {learner}, and was not removed: it must join as a"
+        " learner, and etcd accepts no further one. {fix}. Then run `pulumi up` again",
+        name=name,
+        learner=learner.label,
+        fix=fix,
+    )
 
 
 def joining_ahead(members: Sequence[Member], peers: str, own_url: str) -> int:

@@ -57,11 +57,12 @@ def add(
     if former and decision is admission.Admission.REMOVE_FORMER:
         if not former.is_learner:
             rejoin.check_quorum_of_others(instance, client, members)
+            rejoin.await_room_for_learner(run, instance, session, members)
         doing("removing the former member")
         membership.remove(session, instance, former)
         # The ID of a member contains the second in which it is added, and is never used again.
         time.sleep(1)
-        say(f"{instance.name}: the former member {former.id} is removed")
+        say(f"{instance.name}: the former member {former.id:x} is removed")
         members = session.members()
         decision = admission.decide_admission(seen, None)
     if isinstance(decision, Refuse):
@@ -133,7 +134,7 @@ def _remove_abandoned_learners(
     for abandoned in admission.abandoned_learners(members, run.options.peers):
         membership.remove(session, instance, abandoned, run.waits.abandoned)
         say(
-            f"{instance.name}: the member {abandoned.id} at {abandoned.peer_url}, an unmanaged"
+            f"{instance.name}: the member {abandoned.id:x} at {abandoned.peer_url}, an unmanaged"
             " learner that never started, was removed from the cluster"
         )
 

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.admission import objection_to_removal, writes_only_here
+from etcd_component.agent.decide import admission
 from etcd_component.agent.etcd import peers, wal
 from etcd_component.agent.fence import record, returning
 from etcd_component.agent.member.checks import divergence, next_start, split_brain
@@ -19,12 +19,15 @@ from etcd_component.agent.member.process import readiness
 from etcd_component.agent.probes import crash
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.system import host, systemd
+from etcd_component.agent.system.waits import attempts
 from etcd_component.agent.upgrade import version_change
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.members import CORRUPT, voter_urls
 from etcd_component.etcd_api.quorum import quorum
+from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, refusing, say, warn
 from etcd_component.shared.members import sides
+from etcd_component.shared.members.configuration import max_learners
 from etcd_component.shared.members.divergence import ONLY_COPY, PROBLEM
 from etcd_component.shared.members.peer import Peer, parse_peers
 from etcd_component.shared.values.sizes import MIB
@@ -149,6 +152,10 @@ def _is_corrupt(run: Run[JoinOptions], instance: Instance, session: Session) -> 
     members = client.members_or_none(instance.peer_url, 10) or next(filter(None, others), ())
     if not _try_login(session, voter_urls(members, instance.peer_urls)):
         return False
+    return _has_corruption_alarm(instance, session)
+
+
+def _has_corruption_alarm(instance: Instance, session: Session) -> bool:
     own = instance.own_among(session.members())
     with refusing(ApiError, f"{instance.name}: the alarms cannot be read", "No changes were made"):
         alarms = session.alarms()
@@ -195,7 +202,7 @@ def set_data_aside(
     side = _side_to_join(run, instance)
     known = returning.peers_to_join(instance, state, run.options.peers)
     others = [peer for peer in known if side is None or peer.name in side.names]
-    ask = partial(_require_quorum_of_others, run, instance, others, session, cause)
+    ask = partial(_require_readmission, run, instance, others, session, cause)
     reference = turn.look(ask, bool) if turn else ask()
     _check_room_for_copy(instance, reference)
     data_directory.require_movable(instance.data)
@@ -221,10 +228,10 @@ def set_data_aside(
     say(f"{instance.name}: {cause}; {moved}it joins again with the data of the others")
 
 
-def _require_quorum_of_others(
+def _require_readmission(
     run: Run[JoinOptions], instance: Instance, others: list[Peer], session: Session, cause: str
 ) -> MemberStatus:
-    """The status of another voter, if the others have a quorum. Raises Refusal."""
+    """The status of another voter, if the others can take this member back. Raises Refusal."""
     client = session.client
     reports = peers.observe(client, others)
     if not reports.formed:
@@ -240,6 +247,7 @@ def _require_quorum_of_others(
     # The list may also have members that are split off with this one, and are about to stop.
     asked = [each for each in members if each.is_at(peer.url for peer in reports.formed)]
     session.choose([*dict.fromkeys([*voter_urls(asked), *voter_urls(members, instance.peer_urls)])])
+    await_room_for_learner(run, instance, session, members)
     return session.require_status("No changes were made")
 
 
@@ -265,7 +273,7 @@ def check_quorum_of_others(
     absent = [
         other for other in others if not other.started or not client.has_leader(other.client_url)
     ]
-    reason = objection_to_removal(
+    reason = admission.objection_to_removal(
         instance.name,
         sum(member.is_voter for member in members),
         len(others) - len(absent),
@@ -273,6 +281,34 @@ def check_quorum_of_others(
     )
     if reason:
         refuse(reason)
+
+
+def await_room_for_learner(
+    run: Run[JoinOptions], instance: Instance, session: Session, members: Sequence[Member]
+) -> None:
+    """Wait until etcd would accept this member as a learner again. Raises Refusal.
+
+    A corrupt member does not wait, because its removal lets the cluster take writes again.
+    """
+    declared = run.options.peers
+    allowed = max_learners(files.read_text(instance.paths.configuration))
+
+    def blocking(listed: Sequence[Member]) -> list[Member]:
+        others = [each for each in listed if not each.is_at(instance.peer_urls)]
+        return admission.blocking_learners(others, declared, allowed)
+
+    learners = blocking(members)
+    if not learners or _has_corruption_alarm(instance, session):
+        return
+    # The same update may be promoting a declared learner.
+    if managed := [each.label for each in learners if not admission.is_unmanaged(each, declared)]:
+        say(f"{instance.name}: waiting; {', '.join(managed)} must become a voter first")
+        for _ in attempts(run.waits.add):
+            members = session.members()
+            if not (learners := blocking(members)):
+                check_quorum_of_others(instance, session.client, members)
+                return
+    refuse(admission.no_room_to_rejoin(instance.name, learners[0], declared))
 
 
 def _check_room_for_copy(instance: Instance, reference: MemberStatus) -> None:
@@ -293,7 +329,7 @@ def _warn_of_unreplicated_writes(
 ) -> None:
     journal = systemd.journal(instance.paths.unit, 3000)
     clusters = re.findall(r'"cluster-id":"([0-9a-f]*)"', journal)
-    reason = writes_only_here(
+    reason = admission.writes_only_here(
         clusters[-1] if clusters else "",
         f"{reference.cluster_id:x}",
         wal.highest_entry(instance.data),

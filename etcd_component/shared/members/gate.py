@@ -259,7 +259,7 @@ def _fault(member: ObservedMember, reference: ObservedMember) -> str:
         return codes.Coded(
             "member-never-started",
             "member {id} at {url} never started",
-            id=member.id,
+            id=f"{member.id:x}",
             url=member.listed.peer_url,
         )
     if member.error:

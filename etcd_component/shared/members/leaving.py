@@ -143,4 +143,4 @@ def remove_lost(lost: ObservedMember, others: Sequence[ObservedMember]) -> Proce
 
 
 def _described(member: ObservedMember) -> str:
-    return f"{member.id} (never started)" if member.never_started else member.name
+    return f"{member.id:x} (never started)" if member.never_started else member.name

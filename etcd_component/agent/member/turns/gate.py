@@ -199,7 +199,9 @@ def view_of(instance: Instance, session: Session, down: Collection[int] = ()) ->
 
 def _treat_learners(instance: Instance, session: Session, passed: Pass) -> None:
     for learner in passed.abandoned:
-        described = f"the member {learner.id} at {learner.peer_url}, a learner that never started,"
+        described = (
+            f"the member {learner.id:x} at {learner.peer_url}, a learner that never started,"
+        )
         try:
             session.call("cluster/member/remove", {"ID": str(learner.id)})
         except ApiError as error:

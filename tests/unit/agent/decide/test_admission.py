@@ -70,7 +70,7 @@ def test_admission_depends_on_the_existing_member_entry(
         (
             HERE,
             OWN,
-            Code("member-data-lost", id=3, number=1).saying(
+            Code("member-data-lost", id="3", number=1).saying(
                 "it is member 3 of the cluster",
                 "A member is never removed automatically",
                 "set etcd_rejoin on this host to 1 ",

@@ -22,7 +22,7 @@ from etcd_component.shared.io.output import Refusal
 from tests.unit.agent import fake_cluster
 from tests.unit.agent.fake_cluster import FOUNDERS, PEERS, UNIT, VERSION
 from tests.unit.agent.fake_etcd import Answer, Call, FakeClient, instance, session
-from tests.unit.helpers.codes import Code
+from tests.unit.helpers.codes import Code, refused_as
 
 
 def add(client: FakeClient, seconds: float, peers: str = "") -> None:
@@ -167,6 +167,81 @@ def test_a_former_member_is_not_removed_without_a_quorum_of_the_others(etcd):
     etcd.lose_data()
     etcd.down = {3}
     etcd.refuses("join", Code("rejoin-without-quorum"), rejoin=1)
+
+
+WITH_LEARNER = f"{PEERS},etcd-26=https://10.0.0.26:2380"
+
+
+@pytest.fixture(params=["lost", "broken"])
+def beside_learner(etcd, request):
+    """A voter that needs a rejoin, in a cluster with a learner."""
+    if request.param == "lost":
+        etcd.lose_data()
+    else:
+        etcd.running.clear()
+        etcd.crashing = {UNIT}
+        etcd.after("cluster/member/remove", etcd.crashing.clear)
+    etcd.members[26] = fake_cluster.listed(26, learner=True)
+    return etcd
+
+
+@pytest.mark.parametrize(
+    ("peers", "advice"), [(PEERS, "`etcdctl member remove 1a`"), (WITH_LEARNER, "etcd_learner")]
+)
+def test_a_voter_and_its_data_stay_if_a_learner_blocks_its_return(beside_learner, peers, advice):
+    with pytest.raises(Refusal, match=f"cannot rejoin beside the learner etcd-26.*{advice}"):
+        beside_learner.run("join", rejoin=1, peers=peers)
+    assert 1 in beside_learner.members
+    assert not any(beside_learner.data.glob("member.*"))
+
+
+def promote_later(etcd):
+    etcd.waits["add"] = 60
+    etcd.at(30, lambda: etcd.members[26].update(isLearner=False))
+
+
+def test_a_rejoin_waits_only_for_a_learner_that_the_update_may_promote(beside_learner):
+    promote_later(beside_learner)
+    with pytest.raises(Refusal, match="cannot rejoin beside"):
+        beside_learner.run("join", rejoin=1, peers=PEERS)
+    beside_learner.run("join", rejoin=1, peers=WITH_LEARNER)
+    assert beside_learner.changes[-4:] == ["remove 1", *JOINS]
+
+
+def test_the_quorum_is_checked_again_after_that_wait(beside_learner):
+    promote_later(beside_learner)
+    beside_learner.at(20, lambda: beside_learner.down.add(3))
+    with refused_as(Code("rejoin-without-quorum")):
+        beside_learner.run("join", rejoin=1, peers=WITH_LEARNER)
+    assert not any(beside_learner.data.glob("member.*"))
+
+
+def test_a_rejoin_needs_no_promotion_if_etcd_allows_two_learners(beside_learner):
+    settings = beside_learner.paths.settings
+    settings.write_text(settings.read_text() + "max-learners: 2\n")
+    config_file.compose(beside_learner.paths)
+    beside_learner.run("join", rejoin=1, peers=WITH_LEARNER)
+    assert beside_learner.changes[-4:] == ["remove 1", *JOINS]
+
+
+def test_a_learner_does_not_block_its_own_rejoin(beside_learner):
+    beside_learner.members[26]["isLearner"], beside_learner.members[1]["isLearner"] = False, True
+    beside_learner.run("join", rejoin=1, peers=WITH_LEARNER)
+    assert beside_learner.changes[-4:] == ["remove 1", *JOINS]
+
+
+def test_a_rejoin_removes_an_unmanaged_learner_that_never_started(beside_learner, capsys):
+    beside_learner.members[26] = fake_cluster.listed(26, learner=True, started=False)
+    beside_learner.run("join", rejoin=1, peers=PEERS)
+    assert beside_learner.changes[-3:] == JOINS
+    assert "the member 1a at" in capsys.readouterr().out
+
+
+def test_a_learner_does_not_delay_the_cure_of_corruption(beside_learner):
+    beside_learner.alarms = [(1, "CORRUPT")]
+    with pytest.raises(Refusal, match="cannot join until etcd-26 is a voter"):
+        beside_learner.run("join", rejoin=1, peers=PEERS)
+    assert beside_learner.alarms == []
 
 
 def test_an_instance_with_another_minor_version_is_not_added(new):
