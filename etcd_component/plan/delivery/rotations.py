@@ -68,10 +68,10 @@ def _half_created(
     for name, grants in previous.access.managed.get("role", {}).items():
         if not grants or name not in previous.pki.clients:
             continue
-        access, _, keys, *_ = grants[0]
+        access, _, keys, *_ = tuple(grants[0])
         kinds = [c.kind for c in new if c.permission.access == access and _overlaps(c, keys)]
         if kinds:
-            yield name, (PATRONI if PATRONI in kinds else kinds[0], keys)
+            yield name, (max(kinds, key=lambda kind: kind == PATRONI), keys)
 
 
 def _overlaps(client: Client, keys: str) -> bool:
