@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from etcd_component.model import Delivery, Node
+from etcd_component.model import Delivery, Node, Permission
 from etcd_component.shared.patroni.scope import Server
 from etcd_component.shared.protocol.delivery import ClientProgram, DeliveryReport, FoundSettings
 from tests.unit.helpers.plan.demotions import PG, scope
@@ -12,6 +12,8 @@ FIRST, SECOND = "10.0.9.1", "10.0.9.2"
 _LOGIN = cluster(1).instances[0].node.login
 SERVERS = Delivery(tuple(Node(each, replace(_LOGIN, host=each)) for each in (FIRST, SECOND)))
 HOSTED = replace(PG, delivery=SERVERS)
+APP = replace(HOSTED, name="app", kind="generic")
+VIP = replace(HOSTED, kind="vip-manager", permission=Permission("read", "key", "/pg/main/leader"))
 GOOD = FoundSettings("pg", certificate="PEM", login_works=True)
 DOWN = DeliveryReport("pg", "no route", has_answered=False)
 

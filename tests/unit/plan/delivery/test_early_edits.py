@@ -3,27 +3,22 @@
 import re
 import subprocess
 import sys
-from copy import deepcopy
 from dataclasses import replace
-from functools import cache
 
 import pytest
 
-from dev.authority import Authority
 from etcd_component.advice.clients import TABLE
 from etcd_component.advice.database_servers import AFTER_LEADER
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.model import Permission, Restore, User
 from etcd_component.observe.clients import client_servers
-from etcd_component.plan.checks import CheckStage, checked
-from etcd_component.plan.delivery import early_edits, invalidations, lockouts
+from etcd_component.plan.delivery import early_edits, invalidations
 from etcd_component.plan.patroni import known_members
 from etcd_component.preview.changes import deliveries, summary
 from etcd_component.preview.changes.clients import connection_resets, notices
 from etcd_component.shared.patroni.scope import ScopesReading
-from etcd_component.shared.protocol.delivery import CERTIFICATE, LOOK, PASSWORD, TRUST, USER
+from etcd_component.shared.protocol.delivery import LOOK, PASSWORD, USER
 from etcd_component.ssh.failures import Kind, failure
-from etcd_component.state.last_update import parse
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.model.models import with_all
 from tests.unit.helpers.pki.external_cas import EXPIRED, OTHER, RENEWED, VALID
@@ -41,8 +36,6 @@ from tests.unit.helpers.plan.demotions import (
     verdict,
 )
 from tests.unit.helpers.source_code import PACKAGE
-from tests.unit.helpers.state.exported import with_client_certificates
-from tests.unit.helpers.state.half_done import exported
 from tests.unit.plan.delivery.client_reports import (
     DOWN,
     FIRST,
@@ -53,71 +46,25 @@ from tests.unit.plan.delivery.client_reports import (
     running,
     served,
 )
+from tests.unit.plan.delivery.reviews import (
+    BEHIND,
+    BOTH,
+    BUNDLE,
+    COPIED,
+    READY,
+    REMOVED,
+    SIGNED,
+    edited,
+    hosted,
+    proven,
+    refusal,
+    refusals,
+    review,
+    rotation,
+)
 
-BOTH, SIGNED = ({"ca_trusted": (1, 2), "ca_signing": number} for number in (1, 2))
-REMOVED = {"ca_trusted": (2,)}
 STEPS = pytest.mark.parametrize(("before", "after"), [(BOTH, SIGNED), (SIGNED, REMOVED)])
-CAS = {number: Authority(name=f"CA {number}") for number in (1, 2)}
-LEAVES = {number: ca.issue_member(used().instances[0])[0] for number, ca in CAS.items()}
-BUNDLE = CAS[1].pem + CAS[2].pem
-READY = replace(GOOD, certificate=LEAVES[2], ca=BUNDLE, differs=(CERTIFICATE, TRUST))
-BEHIND = replace(GOOD, certificate=LEAVES[1], ca=CAS[1].pem)
-COPIED = replace(PG, name="other", permission=Permission("readwrite", "prefix", "/pg/other/"))
 HAND_WORK = "cluster client|copy|systemctl reload|awk|openssl|runuser|give them|second client"
-
-
-def hosted(*others, **settings):
-    return used(clients=(HOSTED, *others), **settings)
-
-
-def edited(**fields):
-    return used(clients=(replace(HOSTED, **fields),))
-
-
-@cache
-def _export(clients, settings):
-    return with_client_certificates(deepcopy(exported(used(clients=clients, **dict(settings)))))
-
-
-def review(after, *scopes, second=None, clients=(HOSTED,), **before):
-    previous = parse(_export(clients, tuple(before.items())))
-    in_etcd = used(clients=clients, users=before.get("users", ()))
-    stack = planned(in_etcd, after, *(scopes or [served()]), previous=previous)
-    if not early_edits.needs_look(*stack.clusters) and second is None:
-        return stack
-    reports = {FIRST: running("db1", READY), SECOND: second or running("db2", READY)}
-    return having_seen(stack, servers={"etcd": dict.fromkeys(after.settings.deliveries, reports)})
-
-
-def rotation(before, after, *scopes, second=None, others=(), has_begun=False):
-    """Mocks issue no real CAs, so this puts some into the plan."""
-    second = second or running("db2", READY)
-    stack = review(
-        hosted(*others, **after), *scopes, second=second, clients=(HOSTED, *others), **before
-    )
-    (plan,) = stack.clusters
-    plan.pki.trust.pems.update({each: CAS[each].pem for each in plan.pki.trust.pems})
-    for each in plan.cluster.instances:
-        step = after if has_begun and each.seq == 1 else before
-        plan.previous.of(each.name).pki.update(
-            {
-                "server.crt": CAS[step.get("ca_signing", 2)].issue_member(each)[0],
-                "ca.crt": "".join(CAS[number].pem for number in step["ca_trusted"]),
-            }
-        )
-    return stack
-
-
-def refusals(stack):
-    return checked(stack, CheckStage.EDIT).refusals
-
-
-def refusal(stack):
-    return "\n".join(map(str, refusals(stack)))
-
-
-def proven(stack):
-    return early_edits.Evidence(stack, *stack.clusters).proven_scopes()
 
 
 def advice(stack):
@@ -327,40 +274,6 @@ def test_other_waivers_of_a_pause_stay():
     assert not invalidations.pause_suffices(plan, "/pg/main/")
     (plan,) = review(hosted(options={"tls-min-version": "TLS1.3"})).clusters
     assert invalidations.pause_suffices(plan, "/pg/main/")
-
-
-def locked_out(second, before=HOSTED, accepted="main", **edit):
-    after = used(clients=(replace(before, **edit),), accept_demotion=(accepted,))
-    stack = review(after, second=second, clients=(before,))
-    assert early_edits.needs_look(*stack.clusters)
-    assert "stay valid" not in "".join(deliveries.changes(*stack.clusters))
-    return "\n".join(map(str, lockouts.warnings(stack)))
-
-
-@pytest.mark.parametrize(
-    "edit", [{"password_generation": 2}, {"name": "pg2"}, {"cert_generation": 2, "revoked": (1,)}]
-)
-def test_the_preview_names_who_an_acceptance_locks_out(edit):
-    outdated = running(settings=replace(GOOD, differs=(PASSWORD, CERTIFICATE)))
-    for second in (DOWN, replace(outdated, error="it is read-only"), running("another")):
-        text = locked_out(second, **edit)
-        assert "ends the former credentials of pg, so these are locked out" in text
-        assert (FIRST in text, SECOND in text) == (False, True)
-    assert not locked_out(outdated, **edit)
-    assert not locked_out(DOWN, accepted="other", **edit)
-
-
-def test_a_login_that_no_delivery_changes_is_locked_out_by_a_new_password():
-    assert SECOND in locked_out(running(keeps_login=True), password_generation=2)
-    assert not locked_out(running(keeps_login=True), cert_generation=2, revoked=(1,))
-
-
-@pytest.mark.parametrize("restart", [True, False])
-def test_a_vip_manager_that_is_not_restarted_is_locked_out(restart):
-    key, servers = Permission("read", "key", "/pg/main/leader"), replace(SERVERS, restart=restart)
-    vip = replace(HOSTED, kind="vip-manager", permission=key, delivery=servers)
-    text = locked_out(running(), vip, password_generation=2)
-    assert (f"vip-manager on {SECOND}" in text) != restart
 
 
 def test_each_restart_of_vip_manager_waits_for_the_leader_and_checks_the_address():

@@ -9,19 +9,24 @@ from etcd_component.plan.delivery.verification import (
     Reason,
     Successor,
     obstacles,
+    scopes_of,
+    unverified,
+    with_recorded_servers,
     without_successor,
 )
 from etcd_component.shared.access.hold import Hold
 from etcd_component.shared.patroni.scope import ScopesReading, Server
-from etcd_component.shared.protocol.delivery import ENDPOINTS, PASSWORD, DeliveryReport
+from etcd_component.shared.protocol.delivery import ENDPOINTS, PASSWORD, USER, DeliveryReport
 from etcd_component.state.records.credential_rotation import CredentialRotation
 from tests.unit.plan.delivery.client_reports import (
+    APP,
     DOWN,
     FIRST,
     GOOD,
     HOSTED,
     SECOND,
     SERVERS,
+    VIP,
     running,
     served,
 )
@@ -149,3 +154,105 @@ def test_a_scope_that_no_successor_covers_keeps_the_former_client():
         stopped = ScopesReading((served("b", servers=(), paused=paused),))
         assert bool(without_successor(rotation, [HOSTED], stopped, ())) == paused
     assert without_successor(rotation, [], ScopesReading(error="timed out"), ())
+
+
+def found_on(second, *scopes, client=HOSTED, **doubt):
+    reports, reading = {FIRST: running("db1"), SECOND: second}, ScopesReading(scopes, **doubt)
+    return unverified(client, reports, reading, Successor.LOGIN)
+
+
+def test_only_a_client_of_patroni_needs_a_successor_for_all_its_keys():
+    rotation = CredentialRotation("old", "patroni", "/pg/main/", Hold())
+    unread = ScopesReading(error="timed out")
+    assert not without_successor(rotation, [HOSTED], unread, ())
+    assert not without_successor(replace(rotation, kind="generic"), [], unread, ())
+    (found,) = without_successor(rotation, [], ScopesReading((ALONE,)), ())
+    assert found.text.endswith(f"on db1 ({FIRST})")
+
+
+def test_a_client_without_hosts_has_no_verified_member():
+    client = with_recorded_servers(replace(HOSTED, delivery=None))
+    (found,) = unverified(client, {}, ScopesReading((ALONE,)), Successor.LOGIN)
+    assert (found.server, found.reason) == ("db1", Reason.UNLISTED)
+    assert found.text.endswith("that the `hosts` of pg lack")
+
+
+def test_vip_manager_follows_one_scope_and_a_generic_client_none():
+    reading = ScopesReading((served(), served("other")))
+    assert scopes_of(VIP.kind, VIP.permission.key, reading) == [served()]
+    assert not scopes_of(APP.kind, "/pg/", reading)
+
+
+def test_an_obstacle_names_the_scopes_that_may_depend_on_it():
+    def prefixes(*seen, client=WIDE, **doubt):
+        return found_on(*seen, client=client, **doubt)[0].prefixes
+
+    assert prefixes(running(settings=OLD), served(), served("other")) == ("/pg/main/",)
+    assert prefixes(running(settings=OLD, prefix="")) == ("/pg/main/",)
+    assert prefixes(running(), error="timed out") == ("/pg/", "/pg/main/")
+    assert prefixes(DOWN, served(), client=APP) == ()
+    of_group = replace(VIP, permission=Permission("read", "key", "/pg/main/0/leader"))
+    assert prefixes(DOWN, served(), client=of_group) == ("/pg/main/0/",)
+
+
+def test_a_crowd_of_keys_within_a_scope_hides_no_other_scope():
+    assert not reasons(running(), skipped=("/pg/main/crowd/",))
+
+
+def test_files_without_a_program_must_be_current():
+    assert reasons(DeliveryReport("pg", settings=OLD), ALONE) == [Reason.OUTDATED]
+    rejected = DeliveryReport("pg", settings=replace(GOOD, login_error="denied"))
+    assert reasons(rejected, client=APP) == [Reason.LOGIN_FAILS]
+    assert not reasons(rejected, ALONE)
+
+
+def test_a_stopped_patroni_needs_no_restart_and_no_proof_of_its_login():
+    untried = replace(GOOD, login_works=False)
+    assert not reasons(running(settings=untried, is_running=False, needs_restart=True), ALONE)
+
+
+UNTRIED, STALE = replace(GOOD, login_works=False), running(needs_restart=True, unit="a.service")
+
+
+@pytest.mark.parametrize(
+    ("client", "report", "words"),
+    [
+        (HOSTED, running(settings=UNTRIED), "no login was tried"),
+        (HOSTED, running(settings=UNTRIED, problem="no key"), "fails (no key)"),
+        (HOSTED, replace(running(settings=UNTRIED), error="full"), "fails (full)"),
+        (HOSTED, running(settings=replace(GOOD, login_error="no"), is_running=False), "fails (no)"),
+        (APP, STALE, f"a.service on {SECOND} has not restarted"),
+        (APP, STALE, "turn `restart` on for app, or run `systemctl restart a.service`"),
+        (APP, running(needs_restart=True, unit=""), f"app on {SECOND}"),
+        (replace(APP, delivery=None), STALE, "turn `restart` on"),
+    ],
+)
+def test_an_obstacle_names_its_program_and_its_cause(client, report, words):
+    assert words in str(*found_on(report, client=client))
+
+
+def test_only_an_api_server_takes_a_certificate_without_a_restart():
+    api_server = replace(APP, kind="kubernetes")
+    assert not reasons(STALE, client=api_server, of=Successor.CERTIFICATE)
+    assert reasons(STALE, client=api_server, of=Successor.TRUST) == [Reason.NEEDS_RESTART]
+    assert reasons(STALE, client=APP, of=Successor.CERTIFICATE) == [Reason.NEEDS_RESTART]
+
+
+@pytest.mark.parametrize(
+    ("client", "settings"),
+    [("pg", GOOD), ("pg2", replace(GOOD, user="")), ("pg2", replace(GOOD, differs=(USER,)))],
+)
+def test_another_report_accounts_for_a_member_only_with_its_own_login(client, settings):
+    theirs = replace(running("db9", settings), client=client)
+    assert reasons(running(), served(servers=ELSEWHERE), others=[theirs]) == [Reason.UNLISTED]
+
+
+@pytest.mark.parametrize("key", [{"state": "stopped"}, {"lease_age": 29}])
+def test_a_stopped_patroni_accounts_for_the_key_that_it_has_left(key):
+    assert not reasons(running(is_running=False), served(servers=(Server("db2", **key),)))
+
+
+def test_a_member_that_was_not_found_on_its_server_is_reported_there():
+    (found,) = found_on(running("other"), served())
+    assert found.server == SECOND
+    assert found.text.endswith("its Patroni was not found there")

@@ -1,6 +1,7 @@
 """The order of reloads and restarts: replicas, primaries, the leader key, and then vip-manager."""
 
 from dataclasses import replace
+from unittest import mock
 
 import pytest
 
@@ -22,20 +23,24 @@ VIP = replace(
 )
 
 
+@pytest.fixture(autouse=True)
+def no_pauses(monkeypatch):
+    monkeypatch.setattr(deployer, "POLL_SECONDS", 0)
+
+
 class Servers:
     """Each has the primary of one scope, the replica of the other, and a vip-manager."""
 
     def __init__(self, *readings, failing=""):
         self.readings, self.failing, self.events = [*readings], failing, []
 
-    def deliver(self, *clients):
+    def deliver(self, *clients, proves=Successor.LOGIN):
         bundles = (
             ClientBundle("etcd", c.name, c.kind, c.permission.key, (), "new", "ca", "cert", "key")
             for c in clients
         )
         payloads = [
-            deployer.Payload(*each, (), Successor.LOGIN)
-            for each in zip(clients, bundles, strict=True)
+            deployer.Payload(*each, (), proves) for each in zip(clients, bundles, strict=True)
         ]
         done = deployer.Deployer(self.visit, self.read, (), payloads)
         done.deliver(payloads)
@@ -43,6 +48,7 @@ class Servers:
 
     def read(self):
         self.events.append("read")
+        assert self.events.count("read") < 9, "it waits without an end"
         return self.readings.pop(0) if self.readings[1:] else self.readings[0]
 
     def visit(self, login, requests):
@@ -76,7 +82,6 @@ def test_a_failed_replica_spares_only_the_primary_of_its_scope():
 
 
 def test_vip_manager_waits_for_the_leader_key(monkeypatch):
-    monkeypatch.setattr(deployer, "POLL_SECONDS", 0)
     monkeypatch.setattr(deployer, "LEADER_SECONDS", NEVER)
     servers = Servers(ScopesReading(), LEADERLESS, LED)
     servers.deliver(VIP)
@@ -100,3 +105,70 @@ def test_a_program_that_follows_no_patroni_waits_for_nothing(edit):
     servers = Servers(LEADERLESS)
     servers.deliver(replace(VIP, **edit))
     assert servers.events == ["restart", "restart"]
+
+
+class Unchanging(Servers):
+    """Each gives the same report to every request. `events` has the modes of the visits."""
+
+    def __init__(self, *programs, reading=LED, **report):
+        super().__init__(reading)
+        self.report = DeliveryReport("", programs=programs, **report)
+
+    def visit(self, login, requests):
+        self.events.append(requests[0].mode)
+        return [replace(self.report, client=each.client) for each in requests]
+
+
+UNPROVEN = ClientProgram(is_running=True, name="db", prefix="/pg/a/")
+
+
+@pytest.mark.parametrize(
+    ("client", "program", "proves", "reloads"),
+    [
+        (WIDE, UNPROVEN, Successor.LOGIN, True),
+        (WIDE, UNPROVEN, Successor.CERTIFICATE, False),
+        (WIDE, replace(UNPROVEN, is_running=False), Successor.LOGIN, False),
+        (VIP, UNPROVEN, Successor.LOGIN, False),
+    ],
+)
+def test_only_a_running_patroni_is_reloaded_to_prove_a_login(client, program, proves, reloads):
+    servers = Unchanging(program)
+    done = servers.deliver(client, proves=proves)
+    assert (RELOAD in servers.events, done.has_acted) == (reloads, reloads)
+
+
+@pytest.mark.parametrize("report", [{"written": ("/a",)}, {"is_cut_short": True}])
+def test_a_write_counts_as_a_change_even_if_it_was_cut_short(report):
+    assert Unchanging(**report).deliver(WIDE).has_acted
+
+
+@pytest.mark.parametrize("replica", [{}, {"is_running": False, "has_loaded_login": True}])
+def test_a_primary_is_spared_unless_the_replica_itself_runs_with_the_login(replica):
+    due = replace(UNPROVEN, reload_is_due=True)
+    neighbour = replace(UNPROVEN, prefix="/pg/b/", has_loaded_login=True)
+    servers = Unchanging(replace(due, **replica), replace(due, name="x", role="leader"), neighbour)
+    assert servers.deliver(WIDE).spared
+
+
+def test_a_patroni_without_a_name_or_a_scope_is_not_taken_for_the_leader():
+    nameless = replace(UNPROVEN, name="")
+    for reading in (LEADERLESS, ScopesReading()):
+        assert not Unchanging(UNPROVEN, nameless, reading=reading).deliver(WIDE).spared
+
+
+def test_a_missing_leader_key_does_not_hide_the_error_of_a_server(monkeypatch):
+    monkeypatch.setattr(deployer, "LEADER_SECONDS", 0)
+    servers = Unchanging(replace(UNPROVEN, reload_is_due=True), reading=LEADERLESS, error="full")
+    assert servers.deliver(VIP).reports_of("vip")[PRIMARY].error == "full"
+
+
+def test_each_client_has_its_own_reports_and_one_without_hosts_has_none():
+    done = Unchanging().deliver(WIDE, replace(VIP, delivery=None))
+    assert ({*done.reports_of("main")}, done.reports_of("vip")) == ({PRIMARY, REPLICA}, {})
+
+
+def test_logins_through_a_proxy_are_limited(monkeypatch):
+    monkeypatch.setattr(deployer.route, "is_proxied", lambda _: True)
+    monkeypatch.setattr(deployer, "for_each", limited := mock.Mock(wraps=deployer.for_each))
+    Unchanging().deliver(WIDE)
+    limited.assert_called_once()

@@ -2,6 +2,7 @@
 
 import re
 from dataclasses import replace
+from unittest import mock
 
 import pytest
 
@@ -9,7 +10,9 @@ from etcd_component.model import Delivery
 from etcd_component.resources.delivery import closing_lines
 from etcd_component.resources.delivery.procedure import Procedure
 from etcd_component.resources.steps.held_access import PartlyReleasedError
-from etcd_component.shared.protocol.delivery import DeliveryReport
+from etcd_component.shared.patroni.scope import ScopesReading
+from etcd_component.shared.protocol.delivery import LOOK, DeliveryReport
+from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Kind, failure
 from tests.unit.helpers.clients.simulated_servers import (
     HOSTS,
@@ -292,3 +295,109 @@ def test_a_failure_of_two_servers_with_two_clients_is_said_once():
         f"{PRIMARY}: Permission denied (likewise on {REPLICA}).",
         "Then run `pulumi up` again.",
     ]
+
+
+def test_the_end_of_a_rotation_is_reported_only_for_its_successor():
+    done = World().update(PASSWORD, password="new")
+    plan = replace(done.goal.plan, clients=(replace(MAIN, name="other"),))
+    done.goal = replace(done.goal, plan=plan)
+    assert not [*closing_lines.achievements(done)]
+
+
+@pytest.mark.parametrize(("rotations", "certificate"), [((), "a2"), ((REVOCATION,), "a1")])
+def test_a_member_that_hosts_lacks_is_named_after_any_change(rotations, certificate):
+    client = replace(MAIN, delivery=Delivery(HOSTS.servers[:1]))
+    assert REPLICA in warned(World().update(*rotations, client=client, certificate=certificate))
+
+
+def test_a_reverted_revocation_without_a_successor_needs_no_warning():
+    assert not warned(World().update(replace(REVOCATION, successors=())))
+
+
+def test_the_notes_of_a_server_are_passed_on():
+    world = World()
+    world.visit = lambda *_: [DeliveryReport("main", notes=("no owner",))]
+    assert f"client main on {PRIMARY}: no owner" in closing_lines.notes(world.update())
+
+
+def test_a_lockout_is_named_although_another_rotation_of_the_client_stays_open():
+    world = World()
+    world.machines[REPLICA].is_down = True
+    wide = replace(RENAME, client="all", keys="/pg/", successors=("main",))
+    world.read = lambda: ScopesReading(skipped=("/pg/crowd/",))
+    done = world.update(REVOCATION, wide, certificate="a2", accepted=["main"])
+    assert done.finished == [REVOCATION]
+    assert "is locked out" in warned(done)
+
+
+def test_a_demotion_is_offered_only_for_a_client_of_patroni():
+    world = World()
+    world.machines[REPLICA].is_down = True
+    done = world.update(replace(PASSWORD, kind="vip-manager"), password="new")
+    assert "etcd_accept_demotion" not in warned(done)
+
+
+def test_no_server_is_blamed_if_etcd_has_not_said_which_password_it_has():
+    world = World()
+    world.failing = {"outdated"}
+    assert REPLICA not in warned(world.update(PASSWORD, password="new"))
+
+
+def test_hosts_that_are_all_unknown_are_named():
+    client = replace(MAIN, delivery=Delivery(is_complete=False))
+    assert "some `hosts` of main are unknown" in warned(World().update(client=client))
+
+
+def observed(*rotations, **edit):
+    """Run an update. Return its site, which has recorded all calls, and the servers' requests."""
+    site = mock.Mock(wraps=World().site)
+    Procedure(World().update(*rotations, **edit).goal, site).run()
+    return site, [each for call in site.visit.call_args_list for each in call.args[1]]
+
+
+def test_an_update_without_a_change_asks_etcd_nothing():
+    site, requests = observed()
+    assert {name for name, *_ in site.mock_calls} == {"visit"}
+    assert not any(each.tries_login for each in requests)
+
+
+def test_a_new_password_is_announced_and_tried_only_when_it_is_delivered():
+    site, requests = observed(PASSWORD, password="new")
+    site.announce.assert_any_call("Delivering the files of main")
+    assert all(each.tries_login == (each.mode != LOOK) for each in requests)
+    assert not any(each.former_names for each in requests)
+
+
+def test_a_reverted_password_needs_no_interim_user():
+    world = World()
+    world.update(RESUMED, password="old")
+    assert world.changes == ["release"]
+
+
+def test_a_password_that_was_changed_by_hand_is_replaced_although_a_server_is_down():
+    world = World()
+    world.users["main"], world.machines[REPLICA].is_down = "by hand", True
+    world.update(PASSWORD, password="new")
+    assert world.machines[PRIMARY].loaded in world.users.items()
+
+
+def test_a_server_keeps_its_interim_user_while_another_is_down():
+    world = killed(STEPS.index("password"), PASSWORD, password="new")
+    world.machines[REPLICA].is_down, before = True, world.logins
+    world.update(RESUMED, password="new")
+    assert world.logins == before
+
+
+@each_edit
+def test_etcd_is_asked_to_end_nothing_while_a_server_is_behind(rotation, edit):
+    world = World()
+    world.machines[REPLICA].is_full = True
+    world.update(rotation, **edit)
+    assert not {"password", "release"} & {*world.changes}
+
+
+def test_the_servers_keep_the_interim_user_if_etcd_has_not_set_the_password():
+    world = World()
+    world.set_passwords = mock.Mock(side_effect=InspectionError("etcd-1: no answer"))
+    world.update(PASSWORD, password="new")
+    assert world.changes == ["interim", *SWITCH]
