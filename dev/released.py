@@ -12,6 +12,7 @@ COMMITS: Final = {
     "0.5": "859cf32f",
     "0.6": "0e53bf64",
     "0.7": "0407c2db",
+    "0.8": "1804f221",
 }
 """The commit of each release."""
 

@@ -20,7 +20,7 @@ __all__ = ["pair", "person"]
 pytestmark = pytest.mark.feature("release-0.7")
 
 
-@pytest.mark.core
+@pytest.mark.slow
 def test_cluster_and_patroni_are_continued(pair, person, project, connect, tmp_path):
     nodes, clients = pair.lab, {"pg-main": client_with_hosts(pair, AUTOBASE)}
     variables = SETTINGS | {"etcd_clients": clients, "etcd_defrag": True, "etcd_safeguard": True}

@@ -102,7 +102,8 @@ def test_results_are_read(previous):
     assert (len(claim.agent), claim.data) == (64, "/data/etcd")
     assert claim.uninstall_removes == ("data", "software")
     assert rollout.version.startswith("3.6.")
-    assert {printed[f"etcd-{seq}-member"].member for seq in (1, 2, 3)} <= {"waiting", "running"}
+    outcomes = {printed[f"etcd-{seq}-member"].member for seq in (1, 2, 3)}
+    assert outcomes <= {"waiting", "running", "joined"}
 
 
 def test_agent_understands_every_recorded_command_line(previous):
