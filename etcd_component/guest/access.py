@@ -45,6 +45,7 @@ def of_section(etcd: Mapping[str, Any]) -> ConnectionSettings:
     """Return what Patroni makes of its section `etcd3`. Raises ValueError for an invalid URL.
 
     An empty key with which Patroni cannot start is skipped, so that an edit can delete it.
+    So is a user or password that Patroni cannot send to etcd.
     """
     user, password = etcd.get("username"), etcd.get("password")
     hosts, port = etcd.get("hosts") or [], etcd.get("port") or _PORT
@@ -53,7 +54,10 @@ def of_section(etcd: Mapping[str, Any]) -> ConnectionSettings:
     hosts = [host.strip() for host in hosts if isinstance(host, str) and host.strip()]
     if url := etcd.get("proxy", etcd.get("url")):
         parts = urlsplit(str(url))
-        hosts, port, user, password = [str(url)], _PORT, parts.username, parts.password
+        hosts, port = [str(url)], _PORT
+        # Patroni starts with the URL's login, and then replaces it by that of the section.
+        if (parts.username, parts.password) != (user, password):
+            user = password = None
     elif not hosts and (host := str(etcd.get("host") or "")):
         hosts = [re.sub(r":\d+$", "", host) if etcd.get("port") else host]
     if any(map(etcd.get, DISCOVERY)) and "proxy" not in etcd:
@@ -62,8 +66,8 @@ def of_section(etcd: Mapping[str, Any]) -> ConnectionSettings:
     return ConnectionSettings(
         tuple(_url(host, etcd.get("protocol") or "http", port) for host in hosts),
         TlsPaths(*(str(path or "") for path in paths)),
-        str(user or ""),
-        str(password or ""),
+        user if isinstance(user, str) else "",
+        password if isinstance(password, str) else "",
     )
 
 

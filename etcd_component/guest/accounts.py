@@ -61,8 +61,10 @@ def read(path: Path | str) -> str:
     """Return the text of a regular file, with its line endings. Raises OSError."""
     with os.fdopen(os.open(path, os.O_RDONLY | os.O_NONBLOCK), "rb") as stream:
         status = os.fstat(stream.fileno())
-        if not stat.S_ISREG(status.st_mode) or status.st_size > _LARGEST:
-            raise OSError(errno.EINVAL, "Not a regular file of a usual size", str(path))
+        if not stat.S_ISREG(status.st_mode):
+            raise OSError(errno.EINVAL, "Not a regular file", str(path))
+        if status.st_size > _LARGEST:
+            raise OSError(errno.EFBIG, f"Larger than the limit of {_LARGEST >> 20} MiB", str(path))
         return stream.read().decode(errors="surrogateescape")
 
 

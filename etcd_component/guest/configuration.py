@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import errno
 import functools
 import os
 import re
@@ -48,7 +49,7 @@ class ProgramConfiguration(NamedTuple):
     def dcs(self) -> str:
         """The kind of its DCS; empty if it has none yet, or no endpoint of etcd."""
         if self.is_patroni:
-            kind = next((name for name in DCS_SECTIONS if name in self.values), ETCD3)
+            kind = _dcs_section(self.values)
         else:
             kind = str(self.values.get(vip_settings.TYPE) or ETCD3)
             kind = ETCD3 if kind == "etcd" else kind
@@ -122,7 +123,12 @@ def prefix(values: Mapping[str, Any]) -> str:
     citus = section(values, "citus")
     has_group = isinstance(citus.get("group"), int) and isinstance(citus.get("database"), str)
     group = citus["group"] if has_group else ""
-    return re.sub("/+", "/", f"/{values.get('namespace', 'service')}/{values['scope']}/{group}/")
+    namespace = {**section(values, _dcs_section(values)), **values}.get("namespace", "service")
+    return re.sub("/+", "/", f"/{namespace}/{values['scope']}/{group}/")
+
+
+def _dcs_section(values: Mapping[str, Any]) -> str:
+    return next((name for name in DCS_SECTIONS if name in values), ETCD3)
 
 
 def read(installation: Installation) -> ProgramConfiguration:
@@ -132,10 +138,12 @@ def read(installation: Installation) -> ProgramConfiguration:
             texts = {path: accounts.read(path) for path in _files(installation.config)}
     except OSError as error:
         other = ", or set the client's `owner` to Patroni's user" * installation.is_user_assumed
-        fix = f"its owner or mode{other}" if isinstance(error, PermissionError) else "that"
+        fix = "shorten it" if error.errno == errno.EFBIG else "correct that"
+        if isinstance(error, PermissionError):
+            fix = f"correct its owner or mode{other}"
         raise Refusal(
             f"{installation.account.name} cannot read {error.filename} ({error.strerror})."
-            f" Fix: correct {fix}"
+            f" Fix: {fix}"
         ) from None
     return evaluated(installation, texts)
 
@@ -181,7 +189,9 @@ def etcd_section(kind: str, values: Mapping[str, Any]) -> dict[str, Any]:
     """Return the settings for etcd under Patroni's names."""
     if kind == PATRONI:
         return section(values, ETCD3)
-    return {name: values[key] for key, name in vip_settings.IN_PATRONI.items() if key in values}
+    etcd = {name: values[key] for key, name in vip_settings.IN_PATRONI.items() if key in values}
+    # Unlike Patroni, vip-manager converts a number to a string.
+    return etcd | {key: str(etcd[key]) for key in ("username", "password") if etcd.get(key)}
 
 
 def _combined(layers: Iterable[Mapping[str, Any]]) -> dict[str, Any]:

@@ -19,6 +19,7 @@ from etcd_component.guest import (
     file_set,
     memory,
     mounts,
+    patroni_defects,
     safe_files,
     texts,
     vip_packages,
@@ -51,7 +52,7 @@ def of_program(
     result = changes.result or found
     program = replace(
         _identified(installation, found),
-        problem=obstacle(request, changes, result),
+        problem=patroni_defects.first(result, request.keys) or obstacle(request, changes, result),
         overrides=_overrides(request, changes, result),
         keeps_login=_keeps_login(request, changes, result),
         # A vip-manager that has only its package's unit needs no former login.

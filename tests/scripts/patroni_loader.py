@@ -5,6 +5,7 @@ import json
 import logging
 import os
 import sys
+from functools import partial
 from unittest.mock import MagicMock, patch
 
 # The driver is compiled for the Python of the lab's nodes, and reads no configuration.
@@ -13,7 +14,6 @@ sys.modules["patroni.psycopg"] = MagicMock()
 from patroni import dcs
 from patroni.config import Config
 from patroni.dcs import etcd, etcd3
-from patroni.postgresql.mpp import get_mpp
 from patroni.utils import uri
 from patroni.version import __version__
 
@@ -36,24 +36,31 @@ class Client(etcd.EtcdClient):
 def reading(path):
     config = Config(path)
     assert config["name"]
+    assert config["postgresql"]["scope"]
     # `get_dcs` would skip each DCS whose library is not installed here.
     names = (module.rpartition(".")[2] for module in dcs.dcs_modules())
     kind = next(name for name in names if name in config)
     store = object.__new__(etcd3.Etcd3)
-    dcs.AbstractDCS.__init__(store, config, get_mpp(config))
+    initialize = partial(dcs.AbstractDCS.__init__, store)
+    with patch.object(dcs, "iter_dcs_classes", return_value=[(kind, initialize)]):
+        dcs.get_dcs(config)
+    assert store.member_path
     found = {"dcs": kind, "name": config["name"], "keys": store.client_path("")}
     if kind != "etcd3":
         return found
     client = store.get_etcd_client({**config[kind], "retry_timeout": 1}, Client)
     assert client.urls
     assert all(url == "from DNS" or url.startswith("http") for url in client.urls)
-    client.reload_config(client._config)
+    # A login must work at the start and after a reload, and etcd's gateway takes only strings.
+    login = [client._config.get("username"), client._config.get("password")]
+    client.reload_config(config[kind])
+    is_kept = login == [client.username, client.password]
     tls = client.http.connection_pool_kw
     return found | {
         "urls": [url for url in client.urls if url != "from DNS"],
         "paths": [tls.get(key) or "" for key in ("ca_certs", "cert_file", "key_file")],
         "release": __version__,
-        "login": [client.username or "", client.password or ""],
+        "login": [each if is_kept and isinstance(each, str) else "" for each in login],
         "uses_proxies": bool(client._use_proxies),
     }
 

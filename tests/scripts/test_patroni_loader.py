@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from dev.lab.postgres import locked_patroni
-from etcd_component.guest import accounts, configuration, texts
+from etcd_component.guest import accounts, configuration, patroni_defects, texts
 from etcd_component.guest.installations import Installation
 from etcd_component.guest.systemd import Unit
 from etcd_component.shared.patroni.compatibility import reads_any_login_variable
@@ -42,9 +42,10 @@ ETCD3 = {
     "proxy": ["", "https://p.test:8"],
     "srv": ["", "s.test"],
     "use_proxies": ["on", "false", "'false'", ""],
-    "username": ["name", ""],
+    "namespace": ["/inner/"],
+    "username": ["name", "7", ""],
     "Password": ["capital"],
-    "password": ["'a # b'", "größe", ""],
+    "password": ["'a # b'", "größe", "1234", "yes", ""],
     "cacert": ["/ca", ""],
     "ca_cert": ["/other-ca"],
     "key": ["/key"],
@@ -60,6 +61,7 @@ VARIABLES = {
     "ETCD_VERSION": ["3"],
     "ETCD3_HOSTS": ["v.test:1,w.test", "'v.test:1','w.test:2'", "- v.test\n- w.test", "[broken"],
     "ETCD3_HOST": ["v.test:9"],
+    "ETCD3_NAMESPACE": ["/of-etcd"],
     "ETCD3_PORT": ["10", "x"],
     "ETCD3_USERNAME": ["", "variable"],
     "ETCD3_PASSWORD": ["", "variable"],
@@ -106,9 +108,13 @@ def patronis(cases):
     return [*map(json.loads, output.splitlines())]
 
 
-def ours(path, environment, release):
+def read(path, environment):
     unit = Unit("patroni.service", 0, "", [], environment, "/")
-    found = configuration.read(Installation("patroni", accounts.own(), unit, config=path))
+    return configuration.read(Installation("patroni", accounts.own(), unit, config=path))
+
+
+def ours(path, environment, release):
+    found = read(path, environment)
     reading = {key: getattr(found, key) for key in ("dcs", "name", "keys", "uses_proxies")}
     login = found.access.login if reads_any_login_variable(release) else found.older_login
     return reading | {
@@ -133,6 +139,24 @@ def test_files_directories_and_variables_are_read_alike(chance, tmp_path):
         if "error" not in reading:
             found = ours(*case, reading.pop("release", ""))
             assert {key: found[key] for key in reading} == reading, case
+        else:
+            found = read(*case)
+            is_reported = found.conflict or patroni_defects.first(found, "/pg/")
+            assert is_reported or found.dcs != "etcd3", (reading, found.values)
+
+
+def test_names_are_reported_exactly_if_patroni_cannot_start_with_them(tmp_path):
+    cases = []
+    for key in ("scope", "namespace", "name"):
+        for value in ("text", "15", "1.5", "on", "2020-01-01", "[a]", "'15'", ""):
+            for indent in ("", "  "):
+                others = "".join(f"{each}: a\n" for each in {"scope", "name"} - {key})
+                text = f"{others}postgresql: {{}}\netcd3:\n  host: h.test\n{indent}{key}: {value}\n"
+                (file := tmp_path / f"{len(cases)}.yml").write_text(text)
+                cases.append((file, {}))
+    for case, reading in zip(cases, patronis(cases), strict=True):
+        found = read(*case)
+        assert bool(patroni_defects.first(found, "/pg/")) == ("error" in reading), found.texts
 
 
 def test_patroni_finds_the_delivered_settings_in_an_edited_file(chance, tmp_path):

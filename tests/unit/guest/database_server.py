@@ -47,6 +47,8 @@ class _Gateway(BaseHTTPRequestHandler):
             answer["kvs"] = [{"value": base64.b64encode(value.encode()).decode()}]
         if self.path.endswith("txn") and not etcd.grants:
             answer = {"error": "etcdserver: permission denied"}
+        if etcd.needs_login and not ("password" in body or self.headers["Authorization"]):
+            answer = {"error": "etcdserver: user name is empty"}
         self._send(answer)
 
     def _send(self, answer):
@@ -54,6 +56,8 @@ class _Gateway(BaseHTTPRequestHandler):
 
 
 class Etcd(ThreadingHTTPServer):
+    needs_login = False
+
     def __init__(self, folder, authority=None):
         super().__init__(("127.0.0.1", 0), _Gateway)
         self.authority, self.endpoint = authority or Authority(), f"127.0.0.1:{self.server_port}"

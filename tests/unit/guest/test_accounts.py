@@ -16,8 +16,8 @@ def test_a_pipe_or_a_huge_file_is_not_read(tmp_path):
     os.mkfifo(tmp_path / "pipe")
     with (tmp_path / "huge").open("wb") as file:
         file.truncate(accounts._LARGEST + 1)
-    for name in ("pipe", "huge"):
-        with pytest.raises(OSError, match="Not a regular file of a usual size"):
+    for name, cause in (("pipe", "Not a regular file"), ("huge", "limit of 4 MiB")):
+        with pytest.raises(OSError, match=cause):
             accounts.read(tmp_path / name)
 
 
