@@ -145,6 +145,11 @@ def edit_before_a_reboot() -> str:
     return _inline("operations/reboot.md#before-a-reboot", "etcd_defrag: [a-z]+")
 
 
+def login_check_before_a_reboot() -> list[str]:
+    """The blocks that try Patroni's logins, and reload it."""
+    return _blocks("operations/reboot.md#check-patronis-login")
+
+
 def reboot() -> list[str]:
     """The blocks that check, reboot and wait."""
     check, restart, _, wait = _blocks("operations/reboot.md#reboot-one-node-at-a-time")

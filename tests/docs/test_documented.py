@@ -160,7 +160,13 @@ def test_the_limits_of_the_journal():
 def test_the_reboot():
     check, restart, wait = documented.reboot()
     assert (check, restart) == ("etcd-cluster status\n", "touch /run/old-boot\nsystemctl reboot\n")
-    assert wait.startswith("until etcd-cluster status")
+    loop, last = wait.splitlines()
+    assert re.findall("etcd-cluster [a-z -]+", loop) == ["etcd-cluster status --no-ssh "]
+    assert last == "etcd-cluster status"
+    assert documented.login_check_before_a_reboot() == [
+        "etcd-cluster status --fail-on-clients\n",
+        "systemctl reload patroni\n",
+    ]
     assert documented.edit_before_a_reboot() == "etcd_defrag: false"
 
 

@@ -50,7 +50,7 @@ def test_the_status_compares_each_server_with_the_stack(pair, project, tmp_path)
         assert [each["healthy"] for each in assert_findings(stack, "server-files")] == [False, True]
         assert assert_findings(stack, flags=["--no-ssh"]) == []
         update()
-        assert_findings(stack)
+        assert_findings(stack, "server-changed", flags=["--fail-on-clients"])
 
         shell(lab, second, "systemctl stop ssh")
         update(password_generation=2)

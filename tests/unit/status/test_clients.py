@@ -90,7 +90,10 @@ def found(report):
         (server(problem="name its file in `config`"), "-server-note"),
         (server(login=REFUSED), "server-login"),
         (server(has_loaded_login=False, reload_is_due=True), "server-reload"),
-        (server(has_loaded_login=False), ""),
+        (server(has_loaded_login=False), "-server-changed"),
+        (server(has_loaded_login=False, is_running=False), "server-unlisted"),
+        (server(has_loaded_login=False, login=REFUSED), "server-login"),
+        (server(has_loaded_login=False, outdated=(FILE,)), "server-files"),
     ],
 )
 def test_a_server_gets_findings_that_count_only_with_their_flag(seen, answer, keys):

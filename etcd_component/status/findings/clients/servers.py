@@ -44,6 +44,12 @@ NEEDS_RESTART = FindingType(
 NEEDS_RELOAD = FindingType(
     "server-reload", Section.CLIENTS, "Patroni has not reloaded since it got a new login."
 )
+CHANGED = FindingType(
+    "server-changed",
+    Section.CLIENTS,
+    "A note: Patroni's files have changed since it was seen to load them. A reload by hand is not"
+    " seen, so the note stays until Patroni restarts or an update reloads it.",
+)
 EXPIRING = FindingType(
     "server-expiring",
     Section.CLIENTS,
@@ -89,6 +95,8 @@ def server_findings(
         yield from () if is_explained else _other_settings(row, view)
         yield from _failed_login(row, view) if view.has_quorum else ()
         yield from _expiry(row, view)
+        if not (drift or own):  # A reload would load the wrong settings.
+            yield from _changed_files(row, obstacles)
         for note in row.report.notes:
             yield Finding(REMARK, f"{row.address}: {note}", member=row.client, note=True)
 
@@ -139,6 +147,16 @@ def _other_settings(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
                 yield Finding(UNUSED, problem, view.then_update(), row.client)
             else:
                 yield Finding(REMARK, problem, member=row.client, note=True)
+
+
+def _changed_files(row: ServerRow, obstacles: Sequence[ServerObstacle]) -> Iterator[Finding]:
+    if any(each.server == row.address and each.reason is Reason.NOT_RELOADED for each in obstacles):
+        problem = (
+            f"the files of Patroni on {row.address} have changed since it was seen to load them, so"
+            " it may hold another login. Their login works: unless you have reloaded Patroni"
+            " since, do so before you restart or reboot a member by hand"
+        )
+        yield Finding(CHANGED, problem, member=row.client, note=True)
 
 
 def _failed_login(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
