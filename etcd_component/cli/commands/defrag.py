@@ -10,9 +10,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from etcd_component.advice.remedy import UP, Remedy
+from etcd_component.advice.codes import Coded
+from etcd_component.advice.remedy import DEFRAG, UP, Remedy
 from etcd_component.advice.text import Text, join
 from etcd_component.cli import terminal
+from etcd_component.cli.commands import defrag_logins
 from etcd_component.cli.project import require_cluster
 from etcd_component.cli.stack import Stack
 from etcd_component.etcd_api.versions import defragments_unsafely
@@ -23,6 +25,8 @@ from etcd_component.render.defrag import needs_restarts
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
+from etcd_component.shared.patroni.scope import ScopesReading
+from etcd_component.shared.patroni.search import KUBERNETES
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.shared.protocol.space import decode_member
 from etcd_component.shared.space import defrag as decide
@@ -36,10 +40,7 @@ _WATCHERS = (
     "--compact drops all history. Current values stay. A watcher that has not caught up, or that"
     " resumes at an older revision, is cancelled and must read its keys again; Patroni does so."
 )
-_UNCHECKED = (
-    "The members restart for this, and it was not checked that Patroni can log in again."
-    " `etcd-cluster status` tries the logins of its `hosts`."
-)
+_DEMOTES = "Patroni must log in again if a voter restarts, and demotes a primary that cannot"
 
 
 def run(stack: str, cluster: str | None, *, compact: bool, **flags: Any) -> None:
@@ -77,6 +78,8 @@ class _Sweep:
         self._stack, self._cluster = stack, cluster
         self._asked = [member for member in cluster.members if member.files]
         self._has_seen_alarm = False
+        self._logins: defrag_logins.TriedLogins | None = None
+        self._shown_risks: list[str] = []
         self.errors: list[str] = []
 
     def do(self, *, compact: bool) -> None:
@@ -94,9 +97,6 @@ class _Sweep:
             )
         first = survey = self._survey()
         options = ["--by-restart"] if needs_restarts(self._cluster.client_kinds) else []
-        restarts = options or any(defragments_unsafely(each.version) for each in self._asked)
-        if restarts and self._cluster.patroni_clients and first.members[1:]:
-            terminal.show(_UNCHECKED)
         if compact:
             terminal.show(_WATCHERS)
             options += ["--compact-to", str(max(each.revision for each in first.members))]
@@ -171,6 +171,8 @@ class _Sweep:
             terminal.show(
                 f"{member.name} is the only voter: all requests wait until it is defragmented"
             )
+        elif member.is_voter and self._cluster.patroni_clients:
+            self._check_logins(declared)
         try:
             answer = self._call(declared, "defrag", *options)
         except CallError as error:
@@ -185,6 +187,51 @@ class _Sweep:
             raise
         self._show(answer)
         return self._read_survey(answer.document, declared)
+
+    def _check_logins(self, member: DesiredMember) -> None:
+        """Raises ReportedError if a restart would lock Patroni out of an etcd that takes writes.
+
+        The servers are asked only once, so that a silent one hardly delays the cure of NOSPACE.
+        """
+        reading, takes_writes = defrag_logins.read_etcd(self._stack, self._cluster)
+        if not self._may_restart(member, reading):
+            return
+        logins = self._logins or defrag_logins.try_logins(self._stack, self._cluster, reading)
+        if not reading.error:
+            self._logins = logins
+        if logins.rejected and not takes_writes:
+            self._try_to_disarm(member)  # That may bring writes back without a restart.
+            _, takes_writes = defrag_logins.read_etcd(self._stack, self._cluster)
+        if logins.rejected and takes_writes:
+            fix = Remedy(
+                "run {up}, which delivers the login and reloads Patroni, or says why it cannot."
+                " Then run {defrag}",
+                up=UP,
+                defrag=DEFRAG,
+            )
+            raise ReportedError(
+                Coded(
+                    "defrag-with-rejected-login",
+                    "{name} is not defragmented, because it may restart for that, and {rejected}."
+                    " {danger}. Fix: {fix}",
+                    name=member.name,
+                    rejected="; ".join(logins.rejected),
+                    danger=_DEMOTES,
+                    fix=fix,
+                )
+            )
+        if (risks := logins.rejected + logins.unknown) and risks != self._shown_risks:
+            self._shown_risks = risks
+            terminal.show(f"warning: {'; '.join(risks)}. {_DEMOTES}; see `etcd-cluster status`")
+
+    def _may_restart(self, member: DesiredMember, reading: ScopesReading) -> bool:
+        """Predict the node's choice. Until its rollout, a member may run an older release."""
+        return (
+            defragments_unsafely(member.version)
+            or not (member.files and member.files.rolled_out)
+            or needs_restarts(self._cluster.client_kinds)
+            or KUBERNETES in reading.skipped
+        )
 
     def _refuse_if_handed_back(self, member: DesiredMember) -> None:
         """Raises ReportedError if this member, which serves, is on a node without the agent."""

@@ -178,13 +178,3 @@ def test_command_and_timer_restart_the_members_of_kubernetes(fake, state):
     assert [call[2:] for call in fake.calls[:3]] == [("--by-restart",)] * 3
     assert "by_restart" in str(theirs)
     assert "by_restart" not in str(state)
-
-
-@pytest.mark.parametrize(("version", "restarts"), [("3.6.4", True), ("3.6.5", False)])
-def test_restarts_name_the_unchecked_logins(fake, state, monkeypatch, capsys, version, restarts):
-    (formed,) = desired.read(state["deployment"], "test")
-    members = [replace(each, version=version) for each in formed.members]
-    used = replace(formed, members=members, patroni_clients={"pg": "/pg/"})
-    monkeypatch.setattr(desired, "read", lambda *_: (used,))
-    assert run("defrag", "test", state=state)[0] == 0
-    assert ("not checked that Patroni" in capsys.readouterr().out) is restarts

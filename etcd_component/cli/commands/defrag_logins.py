@@ -1,0 +1,83 @@
+"""The check of Patroni's logins before `defrag` restarts a voter, which ends their tokens."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field, replace
+
+from etcd_component.cli.stack import Stack
+from etcd_component.model.words import join_words
+from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
+from etcd_component.status.collect import scopes, servers
+from etcd_component.status.collect.desired import DesiredCluster
+from etcd_component.status.collect.servers import HostedClient
+
+_Members = dict[str, tuple[Scope, Server]]
+"""The members of Patroni by their keys."""
+
+
+@dataclass(frozen=True)
+class TriedLogins:
+    """The result for all members of Patroni that have a key, in clauses for a message."""
+
+    rejected: list[str] = field(default_factory=list)
+    unknown: list[str] = field(default_factory=list)
+
+
+def read_etcd(stack: Stack, cluster: DesiredCluster) -> tuple[ScopesReading, bool]:
+    """Return Patroni's scopes, and whether etcd is seen to take writes."""
+    logins = {each.name: stack.login(each.login) for each in cluster.members if each.login}
+    with scopes.ScopeReader(cluster, logins) as reader:
+        reading = reader.read(scopes.hints(cluster), leases=False)
+        return reading, not (reading.error or reading.is_stale) and reader.alarms() == set()
+
+
+def try_logins(stack: Stack, cluster: DesiredCluster, reading: ScopesReading) -> TriedLogins:
+    """Have the servers in `hosts` try the logins in Patroni's files. Changes nothing."""
+    if reading.error:
+        return TriedLogins(unknown=[f"Patroni's keys cannot be read ({reading.error})"])
+    members = {
+        f"{scope.prefix}members/{each.name}": (scope, each)
+        for scope in reading.scopes
+        for each in scope.servers
+    }
+    reports = servers.look(_requests(stack, cluster, members), tries_login=False)
+    logins = [
+        login
+        for of_client in reports.values()
+        for report in of_client.values()
+        for login in report.stored_logins
+    ]
+    result, untried = TriedLogins(), []
+    for key, (scope, member) in members.items():
+        role = "primary" if member.name == scope.leader else "replica"
+        name = f"the {role} {member.name} of {scope.name}"
+        own = [each for each in logins if each.member == key]
+        if rejected := next((each for each in own if each.is_rejected), None):
+            result.rejected.append(f"etcd rejects the login of {name} ({rejected.error})")
+        elif not own or any(each.error for each in own):
+            untried.append(name)
+        elif not all(each.is_loaded for each in own):
+            result.unknown.append(f"{name} was not seen to load its current files")
+    if untried:
+        result.unknown.append(
+            f"no server in `hosts` has confirmed the login of {join_words(untried)}"
+        )
+    return result
+
+
+def _requests(stack: Stack, cluster: DesiredCluster, members: _Members) -> Iterator[HostedClient]:
+    """Yield each client of Patroni once for each of its servers."""
+    node_users = {each.login.user for each in cluster.members if each.login}
+    for hosted in cluster.hosted:
+        client, request = hosted.client, hosted.request
+        keys = tuple(key for key in members if key.startswith(request.keys))
+        if not (keys and client.delivery and client.name in cluster.patroni_clients):
+            continue
+        for server in client.delivery.servers:
+            # `--ssh-user` and `--ssh-key` also apply to a server that shares the nodes' user.
+            login = stack.login(server.login) if server.login.user in node_users else server.login
+            delivery = replace(client.delivery, servers=(replace(server, login=login),))
+            local = tuple(key for key in keys if server.address in members[key][1].hosts)
+            yield HostedClient(
+                replace(client, delivery=delivery),
+                replace(request, members=keys, local_members=local),
+            )
