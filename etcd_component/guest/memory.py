@@ -137,8 +137,9 @@ def _lookup_times(found: ProgramConfiguration) -> set[float]:
             pending.add(Path(os.path.realpath(path.parent), path.readlink()))
         elif path.is_dir():
             # A rename sets only the change time. A new entry, which is harmless, sets both.
+            # Nobody swaps / or /etc, whose times an archive or an overlay may set likewise.
             status = path.stat()
-            if status.st_ctime != status.st_mtime:
+            if status.st_ctime != status.st_mtime and len(path.parents) > 1:
                 times.add(status.st_ctime)
         elif not path.exists() and path.parent.exists():
             times.add(path.parent.stat().st_ctime)
