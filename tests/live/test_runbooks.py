@@ -5,13 +5,12 @@ import re
 import pytest
 import yaml
 
-from dev.driver.run import Run
-from dev.lab import node
 from dev.nodes.inspection import FIRST, processes, shell
 from dev.waiting import eventually
 from etcd_component.shared.backups.backup_names import NAME
 from tests import documented
 from tests.live import checks
+from tests.live.runbooks import in_project, reboot_as_documented
 from tests.live.space import FILL, SMALL_DISK
 from tests.live.status import assert_status_is_healthy
 
@@ -27,19 +26,7 @@ LEFTOVERS = (
 )
 
 
-def in_project(stack, block, status=0):
-    own = {"PULUMI_STACK": stack.name, "PULUMI_SKIP_CONFIRMATIONS": "true"}
-    argv = ["bash", "-ec", re.sub(r"\bprod\b", stack.name, block)]
-    environment = stack.project.environment | stack.environment | own
-    with Run(argv, stack.project.program, environment, "") as run:
-        outcome = run.wait(300)
-    print(block, outcome.text[-3000:])
-    assert outcome.status == status
-    return outcome.text
-
-
 def reboot(nodes, stack):
-    check, restart, wait = documented.reboot()
     running = processes(nodes, 3)
     timer = "systemctl is-active etcd_defrag.timer"
     for edit, state in (
@@ -51,11 +38,7 @@ def reboot(nodes, stack):
         assert {shell(nodes, FIRST + each, timer, check=False) for each in range(3)} == {state}
     assert processes(nodes, 3) == running
     assert_status_is_healthy(stack)
-    assert "etcd: healthy" in in_project(stack, check)
-    before = node.init(nodes.naming, FIRST)
-    shell(nodes, FIRST, restart, check=False)
-    eventually("it boots", lambda: (node.init(nodes.naming, FIRST) or before).pid != before.pid)
-    assert "3 of 3 voters healthy" in in_project(stack, wait)
+    reboot_as_documented(nodes, stack, FIRST)
 
 
 def restore_an_older_backup(stack, etcdctl):
