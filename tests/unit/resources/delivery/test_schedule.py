@@ -195,6 +195,15 @@ def test_these_deliveries_end_before_the_deletions_begin(engine, deletes, root, 
     assert not engine.sdk.around_deletions.called
 
 
+def test_any_other_delivery_ends_with_the_deletions(engine):
+    engine.deletes_instances = True
+    engine.update()
+    (deleting,) = engine.sdk.around_deletions.call_args.args
+    with deleting():
+        pass
+    assert {*engine.world.visits} == {PRIMARY, REPLICA}
+
+
 def test_a_revocation_waits_for_the_outputs_in_hosts(engine):
     engine.clients = (INCOMPLETE,)
     engine.update(REVOCATION)
