@@ -232,6 +232,24 @@ def test_one_etcd_runs_at_any_time_if_the_former_unit_has_another_name(nodes):
 
 
 @pytest.mark.slow
+def test_etc_gets_its_former_owner_back_although_claim_and_hand_back_were_killed(nodes):
+    former = foreign.pigsty(nodes, 1, password=PASSWORD)
+    members = described(former)
+    look = "stat -c '%U:%G %a' /etc/etcd /etc/.etcd-node* 2>/dev/null || :"
+    before = former.shell(1, look)
+    members.send_program(1, program(killed_at("markers.note_adoption")))
+    members.claim(1, "--adopt", former.cluster_id, "--version", former.version, check=False)
+    assert former.shell(1, "stat -c %U /etc/etcd") == "root"
+    prepare(members, former, 1)
+    switch(members, former, 1)
+    members.run(1, "guard", "--remove")
+    killed(members, 1, "own_files.remove_claim", "uninstall", *DESTROY, when="return")
+    members.uninstall(1, *DESTROY)
+    assert (former.shell(1, look), traces(former, 1)) == (before, [])
+    assert running(former, 1) == theirs(former)
+
+
+@pytest.mark.slow
 def test_a_destroy_after_the_adoption_leaves_no_unit_that_could_bootstrap(nodes):
     former = foreign.autobase(nodes, 1, unit_directory=foreign.PACKAGED)
     members = described(former)
