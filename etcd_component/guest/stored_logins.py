@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from pathlib import Path
 
 from etcd_component.etcd_api import errors
 from etcd_component.guest import (
@@ -29,24 +30,43 @@ from etcd_component.shared.values.json_object import json_object
 
 def tried(request: DeliveryRequest) -> Iterator[StoredLogin]:
     """Yield the result for each of the request's `members` that runs here. Raises OSError."""
-    missing, changed = {*request.local_members}, []
+    missing, renamed, unreadable = {*request.local_members}, [], []
     for installation in installations.find(request) if request.members else ():
+        process = installation.process
         try:
             found = configuration.read(installation)
-        except Refusal:
-            missing.clear()  # It may be any of them. The report on the program has the reason.
+        except Refusal as refusal:
+            if process:
+                is_loaded = _is_older(installation.config, process.started)
+                unreadable.append(StoredLogin("", is_loaded, str(refusal)))
             continue
-        key = f"{found.keys}members/{found.name}"
+        key = _member_key(found)
         missing.discard(key)
-        if installation.process:
-            loaded = memory.recall(found, installation.process)
+        if process:
+            loaded = memory.recall(found, process)
             if key in request.members:
                 yield _try(request, key, found, loaded)
-            elif not loaded.has_login:
-                changed.append((found, loaded))
+            elif not loaded.has_login or identity.has_scope(request, found):
+                renamed.append((found, loaded))
     # A process keeps the key that it was started with, whatever its files say now.
-    for key, (found, loaded) in zip(sorted(missing), changed):
-        yield replace(_try(request, key, found, loaded), is_renamed=True)
+    unclaimed = iter(sorted(missing))
+    for login, key in zip(unreadable, unclaimed):
+        yield replace(login, member=key)
+    for (found, loaded), key in zip(renamed, unclaimed):
+        yield replace(_try(request, key, found, loaded), renamed_to=_member_key(found))
+
+
+def _member_key(found: ProgramConfiguration) -> str:
+    return f"{found.keys}members/{found.name}"
+
+
+def _is_older(config: Path | None, moment: float) -> bool:
+    """Tell whether a configuration file or directory is known to be unchanged since a moment."""
+    try:
+        paths = [config, *config.glob("*")] if config else []
+        return all(path.stat().st_ctime < moment for path in paths)
+    except OSError:
+        return False
 
 
 def _try(
@@ -59,8 +79,6 @@ def _try(
     # Older releases ignore these variables unless the endpoints come from one too.
     is_fixed = fixed == access.login and bool(variables.get("PATRONI_ETCD3_HOSTS"))
     result = StoredLogin(key, loaded.has_login or is_fixed)
-    if not result.is_loaded:
-        result = replace(result, may_lead_elsewhere=_may_lead_elsewhere(request, found.access))
     try:
         etcd_login.log_in(account, access, request.kind, key.rpartition("members/")[0])
     except errors.ApiError as error:
@@ -76,14 +94,6 @@ def _try(
             is_rejected = etcd_login.is_rejection(error)
         return replace(result, error=str(error), is_rejected=is_rejected)
     return result
-
-
-def _may_lead_elsewhere(request: DeliveryRequest, access: ConnectionSettings) -> bool:
-    """Silent endpoints may be those of former members, but also of another etcd that is down."""
-    if not access.urls or {*access.endpoints} & {*request.endpoints}:
-        return False
-    with identity.requested(request) as ours:
-        return not etcd_login.cluster_ids(accounts.own(), ours._replace(urls=access.urls))
 
 
 def _login(request: DeliveryRequest, key: str, found: ProgramConfiguration) -> tuple[str, str]:

@@ -135,8 +135,10 @@ class LoginsView:
     """What is known of Patroni's logins before an update that ends its tokens."""
 
     reading: ScopesReading = field(default_factory=ScopesReading)
-    is_recovery: bool = False
-    """Whether the update may also bring back a member, so that nothing holds it up."""
+    down: frozenset[str] = frozenset()
+    """The voters that do not serve."""
+    is_cure: bool = False
+    """Whether etcd is not seen to take writes, and the update may change that."""
     bundles: Mapping[str, ClientBundle] = field(default_factory=dict, repr=False)
     """The recorded files of each client with `hosts`."""
     deliverable: frozenset[str] = frozenset()
@@ -174,6 +176,8 @@ class Observations:
     """The key is the name of an instance or of the monitor."""
     to_adopt: Mapping[str, Mapping[str, Found]] = field(default_factory=dict)
     """The members that still run as before their adoption, by cluster and instance."""
+    stopped_in_adoption: Collection[str] = ()
+    """An interrupted adoption has left these instances without a running etcd."""
     not_restored: Collection[str] = ()
     """The nodes of these instances have answered that they have not done the pending restore."""
     other_etcd: Collection[str] = ()

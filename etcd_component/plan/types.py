@@ -12,7 +12,7 @@ from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, Instance, Node, Restore
 from etcd_component.model.adoption import Adoption
 from etcd_component.plan.access.types import AccessPlan, ClientNeed
-from etcd_component.plan.delivery.types import DeliveryPlan
+from etcd_component.plan.delivery.types import Deferral, DeliveryPlan
 from etcd_component.plan.observations import Observations
 from etcd_component.plan.patroni.types import Departure
 from etcd_component.plan.pki.types import PkiPlan, TrustChange
@@ -300,6 +300,8 @@ class ClusterPlan:
     departures: tuple[Departure, ...] = ()
     reads_clock: bool = False
     """A step needs the present time of the machine that runs Pulumi."""
+    deferral: Deferral | None = None
+    """An update sets this after it has tried Patroni's logins. A preview shows all steps."""
 
     @property
     def place(self) -> str:

@@ -42,6 +42,7 @@ CALLS: Final = {
     # Each password takes etcd a moment to check.
     "inspect": _report(90, found.KEY),
     "interim-users": _rotation("interim"),
+    "leave": Call(600),
     "outdated-logins": _rotation("outdated"),
     "place-leader": Call(90),
     # A slow disk takes 20 s, and slow package repositories 40 s.

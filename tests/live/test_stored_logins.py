@@ -1,10 +1,16 @@
 """A restart of the members costs no primary whose Patroni has loaded a wrong login."""
 
+import base64
+import json
+
 import pytest
 
+from dev.clients.gateway import fill
 from dev.clients.patroni_layouts import DEBIAN
-from dev.nodes.inspection import processes
-from etcd_component.advice.database_servers import show
+from dev.nodes.inspection import process, processes, shell
+from etcd_component.advice.database_servers import show, show_certificate
+from etcd_component.etcd_api.errors import ApiError
+from etcd_component.render import crl
 from tests.live.delivery_story import Story
 from tests.live.patroni_pair import client_with_hosts, pair, same_primary, start_as_installed
 from tests.live.runs import assert_refused, up, words
@@ -33,6 +39,37 @@ def said(outcome):
     return outcome
 
 
+def restart_first_member_only(stack):
+    stack.edit(etcd_snapshot_count=30000)
+    first = ("--target", "**etcd-1-config", "--target", "**etcd-1-rollout")
+    assert said(up(stack, *first)).status == 0
+
+
+def point_at_another_etcd(story, name):
+    """Have a Patroni load an outdated password from a file that no update may edit."""
+    pair = story.pair
+    pair.run_on(name, f"cp {DEBIAN.file} /root/right.yml; test -e /run/other || ({OTHER_ETCD})")
+    pair.run_on(name, rf"sed -Ei 's/[0-9.]+:2379/127.0.0.1:2379/g' {DEBIAN.file}")
+    pair.run_on(name, f"sed -i '/protocol:/s/https/http/' {DEBIAN.file}")
+    story.load_outdated_password(name)
+
+
+def stop_third_member(pair):
+    shell(pair.lab, 12, "systemctl stop etcd")
+    for _ in range(2):
+        pair.wait_for_contact()
+
+
+def set_host(stack, position, **variables):
+    """Declare an instance with these variables, or remove it if there are none."""
+    config, address = stack.config, stack.project.lab.address(position)
+    hosts = config["inventory"]["etcd"]["hosts"]
+    hosts[address] = {"etcd_seq": position + 1, **variables}
+    if not variables:
+        del hosts[address]
+    stack.write(config)
+
+
 def test_an_outdated_password_is_mended_or_the_restart_is_refused(story):
     stack, pair, login = story.stack, story.pair, story.login
     primary = pair.leader
@@ -40,7 +77,6 @@ def test_an_outdated_password_is_mended_or_the_restart_is_refused(story):
         story.load_outdated_password(primary)
         before = processes(pair.lab, 3)
         stack.edit(etcd_snapshot_count=20000)
-        assert_refused(said(up(stack, "--target", "**etcd-1-**")), "without --target")
         assert "Before any member changes" in words(said(stack.save_plan()))
         assert processes(pair.lab, 3) == before
         assert "first delivered the files of the last update" in words(said(stack.up()))
@@ -48,14 +84,9 @@ def test_an_outdated_password_is_mended_or_the_restart_is_refused(story):
         assert not any(each in before for each in processes(pair.lab, 3))
 
         # In a half-done rollout, the primary gets a file that leads to another etcd.
-        stack.edit(etcd_snapshot_count=30000)
-        first = ("--target", "**etcd-1-config", "--target", "**etcd-1-rollout")
-        assert said(up(stack, *first)).status == 0
+        restart_first_member_only(stack)
         restarted = processes(pair.lab, 3)
-        pair.run_on(primary, f"cp {DEBIAN.file} /root/right.yml && {OTHER_ETCD}")
-        pair.run_on(primary, rf"sed -Ei 's/[0-9.]+:2379/127.0.0.1:2379/g' {DEBIAN.file}")
-        pair.run_on(primary, f"sed -i '/protocol:/s/https/http/' {DEBIAN.file}")
-        story.load_outdated_password(primary)
+        point_at_another_etcd(story, primary)
         text = pair.run_on(primary, f"cat {DEBIAN.file}")
         assert "Success" in pair.run_on(primary, "patronictl -c /root/right.yml pause --wait")
         assert_refused(said(up(stack)), REFUSED)
@@ -83,3 +114,83 @@ def test_a_revoked_certificate_and_an_unreadable_key_are_mended(story):
         del config["inventory"]["etcd"]["hosts"][pair.lab.address(2)]
         stack.write(config)
         assert "first delivered the files of the last update" in words(said(stack.up()))
+
+
+def test_the_login_is_mended_beside_a_stopped_member_and_under_nospace(story, connect):
+    stack, pair, primary = story.stack, story.pair, story.pair.leader
+    with same_primary(pair):
+        stop_third_member(pair)
+        pair.run_on(primary, f"sed -i s/:2379/:2479/g {DEBIAN.file}")
+        story.load_outdated_password(primary)
+        assert "first delivered the files of the last update" in story.up(etcd_quota="16MiB")
+
+        story.load_outdated_password(primary)
+        with pytest.raises(ApiError, match="space exceeded"):
+            fill(connect(stack).access(), 40)
+        assert "first delivered the files of the last update" in story.up(etcd_quota="1GiB")
+        assert not connect(stack)("alarm", "list").strip()
+
+        client = {"kind": "patroni", "prefix": "/pg/main/"}
+        stack.edit(etcd_snapshot_count=20000, etcd_clients={"pg-main": client})
+        assert f"{primary}, the primary of main" in words(said(stack.preview()))
+
+
+def test_an_unsafe_login_holds_up_the_restarts_but_no_repair(story, connect):
+    stack, pair, primary = story.stack, story.pair, story.pair.leader
+    names, corrected = ("etcd-1", "etcd-2", "etcd-3"), f"cat /root/right.yml >{DEBIAN.file}"
+    with same_primary(pair):
+        stop_third_member(pair)
+        point_at_another_etcd(story, primary)
+        before = processes(pair.lab, 2)
+        stack.edit(etcd_snapshot_count=20000)
+        assert_refused(said(up(stack)), "raise etcd_repair on the host of etcd-3, undo all other")
+        story.undo()
+        set_host(stack, 2, etcd_repair=1)
+        set_host(stack, 3, etcd_learner=True)
+        said(stack.up())
+        assert processes(pair.lab, 2) == before
+
+        # No edit ends a half-done rollout without a restart, so the update itself stops halfway.
+        pair.run_on(primary, corrected)
+        restart_first_member_only(stack)
+        stop_third_member(pair)
+        point_at_another_etcd(story, primary)
+        before = processes(pair.lab, 2)
+        set_host(stack, 3)
+        assert "this update fails after" in words(said(stack.preview()))
+        assert_refused(said(up(stack)), "this update fails after")
+        assert processes(pair.lab, 2) == before
+        connect(stack).assert_one_healthy_cluster(*names)
+
+        pair.run_on(primary, corrected)
+        assert "Patroni on" in words(said(stack.up()))
+        assert process(pair.lab, 11) != before[1]
+        assert stack.patient.status().status == 0
+
+
+def revoke_on_members(story):
+    """Have etcd reject the certificate that the state and the servers have, as if it expired."""
+    export = story.stack.pulumi("stack", "export", "--show-secrets", keep=False)
+    resources = json.loads(export.text)["deployment"]["resources"]
+    (ca,) = (each["outputs"] for each in resources if each["type"].endswith(":SelfSignedCert"))
+    serial = int(story.read(show_certificate("serial")).partition("=")[2], 16)
+    revoked = crl.signed(ca["certPem"], json.loads(ca["privateKeyPem"]["plaintext"]), [serial])
+    script = 'base64 -d >"$(find /etc/etcd -name revoked.crl | head -n 1)"'
+    for number in (10, 11, 12):
+        shell(story.pair.lab, number, script, stdin=base64.b64encode(revoked).decode())
+
+
+def test_a_half_done_rollout_replaces_a_rejected_certificate_before_it_goes_on(story):
+    stack, pair = story.stack, story.pair
+    with same_primary(pair):
+        restart_first_member_only(stack)
+        for _ in range(2):
+            pair.wait_for_contact()
+        before = processes(pair.lab, 3)
+        revoke_on_members(story)
+        assert_refused(said(up(stack)), "raise its `cert_generation` and run `pulumi up` twice")
+        stack.edit(**story.changed(cert_generation=2))
+        assert_refused(said(up(stack)), "again, which first delivers the new certificate")
+        assert processes(pair.lab, 3) == before
+        assert "first delivered the files of the last update" in words(said(stack.up()))
+        assert process(pair.lab, 12) != before[2]

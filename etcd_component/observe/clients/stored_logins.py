@@ -1,6 +1,8 @@
 """A review's trial of the logins that Patroni has stored, before an update ends its tokens."""
 
+import time
 from collections import defaultdict
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
@@ -8,9 +10,9 @@ from etcd_component.etcd_api.errors import ApiError
 from etcd_component.model import Client, Login
 from etcd_component.model.errors import ReportedError
 from etcd_component.observe.clients import client_servers, scopes
-from etcd_component.plan.delivery import stored_logins, tokens
+from etcd_component.plan.delivery import login_verdicts, tokens
 from etcd_component.plan.observations import LoginsView
-from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.plan.types import ClusterPlan, Mode, StackPlan
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.delivery import request
 from etcd_component.shared.io.parallel import for_each
@@ -18,39 +20,59 @@ from etcd_component.shared.protocol.delivery import LOOK, DeliveryReport, Delive
 from etcd_component.status.collect import desired
 from etcd_component.status.collect.desired import DesiredMember
 from etcd_component.status.collect.scopes import ScopeReader
-from etcd_component.status.collect.visit import visit
+from etcd_component.status.collect.visit import Visit, visit
 
-_RECOVERY = "a recovery waits for no database server"
+_CURE_SECONDS, _CURE_VISIT_SECONDS = 45, 20
+"""A cure of etcd waits this long for the trial and again for the mend, and less for each visit."""
 
 
 def observed(stack: StackPlan) -> dict[str, LoginsView]:
-    """Look at the clusters whose update may end tokens."""
-    plans = tokens.concerned(stack)
+    """Look at the clusters whose update may end the token of a Patroni in `hosts`."""
+    plans = [
+        plan
+        for plan in stack.clusters
+        if plan.mode is not Mode.CREATE
+        and login_verdicts.prefixes(plan)
+        and stack.run.may_update(plan.cluster.name)
+        and (tokens.is_rescue(plan) or tokens.may_end(stack, plan))
+    ]
     views = for_each(lambda plan: _view(stack, plan), plans)
     return {plan.cluster.name: view for plan, view in zip(plans, views, strict=True)}
 
 
-def reports(plan: ClusterPlan, seen: LoginsView) -> dict[str, dict[str, DeliveryReport]]:
-    """Have the servers try the logins. Return their reports by client and address."""
-    clients: dict[tuple[str, Login], list[Client]] = defaultdict(list)
-    for client in tokens.patroni_clients(plan):
+def visitor(stack: StackPlan, plan: ClusterPlan, seen: LoginsView) -> Visit:
+    """Return the function that visits servers. In a cure or a repair, its time runs from now."""
+    end = time.monotonic() + _CURE_SECONDS
+
+    def in_time(login: Login, requests: Sequence[DeliveryRequest]) -> list[DeliveryReport]:
+        if (seconds := int(end - time.monotonic())) > 0:
+            return visit(login, requests, min(seconds, _CURE_VISIT_SECONDS))
+        late = "The update could not wait for this server"
+        return [DeliveryReport(each.client, late, has_answered=False) for each in requests]
+
+    return in_time if seen.is_cure or tokens.repairs(stack, plan, seen.down) else visit
+
+
+def reports(
+    plan: ClusterPlan, seen: LoginsView, clients: Iterable[Client], send: Visit
+) -> dict[str, dict[str, DeliveryReport]]:
+    """Have the servers of clients try the logins. Return the reports by client and address."""
+    requests: dict[tuple[str, Login], list[DeliveryRequest]] = defaultdict(list)
+    for client in clients:
         for server in client.delivery.servers if client.delivery else ():
-            clients[server.address, server.login].append(client)
+            requests[server.address, server.login] += [_request(plan, seen, client, server.address)]
+    asked = [server for server, own in requests.items() if any(each.members for each in own)]
+    answers = for_each(lambda server: send(server[1], requests[server]), asked)
     found: dict[str, dict[str, DeliveryReport]] = defaultdict(dict)
-
-    def ask(server: tuple[str, Login]) -> list[DeliveryReport]:
-        requests = [_request(plan, seen, each, server[0]) for each in clients[server]]
-        return visit(server[1], requests) if any(each.members for each in requests) else []
-
-    for (address, _), answers in zip(clients, for_each(ask, clients), strict=True):
-        for report in answers:
+    for (address, _), answer in zip(asked, answers, strict=True):
+        for report in answer:
             found[report.client][address] = report
     return {**found}
 
 
 def _request(plan: ClusterPlan, seen: LoginsView, client: Client, address: str) -> DeliveryRequest:
     assert client.delivery
-    members = stored_logins.renewing(client, seen.reading)
+    members = login_verdicts.members_below(seen.reading, client.permission.key)
     return replace(
         request(seen.bundles[client.name], client.delivery, LOOK, name=client.name),
         former_names=plan.delivery.former_names(client.name),
@@ -61,44 +83,39 @@ def _request(plan: ClusterPlan, seen: LoginsView, client: Client, address: str) 
 
 
 def _view(stack: StackPlan, plan: ClusterPlan) -> LoginsView:
-    if tokens.is_rescue(plan) or not tokens.may_end(stack, plan):
-        return LoginsView(skipped=_RECOVERY)
+    if tokens.is_rescue(plan):
+        return LoginsView(skipped="a recovery waits for no database server")
     if stack.configuration.unknown:
         return LoginsView(skipped="only the update knows all arguments, and may then reload it")
     # The state has no way to the members of an adoption yet.
     inspected = stack.observed.patroni.get(plan.cluster.name) if plan.adopting else None
     keys = inspected or scopes.view(plan.previous, plan.cluster, with_alarms=True)
-    if reason := keys.reading.error or keys.write_obstacle:
-        return LoginsView(skipped=reason)
-    clients = tokens.patroni_clients(plan)
-    if not any(stored_logins.renewing(each, keys.reading) for each in clients):
+    if keys.reading.error or keys.reading.is_stale:
+        return LoginsView(skipped=keys.reading.doubt)
+    if not login_verdicts.members_below(keys.reading, *login_verdicts.prefixes(plan)):
         return LoginsView()
-    if keys.alarms is None and any(each.raises_quota for each in plan.staying):
-        return LoginsView(skipped="etcd was not seen to take writes")
-    untargeted = tokens.untargeted(stack, plan)
-    down = frozenset() if inspected else _down(plan) - untargeted
-    if not tokens.may_end(stack, plan, down | untargeted):
-        return LoginsView(skipped=_RECOVERY)
+    down = frozenset(stack.observed.stopped_in_adoption) if plan.adopting else _down(plan)
+    if not tokens.may_end(stack, plan, down):
+        return LoginsView()
+    clients = login_verdicts.patroni_clients(plan)
     bundles = {e.name: client_servers.recorded_bundle(plan, e) for e in plan.delivery.clients}
     working = {each.name: found for each in clients if (found := _working_bundle(plan, each))}
-    seen = LoginsView(
-        keys.reading, tokens.is_recovery(plan, down), bundles | working, frozenset(working)
-    )
-    return replace(seen, reports=reports(plan, seen))
+    is_cure = tokens.is_cure(plan, keys.alarms)
+    seen = LoginsView(keys.reading, down, is_cure, bundles | working, frozenset(working))
+    return replace(seen, reports=reports(plan, seen, clients, visitor(stack, plan, seen)))
 
 
 def _down(plan: ClusterPlan) -> frozenset[str]:
-    """Return the members that do not serve. A learner takes no login; it counts if repaired."""
+    """Return the voters that do not serve."""
     cluster = desired.formed(plan.previous)
     assert cluster
 
     def is_down(member: DesiredMember) -> bool:
-        if member.learner:
-            return any(each.name == member.name and each.is_repair_raised for each in plan.staying)
         with ScopeReader(replace(cluster, members=(member,)), _logins(plan)) as reader:
             return not reader.can_log_in()
 
-    answers = zip(cluster.members, for_each(is_down, cluster.members), strict=True)
+    voters = [each for each in cluster.members if not each.learner]
+    answers = zip(voters, for_each(is_down, voters), strict=True)
     return frozenset(each.name for each, answer in answers if answer)
 
 

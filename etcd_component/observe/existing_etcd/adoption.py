@@ -46,6 +46,8 @@ class Inspected:
     """With what its inventory leaves to the running members."""
     waiting: Mapping[str, Found]
     """The members that are known to be still to adopt, by instance."""
+    stopped: tuple[str, ...] = ()
+    """The instances whose machines answer, and run no etcd."""
 
 
 def inspected(plan: ClusterPlan, checksums: releases.Checksums) -> Inspected:
@@ -119,7 +121,8 @@ def _resumed(plan: ClusterPlan, answers: Mapping[Instance, Inspection]) -> Inspe
     _refuse(
         (each, _problems(cluster, found, wanted(cluster, each))) for each, found in waiting.items()
     )
-    return Inspected(cluster, {each.name: found for each, found in waiting.items()})
+    stopped = tuple(each.name for each, seen in answers.items() if not (seen.running or seen.error))
+    return Inspected(cluster, {each.name: found for each, found in waiting.items()}, stopped)
 
 
 def _problems(cluster: Cluster, found: Found, wish: Wanted) -> list[MachineFinding]:

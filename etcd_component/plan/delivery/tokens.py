@@ -1,39 +1,49 @@
-"""Which updates end the tokens of clients, and which of them must not be held up for that."""
+"""Which updates end the tokens of clients, and which parts of an update must not wait for that.
+
+`down` always means the voters that do not serve.
+"""
 
 from collections.abc import Collection
 
-from etcd_component.advice.clients import PATRONI
-from etcd_component.model import Client
+from etcd_component.etcd_api.members import CORRUPT, NOSPACE
 from etcd_component.plan.engine.replace_option import replaced_members
-from etcd_component.plan.types import ClusterPlan, MemberAction, Mode, StackPlan, names_of
+from etcd_component.plan.machines.unreachable import may_raise_quota
+from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, StackPlan, names_of
 
 
-def patroni_clients(plan: ClusterPlan) -> list[Client]:
-    """Return the clients of Patroni that have `hosts`."""
-    return [each for each in plan.delivery.clients if each.kind == PATRONI]
+def may_end(stack: StackPlan, plan: ClusterPlan, down: Collection[str] = ()) -> bool:
+    """Tell whether a serving voter stops, an adoption runs, or signed tokens become invalid."""
+    stopping = _disrupted(stack, plan) & serving(plan, down)
+    return bool(stopping or plan.adopting or _ends_signed_tokens(plan))
 
 
-def concerned(stack: StackPlan) -> list[ClusterPlan]:
-    """Return the clusters whose update may make a Patroni in `hosts` log in again."""
-    return [
-        plan
-        for plan in stack.clusters
-        if plan.mode is not Mode.CREATE
-        and patroni_clients(plan)
-        and stack.run.may_update(plan.cluster.name)
-        and (is_rescue(plan) or is_recovery(plan) or may_end(stack, plan, untargeted(stack, plan)))
-    ]
+def serving(plan: ClusterPlan, down: Collection[str]) -> frozenset[str]:
+    """Return the members at which a client may have a token. A learner takes no login."""
+    declared = plan.members_to(MemberAction.KEEP, MemberAction.ADOPT)
+    staying = (each.name for each in declared if not each.instance.learner)
+    leaving = (name for name in names_of(plan.leaving) if not plan.previous.of(name).is_learner)
+    return frozenset({*staying, *leaving}).difference(down)
 
 
-def untargeted(stack: StackPlan, plan: ClusterPlan) -> set[str]:
-    """Return the instances that `--target` leaves out."""
-    return {name for name in plan.previous.instances if not stack.run.may_update(name)}
+def repairs(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -> list[str]:
+    """Return the members that serve no client, and that the update starts, rejoins or removes."""
+    named = {
+        *names_of(each for each in plan.staying if each.rejoins or _is_repaired(plan, each)),
+        *names_of([*plan.leaving, *plan.lost]),
+    }
+    # A changed setting restarts a learner too, which is no repair.
+    return sorted((_disrupted(stack, plan) - serving(plan, down)) & {*down, *named})
 
 
-def may_end(stack: StackPlan, plan: ClusterPlan, besides: Collection[str] = ()) -> bool:
-    """Tell whether tokens may end on a member other than those in `besides`."""
-    stopping = {*_restarting(plan), *names_of(plan.leaving), *_replaced(stack, plan)}
-    return bool(stopping.difference(besides) or plan.adopting) or _ends_signed_tokens(plan)
+def can_take_back(plan: ClusterPlan) -> bool:
+    """Tell whether no token would end if the user undid the edit.
+
+    Undoing a half-done operation ends tokens too, and the renewal of a CA is no edit.
+    """
+    previous, access = plan.previous, plan.previous.access
+    half_created = access.applied_passwords.keys() - previous.declared.get("users", {}).keys()
+    changes_users = _has_signed_tokens(plan) and (access.rotations.unfinished or half_created)
+    return not (previous.under_way or changes_users or plan.pki.trust.renewed)
 
 
 def is_rescue(plan: ClusterPlan) -> bool:
@@ -43,38 +53,50 @@ def is_rescue(plan: ClusterPlan) -> bool:
     )
 
 
-def is_recovery(plan: ClusterPlan, down: Collection[str] = ()) -> bool:
-    """Tell whether the update may bring back a member, or removes one that is lost or `down`."""
-    treated = {*_restarting(plan), *names_of(plan.leaving)}.intersection(down)
-    return bool(treated or plan.rejoining or plan.members_to(MemberAction.REMOVE_LOST))
+def is_cure(plan: ClusterPlan, alarms: Collection[str] | None) -> bool:
+    """Tell whether the update may end an alarm that stops writes. None means unknown alarms."""
+    cures = {NOSPACE: may_raise_quota(plan), CORRUPT: bool(plan.rejoining)}
+    return any(cures.get(kind) for kind in (cures if alarms is None else alarms))
 
 
-def _replaced(stack: StackPlan, plan: ClusterPlan) -> set[str]:
-    return replaced_members(stack).intersection(plan.previous.instances)
+def _disrupted(stack: StackPlan, plan: ClusterPlan) -> set[str]:
+    """Return the members whose etcd the update may stop or start."""
+    names = {
+        *names_of(each for each in plan.members_to(MemberAction.KEEP) if _may_restart(plan, each)),
+        *names_of(plan.members_to(MemberAction.ADOPT, MemberAction.REMOVE_LOST)),
+        *names_of(plan.leaving),
+        *replaced_members(stack).intersection(plan.previous.instances),
+    }
+    return {name for name in names if stack.run.may_update(name)}
 
 
-def _restarting(plan: ClusterPlan) -> list[str]:
-    """Include a repair, which restarts a member whose files were edited by hand."""
-    return [
-        each.name
-        for each in plan.members_to(MemberAction.KEEP)
-        if each.restarts
-        or each.repeats_rollout
-        or each.starts_early
-        or each.is_moving
-        or (
-            (rollout := plan.previous.of(each.name).rollout)
-            and rollout.counters.repair < each.instance.repair
-        )
-    ]
+def _may_restart(plan: ClusterPlan, member: MemberPlan) -> bool:
+    return (
+        member.restarts
+        or member.repeats_rollout
+        or member.starts_early
+        or member.is_moving
+        or member.rejoins
+        or _is_repaired(plan, member)
+    )
+
+
+def _is_repaired(plan: ClusterPlan, member: MemberPlan) -> bool:
+    """A repair lasts until the rollout, which restarts a member whose files were edited by hand."""
+    rollout = plan.previous.of(member.name).rollout
+    return member.instance.repair > (rollout.counters.repair if rollout else 0)
 
 
 def _ends_signed_tokens(plan: ClusterPlan) -> bool:
     """Each change of any user or role ends all signed tokens."""
     access = plan.access
-    return plan.cluster.settings.auth_token == "jwt" and bool(  # noqa: S105 - the name of a kind
+    return _has_signed_tokens(plan) and bool(
         access.has_changes
         or access.password_changes
         or access.root.changes
         or plan.delivery.hold.users
     )
+
+
+def _has_signed_tokens(plan: ClusterPlan) -> bool:
+    return plan.cluster.settings.auth_token == "jwt"  # noqa: S105 - the name of a kind

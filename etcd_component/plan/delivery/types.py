@@ -3,10 +3,23 @@
 from dataclasses import dataclass, field
 
 from etcd_component.model import Client
+from etcd_component.plan.problem import Problem
 from etcd_component.shared.access.hold import Hold
 from etcd_component.state.records.credential_rotation import CredentialRotation, CredentialRotations
 
-__all__ = ["CredentialRotation", "CredentialRotations", "DeliveryPlan"]
+__all__ = ["CredentialRotation", "CredentialRotations", "Deferral", "DeliveryPlan"]
+
+
+@dataclass(frozen=True, slots=True)
+class Deferral:
+    """An update must end no token, but has urgent work. It does that work, and then fails."""
+
+    serving: frozenset[str]
+    """These voters get their files, but their other steps stay pending, as do users and roles."""
+    leaving: tuple[str, ...]
+    """These members serve no client, so they leave although a failed update deletes nothing."""
+    problem: Problem
+    """The error with which the update ends."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -22,19 +22,22 @@ from etcd_component.shared.space import defrag
 
 
 def to_ask(plan: ClusterPlan) -> list[Instance]:
-    """Return the members if the update may raise their quota, and otherwise none.
-
-    The state does not say which quota an interrupted rollout has left them with.
-    """
+    """Return the members if the update may raise their quota, and otherwise none."""
     if plan.adopting or plan.restore or plan.moving:
         return []
     if plan.unfinished_destroy:
         return []  # The steps that the destroy has deleted are created again on every machine.
-    members = [each.instance for each in plan.staying]
-    applied = (plan.previous.of(each.name) for each in members)
+    return [each.instance for each in plan.staying] if may_raise_quota(plan) else []
+
+
+def may_raise_quota(plan: ClusterPlan) -> bool:
+    """Tell whether a member may get a higher quota.
+
+    The state does not say which quota an interrupted rollout has left the members with.
+    """
+    applied = (plan.previous.of(each.name) for each in plan.staying)
     is_interrupted = any(each.rollout and not each.is_rolled_out for each in applied)
-    is_raised = any(each.raises_quota for each in plan.staying)
-    return members if is_raised or is_interrupted else []
+    return is_interrupted or any(each.raises_quota for each in plan.staying)
 
 
 def left_out(

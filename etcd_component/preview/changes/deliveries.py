@@ -8,7 +8,7 @@ from etcd_component.advice import clients as table
 from etcd_component.advice.text import join
 from etcd_component.model import Client, Delivery
 from etcd_component.model.words import join_words, sentence, some_of
-from etcd_component.plan.delivery import coverage, stored_logins
+from etcd_component.plan.delivery import coverage, login_verdicts, stored_logins
 from etcd_component.plan.delivery.verification import (
     Reports,
     merged_lines,
@@ -50,7 +50,7 @@ def changes(plan: ClusterPlan, *, names_cluster: bool = False) -> Iterator[str]:
 def mending(stack: StackPlan) -> Iterator[str]:
     """Name each Patroni that gets a login before the steps, with the reason."""
     for plan in stack.clusters:
-        if faults := [each.fault for each in stored_logins.to_mend(stack, plan)]:
+        if faults := [*map(stored_logins.fault, login_verdicts.to_mend(stack, plan))]:
             yield (
                 f"Cluster {plan.cluster.name}: {'; '.join(faults)}. Before any member changes,"
                 f" Patroni gets the files of the last update there and is reloaded, {_PENDING}."

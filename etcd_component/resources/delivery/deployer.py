@@ -25,8 +25,7 @@ from etcd_component.shared.protocol.delivery import (
     Mode,
 )
 from etcd_component.ssh import route
-
-Visit = Callable[[Login, Sequence[DeliveryRequest]], Sequence[DeliveryReport]]
+from etcd_component.status.collect.visit import Visit
 
 _MOST_VISITS = 32
 LEADER_SECONDS, POLL_SECONDS = 45.0, 1.0

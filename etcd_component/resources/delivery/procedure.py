@@ -14,11 +14,12 @@ from etcd_component.plan.delivery import verification
 from etcd_component.plan.delivery.types import CredentialRotation, CredentialRotations, DeliveryPlan
 from etcd_component.plan.delivery.verification import Reason, ServerObstacle, Successor
 from etcd_component.render.client_files import ClientBundle
-from etcd_component.resources.delivery.deployer import Deployer, Payload, Visit
+from etcd_component.resources.delivery.deployer import Deployer, Payload
 from etcd_component.resources.steps.held_access import PartlyReleasedError
 from etcd_component.shared.access.hold import Hold, interim_users
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.status.collect.visit import Visit
 
 _OUT_OF_REACH = {Reason.NO_ANSWER, Reason.UNLISTED, Reason.UNKNOWN_SERVERS}
 """No delivery removes these obstacles, so a change of password does not begin with one."""

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
+from functools import partial
 
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, releases
@@ -16,7 +17,8 @@ from etcd_component.observe.restore.restore_progress import with_progress
 from etcd_component.observe.restore.restore_scopes import with_scopes
 from etcd_component.observe.restore.restore_source import locate
 from etcd_component.plan.build import replan
-from etcd_component.plan.delivery.stored_logins import to_mend
+from etcd_component.plan.delivery.login_verdicts import to_mend
+from etcd_component.plan.delivery.stored_logins import deferral
 from etcd_component.plan.types import StackPlan
 from etcd_component.preview import dependent_units
 from etcd_component.resources.delivery import before_steps
@@ -58,6 +60,7 @@ def adoptions(stack: StackPlan, warn: _Warn) -> StackPlan:
     It connects also without `drift`, because the resources of an adoption depend on what runs.
     """
     clusters, waiting, views = [], {}, {**stack.observed.patroni}
+    stopped: list[str] = []
     for plan in stack.clusters:
         if not plan.adopting:
             clusters.append(plan.cluster)
@@ -70,9 +73,10 @@ def adoptions(stack: StackPlan, warn: _Warn) -> StackPlan:
             warn(warning)
         clusters.append(found.cluster)
         waiting[plan.cluster.name] = found.waiting
+        stopped += found.stopped
         if found.waiting and _may_connect(stack) and not stack.configuration.unknown:
             views[plan.cluster.name] = patroni.before_adoption(found.cluster, found.waiting)
-    seen = replace(stack.observed, to_adopt=waiting, patroni=views)
+    seen = replace(stack.observed, to_adopt=waiting, stopped_in_adoption=stopped, patroni=views)
     return replace(_with_clusters(stack, clusters), observed=seen)
 
 
@@ -112,13 +116,19 @@ def patroni_logins(stack: StackPlan) -> StackPlan:
 
 
 def mended_logins(stack: StackPlan) -> StackPlan:
-    """In an update, mend the logins that are not safe, and try them again."""
+    """In an update, mend Patroni's logins, try them again, and defer what they still rule out."""
+    if stack.run.is_preview:
+        return stack
     views = {**stack.observed.logins}
-    for plan in () if stack.run.is_preview else stack.clusters:
-        if patronis := to_mend(stack, plan):
-            name = plan.cluster.name
-            views[name] = before_steps.mend(plan, views[name], patronis, stored_logins.reports)
-    return replace(stack, observed=replace(stack.observed, logins=views))
+    for plan in stack.clusters:
+        if trials := to_mend(stack, plan):
+            seen = views[plan.cluster.name]
+            visit = stored_logins.visitor(stack, plan, seen)
+            look = partial(stored_logins.reports, plan, seen, send=visit)
+            views[plan.cluster.name] = before_steps.mend(plan, seen, trials, visit, look)
+    stack = replace(stack, observed=replace(stack.observed, logins=views))
+    clusters = (replace(plan, deferral=deferral(stack, plan)) for plan in stack.clusters)
+    return replace(stack, clusters=tuple(clusters))
 
 
 def deletions(plan: StackPlan) -> StackPlan:

@@ -17,6 +17,7 @@ from etcd_component.render.desired_state import cluster_document
 from etcd_component.resources.delivery.after_steps import Deliveries
 from etcd_component.resources.engine import clock, ordering, random_values, transport
 from etcd_component.resources.engine.transport import StepCommand
+from etcd_component.resources.guards import deferral
 from etcd_component.resources.guards.known_members import wait_before
 from etcd_component.resources.guards.trust_change import TrustGuard
 from etcd_component.resources.messages import primaries, reachability, update_summary
@@ -76,19 +77,14 @@ class ClusterResources:
         restored = restore.register(context, instances, passwords, [*self._done, *prepared])
         self._done += restored
         self._restore_steps = restored
-        self._done += move.register(context, instances, self._done)
-        lost = [member.remove(instances, each, "lost", self._done) for each in plan.lost_removals]
-        self._done += [*lost, *leader_zone.configure(plan, instances.values())]
-        members = self._take_over(bootstrap) if plan.adopting else self._join(bootstrap)
-        self._done += members.values()
-        rollouts = self._roll_out()
+        certified = self._issue_client_certificates(clients, prepared)
+        members, rollouts, lost = self._change_members(bootstrap, certified)
         reachability.report(plan, members, list(rollouts.values()))
         update_summary.report(plan, members, rollouts, [*restored, *lost])
         # Before the next step, which marks the destroy as taken back.
         self._done += self._leave_after_destroy()
         declared = self._grant_access(members, passwords)
         self._install_services(declared, rollouts)
-        certified = self._issue_client_certificates(clients, prepared)
         self._rotate_authorities(certified, rollouts)
         # Last, when all else has succeeded: nothing brings this data back.
         self._done += restore.clean_up(args, instances, self._done)
@@ -229,29 +225,65 @@ class ClusterResources:
         record, opts = [ordering.awaited(token), *model.founders], self._protected.merge(own)
         return context.remember("bootstrap", record, opts, permanent=not corrected)
 
-    def _join(self, bootstrap: pulumi.Stash) -> dict[str, StepCommand]:
-        """Join the voters, then the learners. Return the Commands by instance name."""
+    def _change_members(
+        self, bootstrap: pulumi.Stash, certified: Sequence[pulumi.Resource]
+    ) -> tuple[dict[str, StepCommand], dict[str, StepCommand], list[StepCommand]]:
+        """Move, join and restart the members. Return the joins, the rollouts and the removals.
+
+        In a deferral, the serving voters come last, behind a barrier that ends the update.
+        """
+        plan, context, instances = self.plan, self._context, self._instances
+        serving = plan.deferral.serving if plan.deferral else ()
+        first = {name: each for name, each in instances.items() if name not in serving}
+        self._done += move.register(context, first, self._done)
+        lost = [member.remove(instances, each, "lost", self._done) for each in plan.lost_removals]
+        self._done += [*lost, *leader_zone.configure(plan, instances.values())]
+        members, rollouts = self._join(first, bootstrap), self._roll_out(first)
+        if plan.deferral:
+            last = {name: each for name, each in instances.items() if name in serving}
+            installed = (step for each in last.values() for step in each.installed)
+            awaited = [*self._done, *installed, *certified]
+            self._done.append(deferral.barrier(context, plan.deferral, awaited))
+            self._done += move.register(context, last, self._done)
+            members |= self._join(last, bootstrap)
+            rollouts |= self._roll_out(last)
+        return members, rollouts, lost
+
+    def _join(
+        self, instances: Mapping[str, Instance], bootstrap: pulumi.Stash
+    ) -> dict[str, StepCommand]:
+        """Join or adopt these instances. Return the Commands by instance name."""
+        members = (self._take_over if self.plan.adopting else self._add)(instances, bootstrap)
+        self._done += members.values()
+        return members
+
+    def _add(
+        self, instances: Mapping[str, Instance], bootstrap: pulumi.Stash
+    ) -> dict[str, StepCommand]:
+        """Join the voters, then the learners."""
         removed = list(self._done)
         voters = {
-            voter.name: member.join(self._instances[voter.name], bootstrap, removed)
+            voter.name: member.join(instances[voter.name], bootstrap, removed)
             for voter in self.model.voters
+            if voter.name in instances
         }
         return {
             name: voters.get(name) or member.join(instance, bootstrap, [*removed, *voters.values()])
-            for name, instance in self._instances.items()
+            for name, instance in instances.items()
         }
 
-    def _take_over(self, bootstrap: pulumi.Stash) -> dict[str, StepCommand]:
+    def _take_over(
+        self, instances: Mapping[str, Instance], bootstrap: pulumi.Stash
+    ) -> dict[str, StepCommand]:
         """Adopt one running member after another, voters first, once all nodes are prepared."""
-        instances = self._instances
-        ready = [step for each in instances.values() for step in (each.guard, *each.installed)]
+        ready = [step for e in self._instances.values() for step in (e.guard, *e.installed)]
         members: dict[str, StepCommand] = {}
-        for model in sorted(self.model.instances, key=lambda instance: instance.learner):
+        for name in sorted(instances, key=lambda name: instances[name].steps.model.learner):
             after = [*self._done, *ready, *members.values()]
-            members[model.name] = member.join(instances[model.name], bootstrap, after)
+            members[name] = member.join(instances[name], bootstrap, after)
         return members
 
-    def _roll_out(self) -> dict[str, StepCommand]:
+    def _roll_out(self, instances: Mapping[str, Instance]) -> dict[str, StepCommand]:
         """Restart one member at a time, once all have joined. Return the Commands by instance.
 
         In a new cluster they restart nothing, so they check all members at once.
@@ -260,12 +292,13 @@ class ClusterResources:
         rollouts: dict[str, StepCommand] = {}
         trust = TrustGuard(self._context, restarts=True)
         known = wait_before(self.plan, DepartureKind.RESTART, joined)
-        for name, instance in self._instances.items():
+        for name, instance in instances.items():
             earlier = () if self.plan.bootstrap.is_first_attempt else rollouts.values()
-            order = ordering.after(
-                [*self._restore_steps, *earlier], trust.before(name, [*joined, *earlier])
-            )
-            rollouts[name] = member.roll_out(instance, joined, order.merge(known))
+            order = ordering.after([*self._restore_steps, *earlier])
+            # These guard Patroni's way to a serving voter, and a deferral restarts none.
+            if not self.plan.deferral:
+                order = order.merge(trust.before(name, [*joined, *earlier])).merge(known)
+            rollouts[name] = member.roll_out(instance, joined, order)
         self._done += rollouts.values()
         return rollouts
 

@@ -71,10 +71,8 @@ class StoredLogin:
     error: str = ""
     is_rejected: bool = False
     """Whether the login, its certificate or its key is at fault, and not the way to etcd."""
-    is_renamed: bool = False
-    """Whether its files have got another namespace, scope or name since its start."""
-    may_lead_elsewhere: bool = False
-    """Whether its files have changed, and none of their endpoints is verified to be ours."""
+    renamed_to: str = ""
+    """The key that its files give it, if their namespace, scope or name changed after its start."""
 
 
 @dataclass(frozen=True)

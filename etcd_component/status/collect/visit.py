@@ -1,7 +1,8 @@
 """One SSH login on a server of clients, which runs the guest there."""
 
 import json
-from collections.abc import Sequence
+import math
+from collections.abc import Callable, Sequence
 from dataclasses import asdict, replace
 
 from etcd_component.model.decoding import from_json
@@ -17,17 +18,23 @@ from etcd_component.shared.protocol.delivery import (
 )
 from etcd_component.ssh import sudo_password
 
+Visit = Callable[[Login, Sequence[DeliveryRequest]], Sequence[DeliveryReport]]
+
 _SECONDS = {LOOK: 25, RELOAD: 60 + 2 * RELOAD_SECONDS}
 _WRITE_SECONDS = 60
 
 
-def visit(login: Login, requests: Sequence[DeliveryRequest]) -> list[DeliveryReport]:
+def visit(
+    login: Login, requests: Sequence[DeliveryRequest], most_seconds: float = math.inf
+) -> list[DeliveryReport]:
     """Return a report for each request, in order. A failure is in the reports, and not raised."""
     # `relogin` also replaces the host key of a new server, so no advice needs its known_hosts.
     login = replace(sudo_password.on_server(login), known_in=())
     seconds = sum(_SECONDS.get(request.mode, _WRITE_SECONDS) for request in requests)
     try:
-        answer = calls.guest(login, json.dumps([*map(asdict, requests)]), seconds)
+        answer = calls.guest(
+            login, json.dumps([*map(asdict, requests)]), min(seconds, most_seconds)
+        )
     except CallError as error:
         may_have_run = error.has_started or error.is_lost
         return [

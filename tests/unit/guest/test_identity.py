@@ -83,17 +83,20 @@ def test_an_invalid_port_is_named_with_its_file(server, etcd):
     assert f"or port. Fix: correct it in {file}" in seen(server, etcd.bundle()).problem
 
 
-def test_a_file_without_endpoints_leads_to_no_other_etcd(server, etcd):
+@pytest.mark.parametrize("key", ["unused", "hosts"])
+def test_a_patroni_with_a_key_is_edited_although_no_endpoint_answers(server, etcd, gone, key):
     file = server.one_file(bundle := etcd.bundle())
     server.start()
-    file.write_text(file.read_text().replace("hosts:", "unused:"))
-    (login,) = server.visit(bundle, LOOK, members=(MEMBER,)).stored_logins
-    assert (login.is_loaded, login.may_lead_elsewhere) == (False, False)
+    etcd.keys[MEMBER] = "{}"
+    file.write_text(file.read_text().replace(etcd.endpoint, *gone).replace("hosts:", f"{key}:"))
+    report = server.visit(bundle, LOOK, members=(MEMBER,), config=file)
+    assert (report.stored_logins[0].is_loaded, report.programs[0].is_foreign) == (False, False)
+    assert str(file) in server.visit(bundle, config=file).written
 
 
 def test_a_members_endpoint_leads_to_no_other_etcd_while_it_is_down(server, etcd, gone):
     file = server.one_file(bundle := replace(etcd.bundle(), endpoints=gone))
     server.start()
     file.touch()
-    (login,) = server.visit(bundle, LOOK, members=(MEMBER,)).stored_logins
-    assert (login.is_loaded, login.may_lead_elsewhere) == (False, False)
+    report = server.visit(bundle, LOOK, members=(MEMBER,))
+    assert (report.stored_logins[0].is_loaded, report.programs[0].is_foreign) == (False, False)

@@ -74,14 +74,15 @@ def test_a_file_that_another_etcd_rejects_is_not_edited(server, etcd, bundle, tm
         assert other.endpoint in file.read_text()
 
 
-def test_silent_endpoints_may_be_those_of_another_etcd(server, etcd, bundle, closed_port):
+def test_the_login_is_tried_at_our_members_despite_a_wrong_port(server, etcd, bundle, closed_port):
     edit(server, etcd.endpoint, closed_port)
-    assert tried(server, bundle).may_lead_elsewhere
+    assert tried(server, bundle) == StoredLogin(KEY, is_loaded=False)
 
 
 def test_another_address_of_a_member_leads_here(server, bundle, closed_port):
     edit(server, bundle.password, "outdated")
-    assert not tried(server, replace(bundle, endpoints=(closed_port,))).may_lead_elsewhere
+    report = server.visit(replace(bundle, endpoints=(closed_port,)), LOOK)
+    assert not report.programs[0].is_foreign
 
 
 def test_an_unreadable_key_counts(server, bundle):
@@ -125,7 +126,25 @@ def test_a_process_keeps_its_key_when_its_file_names_another(server, bundle, key
     text = (server.etc / "patroni/config.yml").read_text()
     server.write("patroni/config.yml", re.sub(f"(?m)^{key}: .*", f"{key}: other", text))
     login = tried(server, bundle, local_members=(KEY,))
-    assert (login.member, login.is_rejected, login.is_renamed) == (KEY, True, True)
+    assert (login.member, login.is_rejected, "other" in login.renamed_to) == (KEY, True, True)
+
+
+@pytest.mark.parametrize("is_changed", [False, True])
+def test_an_unreadable_file_counts_as_loaded_only_if_it_is_unchanged(server, bundle, is_changed):
+    server.write("patroni/config.yml", "etcd3: [")
+    if not is_changed:
+        server.start()
+    login = tried(server, bundle, local_members=(KEY,))
+    assert (login.member, login.is_loaded, login.is_rejected) == (KEY, not is_changed, False)
+    assert "config.yml" in login.error
+
+
+def test_a_renamed_process_is_still_found_once_it_has_loaded_its_file(server, bundle):
+    text = (server.etc / "patroni/config.yml").read_text()
+    server.write("patroni/config.yml", re.sub("(?m)^name: .*", "name: other", text))
+    server.start()
+    login = tried(server, bundle, local_members=(KEY,))
+    assert (login.member, login.is_loaded, login.error) == (KEY, True, "")
 
 
 def test_no_edit_changes_a_login_from_the_environment(server, etcd):

@@ -19,7 +19,7 @@ def register(
     models = [each.instance for each in context.plan.present if each.move]
     peers = ("--peers", ",".join(f"{each.name}={each.peer_url}" for each in models))
     version = ("--version", context.cluster.settings.version)
-    moved = [instances[each.name] for each in models]
+    moved = [instances[each.name] for each in models if each.name in instances]
     done: list[pulumi.Resource] = []
     for instance in moved:
         steps = instance.steps

@@ -14,11 +14,12 @@ from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.plan.delivery import stored_logins
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.pki.types import ExpiredCa
+from etcd_component.plan.types import MemberAction, MovePlan
 from etcd_component.preview.changes.deliveries import mending
-from etcd_component.resources.delivery import before_steps
 from etcd_component.resources.engine import run
 from etcd_component.resources.messages import display
 from etcd_component.resources.review import observation
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.protocol.delivery import LOOK, StoredLogin
 from etcd_component.state.last_update import parse
 from etcd_component.state.records.credential_rotation import CredentialRotations
@@ -58,12 +59,29 @@ def state(**settings):
     return parse(with_client_certificates(deepcopy(exported(model(**settings)))))
 
 
+@cache
+def learner_state():
+    return parse(with_client_certificates(deepcopy(exported(model(last={"learner": True})))))
+
+
 def edit(**changes):
     return stack_plan_of(state(), model(**changes))
 
 
 def with_plan(stack, **fields):
     return replace(stack, clusters=(replace(*stack.clusters, **fields),))
+
+
+def with_previous(stack, **fields):
+    return with_plan(stack, previous=replace(stack.clusters[0].previous, **fields))
+
+
+def half_done(stack):
+    return with_previous(stack, under_way=frozenset({Operation.RESTART}))
+
+
+def deferral(stack):
+    return observation.mended_logins(observation.patroni_logins(stack)).clusters[0].deferral
 
 
 class Servers(World):
@@ -74,7 +92,11 @@ class Servers(World):
         self.primary = self.machines[PRIMARY]
         self.primary.stored = self.primary.loaded = WRONG
         self.keys, self.down = PatroniView(self.read()), set()
-        self.program, self.login = {}, {}
+        self.program, self.login, self.limits = {}, {}, []
+
+    def visit(self, login, requests, seconds=None):
+        self.limits.append(seconds)
+        return super().visit(login, requests)
 
     def _serve(self, address, request):
         report, machine = super()._serve(address, request), self.machines[address]
@@ -99,10 +121,10 @@ class Servers(World):
 
 @pytest.fixture
 def world(monkeypatch):
-    state(), state(auth_token="jwt")  # These are shared, so they must not see the patches.
+    # These are shared, so they must not see the patches.
+    state(), state(auth_token="jwt"), learner_state()
     made = Servers()
-    for module in (observer, before_steps.visit):
-        monkeypatch.setattr(module, "visit", made.visit)
+    monkeypatch.setattr(observer, "visit", made.visit)
     # The mocks export no private keys.
     monkeypatch.setattr(CertificateRecord, "identity", property(lambda own: (own.pem, own.pem)))
     monkeypatch.setattr(observer.scopes, "view", lambda *_, **__: made.keys)
@@ -127,6 +149,7 @@ def review(stack):
         QUOTA,
         {"size": 2},
         {"last": {"repair": 1}},
+        {"last": {"rejoin": 1}},
         {"auth_token": "jwt"},
         {"ca_trusted": (1, 2), "ca_signing": 1},
         RESTART | {"accept_demotion": ("main",)},
@@ -140,9 +163,17 @@ def test_only_the_wrong_login_is_mended_and_no_user_changes(world, changes):
     assert (world.logins, world.changes) == ({RIGHT}, ["write", f"reload {PRIMARY}"])
 
 
-def test_a_reverted_rollout_restarts_too(world):
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"repeats_rollout": True},
+        {"starts_early": True},
+        {"move": MovePlan(begins=False, is_pending=True, expects_data_from="")},
+    ],
+)
+def test_a_reverted_rollout_and_a_move_restart_too(world, fields):
     members = (stack := edit()).clusters[0].members
-    again = {name: replace(each, repeats_rollout=True) for name, each in members.items()}
+    again = {name: replace(each, **fields) for name, each in members.items()}
     assert (review(with_plan(stack, members=again)), world.logins) == ([], {RIGHT})
 
 
@@ -213,7 +244,7 @@ def test_a_server_that_falls_silent_in_the_mend_refuses(world, monkeypatch):
         world.primary.is_down |= requests[0].mode != LOOK
         return world.visit(login, requests)
 
-    monkeypatch.setattr(before_steps.visit, "visit", failing)
+    monkeypatch.setattr(observer, "visit", failing)
     assert review(edit(**RESTART)) == REFUSED
 
 
@@ -222,8 +253,7 @@ def test_a_server_that_falls_silent_in_the_mend_refuses(world, monkeypatch):
     [
         ({"is_foreign": True}, {}, "back into its `etcd3` section"),
         ({"problem": "set its `config`"}, {}, "set its `config`"),
-        ({}, {"is_limited": True, "targets": ("**-rollout",)}, "without --target"),
-        ({}, {"is_limited": True, "targets": ("**::etcd-1-rollout",)}, "without --target"),
+        ({"is_running": False}, {"is_limited": True, "targets": ("**-rollout",)}, "Correct its"),
     ],
 )
 def test_only_an_accepted_demotion_waives_the_refusal(world, program, run, way):
@@ -241,52 +271,90 @@ def test_without_a_recorded_login_a_corrected_file_is_the_way_out(world):
     assert review(edit(**RESTART)) == REFUSED
     for each in world.machines.values():
         each.stored = ("main", "set by hand")
-    assert (review(edit(**RESTART)), world.changes) == (LEFT, [])
+    assert (review(edit(**RESTART)), world.changes) == (UNCHECKED, [])
 
 
 def test_a_timeout_and_a_silent_server_only_warn(world):
-    world.login = {"error": "no answer in time", "is_rejected": False}
+    world.login = {"error": "no answer in time", "is_rejected": False, "is_loaded": True}
     world.machines[REPLICA].is_down = True
     assert (found := review(edit(**RESTART))) == UNCHECKED
-    assert f"{PRIMARY} has no result (no answer in time)" in str(*found)
+    assert f"{PRIMARY}, the primary of main, has no result (no answer in time)" in str(*found)
     assert f"{REPLICA}: it could not be inspected" in str(*found)
 
 
-@pytest.mark.parametrize(
-    ("changes", "alarms", "is_at_risk"),
-    [(RESTART, (), True), (QUOTA, {"NOSPACE"}, True), ({"last": {"lost": True}}, (), False)],
-)
-def test_a_restart_without_the_check_warns_of_the_demotion(world, changes, alarms, is_at_risk):
+def test_a_timeout_excuses_no_file_that_was_not_loaded(world):
+    world.login = {"error": "no answer in time", "is_rejected": False}
+    assert (review(edit(**RESTART)), world.logins) == (UNCHECKED, {RIGHT})
+    world.primary.loaded, world.primary.ignores_reload = WRONG, True
+    assert review(edit(**RESTART)) == REFUSED
+
+
+def test_a_timeout_after_the_mend_does_not_take_back_a_rejection(world):
+    stack = observation.patroni_logins(edit(**RESTART))
+    world.login = {"error": "no answer in time", "is_rejected": False}
+    assert [*stored_logins.refusals(observation.mended_logins(stack))] == REFUSED
+
+
+@pytest.mark.parametrize(("changes", "alarms"), [(RESTART, ()), (QUOTA, {"NOSPACE"})])
+def test_a_silent_primary_is_named_as_such(world, changes, alarms):
     world.primary.is_down, world.keys = True, replace(world.keys, alarms=alarms)
     assert (found := review(edit(**changes))) == UNCHECKED
-    assert ("demotes its primary" in str(*found)) is is_at_risk
+    assert f"{PRIMARY}, the primary of main" in str(*found)
+    assert "demotes its primary" in str(*found)
 
 
-def test_a_patroni_that_no_longer_renews_its_key_holds_nothing_up(world):
+@pytest.mark.parametrize("hosts", [None, replace(MAIN.delivery, servers=MAIN.delivery.servers[1:])])
+def test_a_server_that_leaves_hosts_is_named_and_not_contacted(world, hosts):
+    assert (
+        found := review(edit(**RESTART, clients=(replace(CLIENT, delivery=hosts),)))
+    ) == UNCHECKED
+    assert f"{PRIMARY}, the primary of main" in str(*found)
+    assert PRIMARY not in world.visits
+
+
+@pytest.mark.parametrize("age", [14, 29])
+def test_a_key_that_is_renewed_late_waives_nothing(world, age):
     (scope,) = world.keys.reading.scopes
-    silent = replace(scope, servers=(replace(scope.servers[0], lease_age=25), scope.servers[1]))
-    world.keys = PatroniView(replace(world.keys.reading, scopes=(silent,)))
-    assert (review(edit(**RESTART)), world.changes) == ([], [])
+    late = replace(scope, servers=tuple(replace(each, lease_age=age) for each in scope.servers))
+    world.keys = PatroniView(replace(world.keys.reading, scopes=(late,)))
+    world.primary.ignores_reload = True
+    assert review(edit(**RESTART)) == REFUSED
 
 
-def test_neither_does_one_that_was_started_with_another_etcd(world):
+def test_a_patroni_that_was_started_with_another_etcd_holds_nothing_up(world):
     world.program, world.login = {"is_foreign": True}, {"is_loaded": True}
     assert (review(edit(**RESTART)), world.changes) == ([], [])
 
 
-@pytest.mark.parametrize(
-    "changes",
-    [
-        {"restore": Restore(1, "latest")},
-        {"last": {"lost": True}},
-        {"last": {"rejoin": 1}},
-        {"last": {"repair": 1}},
-        {"size": 2},
-    ],
-)
-def test_a_recovery_waits_for_no_server_and_says_so(world, changes):
+REPAIRS = [{"last": {"lost": True}}, {"last": {"rejoin": 1}}, {"last": {"repair": 1}}, {"size": 2}]
+
+
+@pytest.mark.parametrize("changes", REPAIRS)
+def test_the_repair_of_a_member_that_is_down_waits_for_no_server(world, changes):
     world.down = {"etcd-3"}
-    assert (review(edit(**changes)), world.visits) == (UNCHECKED, [])
+    assert (review(edit(**changes)), world.visits) == ([], [])
+
+
+def with_learner(**changes):
+    return stack_plan_of(learner_state(), model(**changes))
+
+
+@pytest.mark.parametrize("changes", [{"size": 2}, {"last": {"learner": True, "repair": 1}}])
+def test_the_removal_or_repair_of_a_learner_is_never_held(world, changes):
+    world.program = {"is_foreign": True}
+    assert (review(with_learner(**changes)), world.visits) == ([], [])
+    assert deferral(half_done(with_learner(**changes, **RESTART))).serving == {"etcd-1", "etcd-2"}
+
+
+def test_the_restart_of_a_learner_is_no_repair(world):
+    world.program = {"is_foreign": True}
+    assert review(half_done(with_learner(last={"learner": True}, **RESTART))) == REFUSED
+
+
+def test_a_restore_waits_for_no_server_and_says_so(world):
+    found = review(edit(restore=Restore(1, "latest"), **RESTART))
+    assert (found, world.visits) == (UNCHECKED, [])
+    assert "demotes its primary" not in str(*found)
 
 
 def test_neither_does_an_expired_ca(world):
@@ -295,38 +363,138 @@ def test_neither_does_an_expired_ca(world):
     assert (review(with_plan(stack, pki=pki)), world.visits) == (UNCHECKED, [])
 
 
-@pytest.mark.parametrize(
-    ("alarms", "reading"),
-    [({"NOSPACE"}, {}), (None, {}), ((), {"is_stale": True}), ((), {"error": "timed out"})],
-)
-def test_a_higher_quota_is_a_recovery_unless_etcd_is_seen_to_take_writes(world, alarms, reading):
-    world.program = {"is_foreign": True}
-    assert review(edit(**QUOTA)) == REFUSED
-    world.keys, world.visits = PatroniView(replace(world.read(), **reading), alarms=alarms), []
+@pytest.mark.parametrize("reading", [{"is_stale": True}, {"error": "timed out"}])
+def test_nobody_is_asked_while_etcd_takes_no_login(world, reading):
+    world.keys = PatroniView(replace(world.read(), **reading))
     assert (review(edit(**QUOTA)), world.visits) == (UNCHECKED, [])
 
 
-def test_a_restart_that_may_bring_back_a_member_is_not_refused(world):
+@pytest.mark.parametrize("alarms", [{"NOSPACE"}, None])
+def test_a_higher_quota_mends_the_login_first_but_in_limited_time(world, alarms):
+    world.keys = replace(world.keys, alarms=alarms)
+    assert (review(edit(**QUOTA)), world.logins, {*world.limits}) == ([], {RIGHT}, {20})
+
+
+def test_a_cure_goes_on_when_its_time_is_over(world, monkeypatch):
+    world.keys = replace(world.keys, alarms={"NOSPACE"})
+    clock = SimpleNamespace(monotonic=lambda: 100 * len(world.changes))
+    monkeypatch.setattr(observer, "time", clock)
+    assert (review(edit(**QUOTA)), world.changes) == (LEFT, ["write"])
+
+
+@pytest.mark.parametrize(
+    ("changes", "alarms", "result"),
+    [
+        (QUOTA, {"NOSPACE"}, LEFT),
+        (QUOTA, None, LEFT),
+        ({"last": {"rejoin": 1}}, {"CORRUPT"}, LEFT),
+        (QUOTA, (), REFUSED),
+        (QUOTA, {"CORRUPT"}, REFUSED),
+        (RESTART, {"NOSPACE"}, REFUSED),
+        (RESTART, None, REFUSED),
+        ({"size": 2}, {"NOSPACE"}, REFUSED),
+    ],
+)
+def test_an_alarm_waives_the_refusal_only_for_its_cure(world, changes, alarms, result):
+    world.program, world.keys = {"is_foreign": True}, replace(world.keys, alarms=alarms)
+    assert review(edit(**changes)) == result
+
+
+@pytest.mark.parametrize(
+    ("changes", "named"),
+    [
+        ({}, "raise etcd_repair on the host of etcd-3"),
+        ({"size": 2}, "keep the removal of etcd-3"),
+        ({"last": {"lost": True}}, "keep the removal of etcd-3"),
+        ({"last": {"rejoin": 1}}, "keep your edit of the host of etcd-3"),
+        ({"last": {"repair": 1}}, "keep your edit of the host of etcd-3"),
+    ],
+)
+def test_a_repair_with_a_restart_is_refused_for_the_repair_alone(world, changes, named):
+    world.program, world.down = {"is_foreign": True}, {"etcd-3"}
+    assert (found := review(edit(**RESTART, **changes))) == REFUSED
+    assert f"{named}, undo all other changes" in str(*found)
+
+
+@pytest.mark.parametrize("changes", [{}, *REPAIRS])
+def test_a_half_done_rollout_does_the_repair_and_defers_the_restarts(world, changes):
+    world.program, world.down = {"is_foreign": True}, {"etcd-3"}
+    stack = half_done(edit(**RESTART, **changes))
+    assert review(in_run(stack, is_preview=True)) == [Code("stored-login-defers")]
+    assert review(stack) == []
+    assert deferral(stack).serving == {"etcd-1", "etcd-2"}
+    assert deferral(stack).leaving == (("etcd-3",) if "size" in changes else ())
+    assert deferral(in_run(stack, is_limited=True)).leaving == ()
+
+
+def test_a_serving_voter_does_not_leave_in_a_deferral(world):
     world.program, world.down = {"is_foreign": True}, {"etcd-1"}
-    assert review(edit(**RESTART)) == LEFT
+    assert deferral(half_done(edit(**RESTART, size=2))).leaving == ()
 
 
-@pytest.mark.parametrize(("target", "result"), [("etcd-1-rollout", REFUSED), ("etcd-*", [])])
-def test_a_limited_run_is_a_recovery_only_if_it_reaches_that_member(world, target, result):
+@pytest.mark.parametrize("kind", ["simple", "jwt"])
+@pytest.mark.parametrize(
+    "fields", [{"rotations": CredentialRotations((PASSWORD,))}, {"applied_passwords": {"new": "x"}}]
+)
+def test_a_half_done_change_of_users_defers_only_with_signed_tokens(world, kind, fields):
+    world.program, world.down = {"is_foreign": True}, {"etcd-3"}
+    stack = edit(**RESTART, auth_token=kind)
+    stack = with_previous(stack, access=replace(stack.clusters[0].previous.access, **fields))
+    assert bool(deferral(stack)) is (kind == "jwt")
+
+
+def test_a_half_done_rollout_can_replace_a_rejected_certificate(world):
+    world.login = {"is_rejected": True, "error": "certificate expired"}
+    assert "first run an update without this edit" in str(*review(edit(**RESTART)))
+    assert (found := review(half_done(edit(**RESTART)))) == REFUSED
+    assert "raise its `cert_generation`" in str(*found)
+    raised = half_done(edit(**RESTART, clients=(replace(CLIENT, cert_generation=2),)))
+    assert "again, which first delivers the new certificate" in str(deferral(raised).problem)
+    world.login = {"is_loaded": False}
+    assert review(raised) == REFUSED
+
+
+def adopting(stopped=()):
+    stack = edit()
+    members = stack.clusters[0].members
+    members = {name: replace(each, action=MemberAction.ADOPT) for name, each in members.items()}
+    stack = replace(stack, observed=replace(stack.observed, stopped_in_adoption=stopped))
+    adoption = SimpleNamespace(found=object(), is_pending=True)
+    return with_plan(stack, adoption=adoption, members=members)
+
+
+def test_an_adoption_ends_tokens_also_after_its_last_member(world):
+    stack = with_plan(adopting(), members=edit().clusters[0].members)
+    assert (review(stack), world.logins) == ([], {RIGHT})
+
+
+def test_an_interrupted_adoption_starts_the_member_that_it_has_stopped(world):
+    world.program = {"is_foreign": True}
+    assert review(half_done(adopting())) == REFUSED
+    assert deferral(half_done(adopting(["etcd-2"]))).serving == {"etcd-1", "etcd-3"}
+
+
+@pytest.mark.parametrize(("target", "loaded"), [("etcd-1-rollout", RIGHT), ("etcd-3-*", WRONG)])
+def test_a_limited_run_mends_if_it_reaches_a_serving_voter(world, target, loaded):
     world.down = {"etcd-3"}
-    assert review(in_run(edit(**RESTART), is_limited=True, targets=(f"**::{target}",))) == result
+    found = review(in_run(edit(**RESTART), is_limited=True, targets=(f"**::{target}",)))
+    assert (found, world.primary.loaded) == ([], loaded)
 
 
-@pytest.mark.parametrize(("down", "loaded"), [(set(), WRONG), ({"etcd-3"}, RIGHT)])
-def test_a_recovery_reloads_the_primary_although_a_replica_fails(world, down, loaded):
-    world.down, world.machines[REPLICA] = down, replace(world.primary, ignores_reload=True)
-    assert (review(edit(**RESTART)), world.primary.loaded) == (LEFT if down else REFUSED, loaded)
+@pytest.mark.parametrize(("alarms", "loaded"), [((), WRONG), ({"NOSPACE"}, RIGHT)])
+def test_only_a_cure_reloads_the_primary_although_a_replica_fails(world, alarms, loaded):
+    world.keys = replace(world.keys, alarms=alarms)
+    world.machines[REPLICA] = replace(world.primary, ignores_reload=True)
+    assert (review(edit(**QUOTA)), world.primary.loaded) == (LEFT if alarms else REFUSED, loaded)
 
 
-@pytest.mark.parametrize("change", ["is_renamed", "may_lead_elsewhere"])
-def test_a_file_with_another_scope_name_or_etcd_is_not_reloaded(world, change):
-    world.login = {change: True}
-    assert (review(edit(**RESTART)), world.changes) == (REFUSED, [])
+def test_a_renamed_patroni_is_mended_unless_its_server_leaves_it_alone(world):
+    world.login = {"renamed_to": f"{PREFIX}members/other"}
+    world.program = {"name": "other", "is_foreign": True}
+    assert (found := review(edit(**RESTART)), world.changes) == (REFUSED, [])
+    assert "Put the namespace, scope and name" in str(*found)
+    world.program = {"name": "other"}
+    assert (review(edit(**RESTART)), world.logins) == ([], {RIGHT})
 
 
 def test_a_preview_with_unknown_arguments_leaves_it_to_the_update(world):

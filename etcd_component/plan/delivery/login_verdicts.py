@@ -1,0 +1,183 @@
+"""Decides whether each Patroni can log in again, and whether an update may end its token.
+
+Patroni keeps using its token, so a wrong login shows only when that ends, and then demotes the
+primary at once. A pause would only defer the demotion, and so waives nothing here.
+`stored_logins` puts these decisions into words.
+"""
+
+from dataclasses import dataclass
+from enum import Enum, auto
+
+from etcd_component.advice.clients import PATRONI
+from etcd_component.model import Client, Permission
+from etcd_component.plan.delivery import tokens, verification
+from etcd_component.plan.observations import LoginsView
+from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.shared.patroni.acceptance import is_accepted
+from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
+from etcd_component.shared.protocol.delivery import (
+    PASSWORD,
+    USER,
+    ClientProgram,
+    DeliveryReport,
+    StoredLogin,
+)
+
+
+class Verdict(Enum):
+    """Whether a Patroni survives the end of its token."""
+
+    SAFE = auto()
+    UNKNOWN = auto()
+    """The update warns, and goes on."""
+    TO_MEND = auto()
+    """The update delivers the recorded files, reloads Patroni, and decides again."""
+    UNSAFE = auto()
+    """Its login is rejected or was not seen to be loaded, and the update cannot change that."""
+
+
+class UpdateVerdict(Enum):
+    """What the verdicts mean for the update of a cluster."""
+
+    PROCEED = auto()
+    REFUSE = auto()
+    DEFER = auto()
+    """The update does only what ends no token, and then fails."""
+
+
+@dataclass(frozen=True, slots=True)
+class Trial:
+    """A server's attempt to log in with the settings of one Patroni."""
+
+    client: str
+    address: str
+    login: StoredLogin
+    report: DeliveryReport
+
+    @property
+    def program(self) -> ClientProgram:
+        """Patroni's settings. If the server could not compare them, they have only the reason."""
+        key = self.login.renamed_to or self.login.member
+        own = (each for each in self.report.programs if each.member_key == key)
+        unknown = ClientProgram(problem=self.report.error or self.login.error)
+        return max(own, key=lambda each: each.is_running, default=unknown)
+
+    @property
+    def takes_delivery(self) -> bool:
+        """Whether a delivery would give Patroni the client's login, as its server reports."""
+        program = self.program
+        has_other_login = not {USER, PASSWORD}.isdisjoint(program.settings.differs)
+        is_stuck = program.problem and has_other_login
+        return program.is_running and not (program.is_foreign or is_stuck)
+
+
+@dataclass(frozen=True, slots=True)
+class Patroni:
+    """A Patroni that has a member key, however late it renews that key."""
+
+    scope: Scope
+    member: Server
+    trial: Trial | None
+    """None if no server has reported on it."""
+
+
+def patroni_clients(plan: ClusterPlan) -> list[Client]:
+    """Return the clients of Patroni that have `hosts`."""
+    return [each for each in plan.delivery.clients if each.kind == PATRONI]
+
+
+def prefixes(plan: ClusterPlan) -> list[str]:
+    """Return the key prefixes of Patroni's clients that have `hosts` before or after the update."""
+    declared = plan.previous.declared
+    previous = (
+        Permission(*permission).key
+        for name in plan.previous.deliveries
+        if declared.get("clients", {}).get(name) == PATRONI
+        for permission in declared["roles"].get(name, ())
+    )
+    return [*(each.permission.key for each in patroni_clients(plan)), *previous]
+
+
+def members_below(reading: ScopesReading, *key_prefixes: str) -> dict[str, tuple[Scope, Server]]:
+    """Return the members of the scopes below these prefixes, by their keys."""
+    return {
+        f"{scope.prefix}members/{member.name}": (scope, member)
+        for prefix in key_prefixes
+        for scope in verification.scopes_of(PATRONI, prefix, reading)
+        for member in scope.servers
+    }
+
+
+def having(verdict: Verdict, plan: ClusterPlan, seen: LoginsView) -> list[Patroni]:
+    """Return the Patronis with this verdict."""
+    return [
+        Patroni(scope, member, trial)
+        for key, (scope, member) in members_below(seen.reading, *prefixes(plan)).items()
+        for trial in _trials(key, seen)
+        if _verdict(trial, seen) is verdict
+    ]
+
+
+def to_mend(stack: StackPlan, plan: ClusterPlan) -> list[Trial]:
+    """Return the trials of the Patronis that get the recorded files before the steps."""
+    seen = stack.observed.logins.get(plan.cluster.name, LoginsView())
+    return trials_of(having(Verdict.TO_MEND, plan, seen))
+
+
+def trials_of(patronis: list[Patroni]) -> list[Trial]:
+    """Return the trials of these Patronis. Only one with the verdict UNKNOWN may have none."""
+    return [each.trial for each in patronis if each.trial]
+
+
+def blocking(plan: ClusterPlan, seen: LoginsView) -> list[Patroni]:
+    """Return the unsafe Patronis for which the update must end no token."""
+    if seen.is_cure:
+        return []
+    accepted = plan.cluster.settings.accept_demotion
+    unsafe = having(Verdict.UNSAFE, plan, seen)
+    return [each for each in unsafe if not is_accepted(each.scope.prefix, accepted)]
+
+
+def of_update(stack: StackPlan, plan: ClusterPlan, seen: LoginsView) -> UpdateVerdict:
+    """Refuse an unsafe update, unless it has urgent work that no other edit could do alone."""
+    if not (trials := trials_of(blocking(plan, seen))):
+        return UpdateVerdict.PROCEED
+    is_urgent = tokens.repairs(stack, plan, seen.down) or renewed_clients(plan, trials)
+    return (
+        UpdateVerdict.DEFER
+        if is_urgent and not tokens.can_take_back(plan)
+        else UpdateVerdict.REFUSE
+    )
+
+
+def renewed_clients(plan: ClusterPlan, trials: list[Trial]) -> list[str]:
+    """Return the rejected clients that get a new certificate, which the next update can deliver."""
+    rejected = {each.client for each in trials if each.login.is_rejected}
+    return sorted(name for name in rejected if plan.pki.certificates.clients[name].reissue)
+
+
+def _trials(key: str, seen: LoginsView) -> list[Trial | None]:
+    """Return one for each server. Of two clients there, the one that can reach Patroni counts."""
+    found = [
+        Trial(client, address, login, report)
+        for client, reports in seen.reports.items()
+        for address, report in reports.items()
+        for login in report.stored_logins
+        if login.member == key
+    ]
+    found.sort(key=lambda each: not each.program.problem)
+    return [*{each.address: each for each in found}.values()] or [None]
+
+
+def _verdict(trial: Trial | None, seen: LoginsView) -> Verdict:
+    if trial is None:
+        return Verdict.UNKNOWN
+    login = trial.login
+    if login.is_loaded and trial.program.is_foreign:
+        return Verdict.SAFE  # It was started with another etcd, and its key here will expire.
+    if login.is_loaded and not login.is_rejected:
+        return Verdict.UNKNOWN if login.error else Verdict.SAFE
+    if trial.client not in seen.deliverable:
+        # Without working files, no update can watch a reload, so a refusal would have no way out.
+        return Verdict.UNSAFE if login.is_rejected else Verdict.UNKNOWN
+    return Verdict.TO_MEND if trial.takes_delivery and not seen.is_mended else Verdict.UNSAFE

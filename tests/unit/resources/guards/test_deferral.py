@@ -1,0 +1,55 @@
+"""A deferral registers the repairs and nothing that ends a token, and then fails the program."""
+
+from dataclasses import replace
+
+import pulumi
+import pytest
+
+from etcd_component.plan.delivery.types import Deferral
+from etcd_component.plan.problem import Problem
+from etcd_component.remote_agent.calls import Agent, CallError
+from etcd_component.resources.engine import run
+from etcd_component.state.last_update import parse
+from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.helpers.program.recording import FAILED, Recording, cluster, record
+from tests.unit.helpers.state.half_done import exported
+
+
+def deferred(model, serving, leaving=(), **options):
+    """Return the Commands that an update of five members registers before it fails."""
+    before, recording = parse(exported(cluster(5))), Recording()
+    deferral = Deferral(frozenset(serving), leaving, Problem("cluster etcd", "Patroni is unsafe"))
+    plan = replace(*stack_plan_of(before, model).clusters, deferral=deferral)
+    with pytest.raises(pulumi.RunError, match="Patroni is unsafe"):
+        record(
+            model,
+            before=before,
+            recording=recording,
+            waits=False,
+            program=lambda: run.current().plans.update(etcd=plan),
+            **options,
+        )
+    assert ("pulumi:index:Stash", "etcd-deferral") not in recording.resources
+    return {*recording.commands}
+
+
+def test_only_the_members_that_do_not_serve_are_started_or_removed():
+    model = cluster(5, election_timeout=2000)
+    model = replace(model, instances=(*model.instances[:4], replace(model.instances[4], lost=True)))
+    names = deferred(model, {"etcd-1", "etcd-2", "etcd-4"})
+    assert {"etcd-1-config", "etcd-3-member", "etcd-3-rollout", "etcd-5-lost"} <= names
+    assert not names & {f"etcd-{n}-{step}" for n in (1, 2, 4) for step in ("member", "rollout")}
+    assert all(name.split("-")[1].isdigit() for name in names), "no step changes a user"
+
+
+@pytest.mark.parametrize("state", [{}, {"etcd-1-config": FAILED}])
+def test_the_members_that_may_leave_are_asked_unless_a_step_has_failed(monkeypatch, state):
+    calls = []
+
+    def refuse(agent, command, **_):
+        calls.append((agent.name, command))
+        raise CallError(agent, "no route to host")
+
+    monkeypatch.setattr(Agent, "call", refuse)
+    deferred(cluster(2), {"etcd-1", "etcd-2", "etcd-3"}, ("etcd-4", "etcd-5"), state=state)
+    assert sorted(calls) == ([] if state else [("etcd-4", "leave"), ("etcd-5", "leave")])
