@@ -12,7 +12,6 @@ from pathlib import Path
 
 from etcd_component.etcd_api import errors
 from etcd_component.guest import (
-    accounts,
     configuration,
     etcd_login,
     identity,
@@ -89,7 +88,7 @@ def _try(
             # A token of the same user has no more rights, and the update may restore them.
             is_rejected = access.user != request.user
         elif isinstance(error, errors.ConnectionLost):
-            is_rejected = _closes_only_for(request, account, access)
+            is_rejected = _closes_again(account, access)
         else:
             is_rejected = etcd_login.is_rejection(error)
         return replace(result, error=str(error), is_rejected=is_rejected)
@@ -105,13 +104,8 @@ def _login(request: DeliveryRequest, key: str, found: ProgramConfiguration) -> t
     return found.access.login
 
 
-def _closes_only_for(
-    request: DeliveryRequest, account: UnixAccount, access: ConnectionSettings
-) -> bool:
-    """A member closes the connection for a revoked certificate, but also when it stops."""
-    with identity.requested(request) as ours:
-        failures = etcd_login.handshakes(accounts.own(), ours)
-    serving = access._replace(urls=tuple(url for url in failures if not failures[url]))
+def _closes_again(account: UnixAccount, access: ConnectionSettings) -> bool:
+    """A member closes each connection with a revoked certificate. One that stops does so once."""
     refusals = (errors.ConnectionLost, errors.HandshakeFailed)
-    again = etcd_login.handshakes(account, serving).values()
+    again = etcd_login.handshakes(account, access).values()
     return any(isinstance(error, refusals) for error in again)

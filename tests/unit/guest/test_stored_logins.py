@@ -9,7 +9,6 @@ import pytest
 from dev.authority import Authority
 from etcd_component.etcd_api import errors
 from etcd_component.etcd_api.connection import Connection
-from etcd_component.guest import etcd_login
 from etcd_component.shared.protocol.delivery import LOOK, StoredLogin
 from tests.unit.guest.database_server import Etcd
 
@@ -107,15 +106,14 @@ def test_missing_rights_count_only_for_another_user(server, etcd, bundle):
 
 
 @pytest.mark.parametrize("is_revoked", [True, False])
-def test_a_closed_connection_counts_if_our_certificate_passes(
-    server, bundle, monkeypatch, is_revoked
-):
-    def answer(connection, *_):
-        if not is_revoked or connection.tls.name == "client.crt":
-            raise errors.ConnectionLost("closed")
-        return None, b""
+def test_a_connection_that_is_closed_again_is_a_rejection(server, bundle, monkeypatch, is_revoked):
+    """The certificate of the request proves nothing, because it may be the revoked one."""
+    closed = errors.ConnectionLost("closed")
+    answers = iter([closed])
 
-    monkeypatch.setattr(etcd_login, "client_context", lambda _, cert, __: cert)
+    def answer(*_):
+        raise next(answers, closed if is_revoked else errors.ConnectionRefused("refused"))
+
     monkeypatch.setattr(Connection, "_request", answer)
     assert tried(server, bundle).is_rejected is is_revoked
 
