@@ -3,7 +3,7 @@
 import pytest
 import yaml
 
-from dev.clients.patroni import SHORT_TIMES
+from dev.clients.patroni import FAILOVER_SECONDS, SHORT_TIMES
 from dev.clients.patroni_layouts import DIRECTORY
 from dev.nodes.inspection import FIRST, shell
 from etcd_component.shared.backups.backup_names import NAME
@@ -116,3 +116,36 @@ def test_a_new_stack_reads_the_keys_of_a_lost_one(nodes, project, connect, etcdc
     values = {"prod2": stack.name, "/pg/main/leader": "/kept"}
     with checks.proves("new-stack", checks.in_project(stack, etcdctl), values):
         stack.up()
+
+
+def test_a_dead_machine_also_ran_patroni(pair, project, connect):
+    lab, (kept, dead) = pair.lab, pair.addresses
+    members = {lab.address(0): {"etcd_seq": 1}, kept: {"etcd_seq": 2}}
+    stack = project.stack({})
+
+    def up(hosts, servers):
+        clients = {"pg-main": client_with_hosts(pair) | {"hosts": servers}}
+        config = inventory(lab, 1, etcd_safeguard=True, etcd_clients=clients)
+        config["inventory"]["etcd"]["hosts"] = members | hosts
+        stack.write(config)
+        return stack.action("up", "--yes", "--skip-preview")
+
+    pair.configure((DIRECTORY, DIRECTORY), **SHORT_TIMES)
+    up({dead: {"etcd_seq": 3}}, [kept, dead])
+    pair.start_patroni()
+    lab.kill(pair.numbers[1])
+    pair.eventually("a primary", lambda: pair.leader, FAILOVER_SECONDS)
+    leader = pair.leader
+
+    members[lab.address(1)] = {"etcd_seq": 4}
+    assert "not every server is up to date" in up({dead: {"etcd_seq": 3} | LOST}, [kept, dead])
+    up({}, [kept])
+    connect(stack).assert_one_healthy_cluster("etcd-1", "etcd-2", "etcd-4")
+
+    lab.remove(pair.numbers[1])
+    lab.up_with_postgres(pair.numbers[1])
+    pair.configure((DIRECTORY, DIRECTORY), **SHORT_TIMES)
+    up({}, [kept, dead])
+    pair.start_patroni()
+    pair.assert_replicating(leader)
+    stack.patient.action("status", "--fail-on-clients")
