@@ -27,10 +27,7 @@ def lowered(plan: ClusterPlan) -> Iterator[Problem]:
                 recorded=recorded,
                 number=number,
             )
-            fix = (
-                f"pull the current one, or set the generation to {recorded} again. Lowering it"
-                " replaces the secret too"
-            )
+            fix = f"pull the current one, or set the generation to {recorded} again"
             yield Problem(plan.place, text, by_hand(Action.DECIDE, fix), is_warning=True)
 
 

@@ -62,8 +62,7 @@ def test_a_certificate_login_has_a_generation_too(warnings):
     (warning,) = warnings(before, now)
     assert str(warning) == (
         "cluster etcd: cert_generation of pg falls from 2 to 1, so your copy of the project may be"
-        " outdated; pull the current one, or set the generation to 2 again. Lowering it replaces"
-        " the secret too"
+        " outdated; pull the current one, or set the generation to 2 again"
     )
 
 
