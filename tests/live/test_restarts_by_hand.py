@@ -50,6 +50,8 @@ def test_a_wrong_login_holds_up_defrag_and_reboots(pair, project, connect, tmp_p
         reload_primary()
         assert EXTRA in in_project(stack, gate, status=1)
         pair.run_on(primary, f"rm {EXTRA}")
+        for _ in range(2):  # The rejected trial counts until the leader has renewed its lease.
+            pair.wait_for_contact()
         in_project(stack, gate)
         findings = read_status(stack.patient).cluster["clients"]["findings"]
         assert "server-changed" in {each["key"] for each in findings}

@@ -205,7 +205,8 @@ class _Sweep:
         if logins.rejected and takes_writes:
             fix = Remedy(
                 "run {up}, which delivers the login and reloads Patroni, or says why it cannot."
-                " Then run {defrag}",
+                " If you correct a file by hand, also reload Patroni once `etcd-cluster status"
+                " --fail-on-clients` passes. Then run {defrag}",
                 up=UP,
                 defrag=DEFRAG,
             )

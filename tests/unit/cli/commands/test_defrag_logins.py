@@ -83,6 +83,7 @@ def test_a_rejected_login_refuses_a_restart(defrag, cause):
     assert result.ends == (1, 0)
     assert NAMED in result.text
     assert "Fix: run `etcd-cluster up test`" in result.text
+    assert "by hand, also reload Patroni" in result.text
 
 
 @pytest.mark.parametrize(("version", "learners"), [("3.6.5", ()), ("3.6.4", (2, 3))])
