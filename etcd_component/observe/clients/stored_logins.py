@@ -40,8 +40,8 @@ def observed(stack: StackPlan) -> dict[str, LoginsView]:
     return {plan.cluster.name: view for plan, view in zip(plans, views, strict=True)}
 
 
-def visitor(stack: StackPlan, plan: ClusterPlan, seen: LoginsView) -> Visit:
-    """Return the function that visits servers. In a cure or a repair, its time runs from now."""
+def visitor(seen: LoginsView) -> Visit:
+    """Return the function that visits servers. In a cure, its time runs from now."""
     end = time.monotonic() + _CURE_SECONDS
 
     def in_time(login: Login, requests: Sequence[DeliveryRequest]) -> list[DeliveryReport]:
@@ -50,7 +50,7 @@ def visitor(stack: StackPlan, plan: ClusterPlan, seen: LoginsView) -> Visit:
         late = "The update could not wait for this server"
         return [DeliveryReport(each.client, late, has_answered=False) for each in requests]
 
-    return in_time if seen.is_cure or tokens.repairs(stack, plan, seen.down) else visit
+    return in_time if seen.is_cure else visit
 
 
 def reports(
@@ -102,7 +102,7 @@ def _view(stack: StackPlan, plan: ClusterPlan) -> LoginsView:
     working = {each.name: found for each in clients if (found := _working_bundle(plan, each))}
     is_cure = tokens.is_cure(plan, keys.alarms)
     seen = LoginsView(keys.reading, down, is_cure, bundles | working, frozenset(working))
-    return replace(seen, reports=reports(plan, seen, clients, visitor(stack, plan, seen)))
+    return replace(seen, reports=reports(plan, seen, clients, visitor(seen)))
 
 
 def _down(plan: ClusterPlan) -> frozenset[str]:
@@ -116,7 +116,9 @@ def _down(plan: ClusterPlan) -> frozenset[str]:
 
     voters = [each for each in cluster.members if not each.learner]
     answers = zip(voters, for_each(is_down, voters), strict=True)
-    return frozenset(each.name for each, answer in answers if answer)
+    down = frozenset(each.name for each, answer in answers if answer)
+    # A quorum has just answered the reading. If no voter takes a login now, they elect a leader.
+    return down if len(down) < len(voters) else frozenset()
 
 
 def _working_bundle(plan: ClusterPlan, client: Client) -> ClientBundle | None:

@@ -58,6 +58,27 @@ def planned(
     )
 
 
+def is_half_applied(previous: ClusterRecord) -> bool:
+    """Tell whether a change of access has begun, so that undoing it may change etcd too."""
+    access, users = previous.access, previous.declared.get("users", {})
+    roles = {
+        name: [[*permission_words(Permission(*each))] for each in permissions]
+        for name, permissions in previous.declared.get("roles", {}).items()
+    }
+    has_other_grants = any(
+        grants not in (None, declared.get(name))
+        for kind, declared in (("user", users), ("role", roles))
+        for name, grants in access.managed.get(kind, {}).items()
+    )
+    has_other_passwords = any(
+        name not in users or access.given_passwords.get(name, password) != password
+        for name, password in access.applied_passwords.items()
+    )
+    has_two_generations = len(access.generated) > len({name for name, _ in access.generated})
+    is_held = any(each.hold.users for each in access.rotations.unfinished)
+    return has_other_grants or has_other_passwords or has_two_generations or is_held
+
+
 def _entries(document: _Document) -> dict[AccessEntry, Any]:
     """Return the roles of each user, and the permissions of each role."""
     users, roles = document.get("users", {}), document.get("roles", {})

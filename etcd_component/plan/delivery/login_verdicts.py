@@ -157,7 +157,7 @@ def renewed_clients(plan: ClusterPlan, trials: list[Trial]) -> list[str]:
 
 
 def _trials(key: str, seen: LoginsView) -> list[Trial | None]:
-    """Return one for each server. Of two clients there, the one that can reach Patroni counts."""
+    """Return one for each server. Of two clients there, the one that can mend Patroni counts."""
     found = [
         Trial(client, address, login, report)
         for client, reports in seen.reports.items()
@@ -165,7 +165,7 @@ def _trials(key: str, seen: LoginsView) -> list[Trial | None]:
         for login in report.stored_logins
         if login.member == key
     ]
-    found.sort(key=lambda each: not each.program.problem)
+    found.sort(key=lambda each: (not each.program.problem, each.client in seen.deliverable))
     return [*{each.address: each for each in found}.values()] or [None]
 
 

@@ -149,7 +149,7 @@ def _repairing_edit(plan: ClusterPlan, name: str) -> str:
     member = plan.members.get(name)
     if member is None or member.instance.lost:
         return f"keep the removal of {name}"
-    if member.rejoins or member.repairs or member.is_moving:
+    if member.rejoins or member.repairs or member.is_moving or member in plan.joining:
         return Text("keep your edit of the {host} of {name}", name=name)
     repair = Edit("etcd_repair", EditKind.RAISE, name)
     return Remedy("raise {repair} on the {host} of {name}", repair=repair, name=name)

@@ -6,21 +6,23 @@
 from collections.abc import Collection
 
 from etcd_component.etcd_api.members import CORRUPT, NOSPACE
-from etcd_component.plan.engine.replace_option import replaced_members
+from etcd_component.plan.access.users import is_half_applied
+from etcd_component.plan.engine.replace_option import replaced_members, replaced_resources
 from etcd_component.plan.machines.unreachable import may_raise_quota
+from etcd_component.plan.patroni.logins import edits_users
 from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, StackPlan, names_of
 
 
 def may_end(stack: StackPlan, plan: ClusterPlan, down: Collection[str] = ()) -> bool:
     """Tell whether a serving voter stops, an adoption runs, or signed tokens become invalid."""
     stopping = _disrupted(stack, plan) & serving(plan, down)
-    return bool(stopping or plan.adopting or _ends_signed_tokens(plan))
+    return bool(stopping or plan.adopting or _ends_signed_tokens(stack, plan))
 
 
 def serving(plan: ClusterPlan, down: Collection[str]) -> frozenset[str]:
     """Return the members at which a client may have a token. A learner takes no login."""
     declared = plan.members_to(MemberAction.KEEP, MemberAction.ADOPT)
-    staying = (each.name for each in declared if not each.instance.learner)
+    staying = (each.name for each in declared if not (each.instance.learner or each.is_promoted))
     leaving = (name for name in names_of(plan.leaving) if not plan.previous.of(name).is_learner)
     return frozenset({*staying, *leaving}).difference(down)
 
@@ -29,7 +31,7 @@ def repairs(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -> list[
     """Return the members that serve no client, and that the update starts, rejoins or removes."""
     named = {
         *names_of(each for each in plan.staying if each.rejoins or _is_repaired(plan, each)),
-        *names_of([*plan.leaving, *plan.lost]),
+        *_removed(plan),
     }
     # A changed setting restarts a learner too, which is no repair.
     return sorted((_disrupted(stack, plan) - serving(plan, down)) & {*down, *named})
@@ -40,10 +42,8 @@ def can_take_back(plan: ClusterPlan) -> bool:
 
     Undoing a half-done operation ends tokens too, and the renewal of a CA is no edit.
     """
-    previous, access = plan.previous, plan.previous.access
-    half_created = access.applied_passwords.keys() - previous.declared.get("users", {}).keys()
-    changes_users = _has_signed_tokens(plan) and (access.rotations.unfinished or half_created)
-    return not (previous.under_way or changes_users or plan.pki.trust.renewed)
+    changes_users = _has_signed_tokens(plan) and is_half_applied(plan.previous)
+    return not (plan.previous.under_way or changes_users or plan.pki.trust.renewed)
 
 
 def is_rescue(plan: ClusterPlan) -> bool:
@@ -63,11 +63,19 @@ def _disrupted(stack: StackPlan, plan: ClusterPlan) -> set[str]:
     """Return the members whose etcd the update may stop or start."""
     names = {
         *names_of(each for each in plan.members_to(MemberAction.KEEP) if _may_restart(plan, each)),
-        *names_of(plan.members_to(MemberAction.ADOPT, MemberAction.REMOVE_LOST)),
-        *names_of(plan.leaving),
+        *names_of(plan.members_to(MemberAction.ADOPT)),
+        *_removed(plan),
         *replaced_members(stack).intersection(plan.previous.instances),
     }
     return {name for name in names if stack.run.may_update(name)}
+
+
+def _removed(plan: ClusterPlan) -> set[str]:
+    return {
+        *names_of(plan.leaving),
+        *names_of(plan.members_to(MemberAction.REMOVE_LOST)),
+        *(each.name for each in plan.unjoined_removals),
+    }
 
 
 def _may_restart(plan: ClusterPlan, member: MemberPlan) -> bool:
@@ -87,14 +95,13 @@ def _is_repaired(plan: ClusterPlan, member: MemberPlan) -> bool:
     return member.instance.repair > (rollout.counters.repair if rollout else 0)
 
 
-def _ends_signed_tokens(plan: ClusterPlan) -> bool:
-    """Each change of any user or role ends all signed tokens."""
-    access = plan.access
-    return _has_signed_tokens(plan) and bool(
-        access.has_changes
-        or access.password_changes
-        or access.root.changes
-        or plan.delivery.hold.users
+def _ends_signed_tokens(stack: StackPlan, plan: ClusterPlan) -> bool:
+    """Each change of any user or role ends all signed tokens. A replacement deletes it first."""
+    steps = f"{plan.cluster.name}-user-", f"{plan.cluster.name}-role-"
+    return _has_signed_tokens(plan) and (
+        edits_users(plan)
+        or is_half_applied(plan.previous)
+        or any(each.name.startswith(steps) for each in replaced_resources(stack))
     )
 
 

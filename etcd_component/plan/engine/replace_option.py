@@ -28,7 +28,7 @@ class RefusedReplacement(InvalidInventory):
     def of(cls, plan: StackPlan) -> Self:
         """Return the error for a plan that `unsafe` has refused."""
         owned: dict[str, list[ResourceRecord]] = {}
-        for resource in _replaced(plan):
+        for resource in replaced_resources(plan):
             owned.setdefault(_component(resource, plan.previous), []).append(resource)
         error = cls(each.as_error() for each in plan.refusals)
         error.subject = ", ".join(name for name in sorted(owned) if _errors(owned[name]))
@@ -37,15 +37,16 @@ class RefusedReplacement(InvalidInventory):
 
 def unsafe(plan: StackPlan) -> tuple[Problem, ...]:
     """Refuse the resources that are tainted or named by `--replace`, and must not be replaced."""
-    return _errors(_replaced(plan))
+    return _errors(replaced_resources(plan))
 
 
 def replaced_members(plan: StackPlan) -> set[str]:
     """Return the instances that leave their cluster and join again, without any edit."""
-    return {each.membership_of for each in _replaced(plan) if each.membership_of}
+    return {each.membership_of for each in replaced_resources(plan) if each.membership_of}
 
 
-def _replaced(plan: StackPlan) -> list[ResourceRecord]:
+def replaced_resources(plan: StackPlan) -> list[ResourceRecord]:
+    """Return the resources that are tainted or named by `--replace`."""
     expressions = [re.compile(_as_expression(pattern)) for pattern in plan.run.replaced]
     return [
         resource

@@ -67,7 +67,7 @@ def finishes_edit(plan: ClusterPlan) -> bool:
     wanted = {(r.declared.access, r.passwords) for r in records if r.declared and r.declared.access}
     if not wanted:
         return bool(previous.under_way) and _has_early_records(plan)
-    is_unfinished = previous.under_way or _edits_users(plan) or plan.pki.revocations.added
+    is_unfinished = previous.under_way or edits_users(plan) or plan.pki.revocations.added
     return bool(is_unfinished) and (access_digest(cluster), passwords_digest(cluster)) in wanted
 
 
@@ -82,7 +82,8 @@ def _has_early_records(plan: ClusterPlan) -> bool:
     )
 
 
-def _edits_users(plan: ClusterPlan) -> bool:
+def edits_users(plan: ClusterPlan) -> bool:
+    """Tell whether a user, a role or a password changes, also by a half-done edit."""
     access = plan.access
     is_edited = access.has_changes or access.password_changes or access.turns_on_auth
     return bool(is_edited or _with_pending_password(plan))
@@ -96,7 +97,7 @@ def _applies_users(plan: ClusterPlan) -> bool:
     previous, first = plan.previous, plan.cluster.voters[0].name
     former = next((name for name in previous.present if not previous.of(name).is_learner), first)
     is_repaired = any(each.is_repair_raised for each in plan.staying if each.name == first)
-    return _edits_users(plan) or is_repaired or first != former
+    return edits_users(plan) or is_repaired or first != former
 
 
 def _with_pending_password(plan: ClusterPlan) -> set[str]:
@@ -323,7 +324,7 @@ class Logins:
                 f" Then {self._commands.install([*lost])}. Revoke the former certificate in the"
                 " next update. With `hosts` on the client, one update does all that"
             )
-        elif not _edits_users(self._plan):
+        elif not edits_users(self._plan):
             way = (
                 "this update takes back what was granted by hand, so declare that too. A user that"
                 " is not declared yet needs its present password"

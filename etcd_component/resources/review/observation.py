@@ -123,7 +123,7 @@ def mended_logins(stack: StackPlan) -> StackPlan:
     for plan in stack.clusters:
         if trials := to_mend(stack, plan):
             seen = views[plan.cluster.name]
-            visit = stored_logins.visitor(stack, plan, seen)
+            visit = stored_logins.visitor(seen)
             look = partial(stored_logins.reports, plan, seen, send=visit)
             views[plan.cluster.name] = before_steps.mend(plan, seen, trials, visit, look)
     stack = replace(stack, observed=replace(stack.observed, logins=views))

@@ -1,0 +1,165 @@
+"""Which updates end Patroni's tokens, and so try its login first."""
+
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.model import Restore, User
+from etcd_component.plan.pki.types import ExpiredCa
+from etcd_component.plan.types import MovePlan
+from etcd_component.state.records.stack import ResourceRecord
+from tests.unit.helpers.clients.simulated_servers import (
+    PRIMARY,
+)
+from tests.unit.helpers.plan.checking import in_run
+from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.resources.delivery.logins import (
+    CLIENT,
+    QUOTA,
+    RESTART,
+    RIGHT,
+    UNCHECKED,
+    WRONG,
+    adopting,
+    edit,
+    model,
+    review,
+    signed,
+    state,
+    with_access,
+    with_plan,
+    with_previous,
+    world,
+)
+
+__all__ = ["world"]
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        RESTART,
+        QUOTA,
+        {"size": 2},
+        {"last": {"repair": 1}},
+        {"last": {"rejoin": 1}},
+        {"auth_token": "jwt"},
+        {"ca_trusted": (1, 2), "ca_signing": 1},
+        RESTART | {"accept_demotion": ("main",)},
+        RESTART | {"clients": (replace(CLIENT, password="new"),)},
+        RESTART | {"clients": (replace(CLIENT, name="next"),)},
+        RESTART | {"last": {"lost": True}},
+    ],
+)
+def test_only_the_wrong_login_is_mended_and_no_user_changes(world, changes):
+    assert review(edit(**changes)) == []
+    assert (world.logins, world.changes) == ({RIGHT}, ["write", f"reload {PRIMARY}"])
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"repeats_rollout": True},
+        {"starts_early": True},
+        {"move": MovePlan(begins=False, is_pending=True, expects_data_from="")},
+    ],
+)
+def test_a_reverted_rollout_and_a_move_restart_too(world, fields):
+    members = (stack := edit()).clusters[0].members
+    again = {name: replace(each, **fields) for name, each in members.items()}
+    assert (review(with_plan(stack, members=again)), world.logins) == ([], {RIGHT})
+
+
+@pytest.mark.parametrize(("step", "login"), [("member", RIGHT), ("config", WRONG)])
+def test_a_member_that_pulumi_replaces_stops_too(world, step, login):
+    stack = in_run(edit(), replaced=(f"**::etcd-2-{step}",))
+    member = ResourceRecord("urn::etcd-2-member", "Command", membership_of="etcd-2")
+    stack = replace(stack, previous=replace(stack.previous, resources=(member,)))
+    assert (review(stack), world.primary.loaded) == ([], login)
+
+
+@pytest.mark.parametrize("kind", ["simple", "jwt"])
+def test_a_new_user_ends_only_signed_tokens(world, kind):
+    before = state(auth_token=kind) if kind == "jwt" else state()
+    review(stack_plan_of(before, model(auth_token=kind, users=(User("app", ()),))))
+    assert bool(world.visits) is (kind == "jwt")
+
+
+@pytest.mark.parametrize(
+    ("changes", "run"),
+    [
+        ({}, {}),
+        ({"size": 4}, {}),
+        (RESTART, {"is_update": False}),
+        (RESTART, {"is_limited": True, "targets": ("**::dns-*", "**::etcd-b-1-rollout")}),
+    ],
+)
+def test_a_run_that_ends_no_token_asks_nobody(world, changes, run):
+    assert (review(in_run(edit(**changes), **run)), world.visits) == ([], [])
+
+
+def test_a_restore_waits_for_no_server_and_says_so(world):
+    found = review(edit(restore=Restore(1, "latest"), **RESTART))
+    assert (found, world.visits) == (UNCHECKED, [])
+    assert "demotes its primary" not in str(*found)
+
+
+def test_neither_does_an_expired_ca(world):
+    stack = edit(**RESTART)
+    pki = replace(stack.clusters[0].pki, expired_ca=ExpiredCa(is_postdated=False, is_replaced=True))
+    assert (review(with_plan(stack, pki=pki)), world.visits) == (UNCHECKED, [])
+
+
+def test_an_adoption_ends_tokens_also_after_its_last_member(world):
+    stack = with_plan(adopting(), members=edit().clusters[0].members)
+    assert (review(stack), world.logins) == ([], {RIGHT})
+
+
+@pytest.mark.parametrize(("target", "loaded"), [("etcd-1-rollout", RIGHT), ("etcd-3-*", WRONG)])
+def test_a_limited_run_mends_if_it_reaches_a_serving_voter(world, target, loaded):
+    world.down = {"etcd-3"}
+    found = review(in_run(edit(**RESTART), is_limited=True, targets=(f"**::{target}",)))
+    assert (found, world.primary.loaded) == ([], loaded)
+
+
+def test_an_unchanged_cluster_with_signed_tokens_asks_nobody(world):
+    assert (review(signed()), world.visits) == ([], [])
+
+
+@pytest.mark.parametrize("user", ["app", "tool"])
+def test_a_password_that_an_interrupted_update_has_only_recorded_ends_signed_tokens(world, user):
+    applied = (stack := signed()).clusters[0].previous.access.applied_passwords
+    stack = with_access(stack, applied_passwords={**applied, user: "previous"})
+    assert (review(stack), world.logins) == ([], {RIGHT})
+
+
+@pytest.mark.parametrize(
+    ("step", "login"), [("user-app", RIGHT), ("role-main", RIGHT), ("b-user-app", WRONG)]
+)
+def test_a_user_or_role_that_pulumi_replaces_ends_signed_tokens(world, step, login):
+    stack = in_run(signed(), replaced=(f"**::etcd-{step}",))
+    resource = ResourceRecord(f"urn::etcd-{step}", "Command")
+    stack = replace(stack, previous=replace(stack.previous, resources=(resource,)))
+    assert (review(stack), world.primary.loaded) == ([], login)
+
+
+def test_an_election_does_not_make_a_rolling_restart_a_repair(world):
+    world.down = {"etcd-1", "etcd-2", "etcd-3"}
+    assert (review(edit(**RESTART)), world.logins) == ([], {RIGHT})
+
+
+@pytest.mark.parametrize("field", ["abandoned_restore", "unfinished_destroy"])
+def test_a_rescue_that_restarts_no_member_predicts_no_demotion(world, field):
+    assert (found := review(with_plan(edit(), **{field: 1})), world.visits) == (UNCHECKED, [])
+    assert "demotes its primary" not in str(*found)
+
+
+def test_a_client_of_another_kind_is_not_checked(world):
+    stack = edit(**RESTART, clients=(replace(CLIENT, kind="vip-manager"),))
+    declared = {**stack.clusters[0].previous.declared, "clients": {"main": "vip-manager"}}
+    assert (review(with_previous(stack, declared=declared)), world.visits) == ([], [])
+
+
+@pytest.mark.parametrize("change", [{"password": "new"}, {"name": "next"}])
+def test_a_rotation_of_the_login_ends_signed_tokens(world, change):
+    assert (review(signed(clients=(replace(CLIENT, **change),))), world.logins) == ([], {RIGHT})

@@ -1,0 +1,228 @@
+"""An unsafe login of Patroni holds up neither a repair nor the cure of an alarm."""
+
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+
+from etcd_component.observe.clients import stored_logins as observer
+from etcd_component.plan.types import MemberAction, MovePlan, Removal
+from etcd_component.state.records.credential_rotation import CredentialRotations
+from tests.unit.helpers.clients.simulated_servers import (
+    PASSWORD,
+    REPLICA,
+    REVOCATION,
+)
+from tests.unit.helpers.codes import Code
+from tests.unit.helpers.plan.checking import in_run
+from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.resources.delivery.logins import (
+    CLIENT,
+    LEFT,
+    QUOTA,
+    REFUSED,
+    RESTART,
+    RIGHT,
+    WRONG,
+    adopting,
+    deferral,
+    edit,
+    half_done,
+    learner_state,
+    model,
+    review,
+    signed,
+    with_access,
+    with_plan,
+    with_previous,
+    world,
+)
+
+__all__ = ["world"]
+
+
+REPAIRS = [{"last": {"lost": True}}, {"last": {"rejoin": 1}}, {"last": {"repair": 1}}, {"size": 2}]
+
+
+@pytest.mark.parametrize("changes", REPAIRS)
+def test_the_repair_of_a_member_that_is_down_waits_for_no_server(world, changes):
+    world.down = {"etcd-3"}
+    assert (review(edit(**changes)), world.visits) == ([], [])
+
+
+def with_learner(**changes):
+    return stack_plan_of(learner_state(), model(**changes))
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [{"size": 2}, *({"last": {"learner": True, counter: 1}} for counter in ("repair", "rejoin"))],
+)
+def test_the_removal_or_repair_of_a_learner_is_never_held(world, changes):
+    world.program = {"is_foreign": True}
+    assert (review(with_learner(**changes)), world.visits) == ([], [])
+    assert deferral(half_done(with_learner(**changes, **RESTART))).serving == {"etcd-1", "etcd-2"}
+
+
+def test_the_restart_of_a_learner_is_no_repair(world):
+    world.program = {"is_foreign": True}
+    assert review(half_done(with_learner(last={"learner": True}, **RESTART))) == REFUSED
+
+
+@pytest.mark.parametrize("alarms", [{"NOSPACE"}, None])
+def test_a_higher_quota_mends_the_login_first_but_in_limited_time(world, alarms):
+    world.keys = replace(world.keys, alarms=alarms)
+    assert (review(edit(**QUOTA)), world.logins, {*world.limits}) == ([], {RIGHT}, {20})
+
+
+def test_a_cure_goes_on_when_its_time_is_over(world, monkeypatch):
+    world.keys = replace(world.keys, alarms={"NOSPACE"})
+    clock = SimpleNamespace(monotonic=lambda: 100 * len(world.changes))
+    monkeypatch.setattr(observer, "time", clock)
+    assert (review(edit(**QUOTA)), world.changes) == (LEFT, ["write"])
+
+
+@pytest.mark.parametrize(
+    ("changes", "alarms", "result"),
+    [
+        (QUOTA, {"NOSPACE"}, LEFT),
+        (QUOTA, None, LEFT),
+        ({"last": {"rejoin": 1}}, {"CORRUPT"}, LEFT),
+        (QUOTA, (), REFUSED),
+        (QUOTA, {"CORRUPT"}, REFUSED),
+        (RESTART, {"NOSPACE"}, REFUSED),
+        (RESTART, None, REFUSED),
+        ({"size": 2}, {"NOSPACE"}, REFUSED),
+    ],
+)
+def test_an_alarm_waives_the_refusal_only_for_its_cure(world, changes, alarms, result):
+    world.program, world.keys = {"is_foreign": True}, replace(world.keys, alarms=alarms)
+    assert review(edit(**changes)) == result
+
+
+@pytest.mark.parametrize(
+    ("changes", "named"),
+    [
+        ({}, "raise etcd_repair on the host of etcd-3"),
+        ({"size": 2}, "keep the removal of etcd-3"),
+        ({"last": {"lost": True}}, "keep the removal of etcd-3"),
+        ({"last": {"rejoin": 1}}, "keep your edit of the host of etcd-3"),
+        ({"last": {"repair": 1}}, "keep your edit of the host of etcd-3"),
+    ],
+)
+def test_a_repair_with_a_restart_is_refused_for_the_repair_alone(world, changes, named):
+    world.program, world.down = {"is_foreign": True}, {"etcd-3"}
+    assert (found := review(edit(**RESTART, **changes))) == REFUSED
+    assert f"{named}, undo all other changes" in str(*found)
+
+
+@pytest.mark.parametrize("changes", [{}, *REPAIRS])
+def test_a_half_done_rollout_does_the_repair_and_defers_the_restarts(world, changes):
+    world.program, world.down = {"is_foreign": True}, {"etcd-3"}
+    stack = half_done(edit(**RESTART, **changes))
+    assert review(in_run(stack, is_preview=True)) == [Code("stored-login-defers")]
+    assert "removal of etcd-3. Serving" in str(deferral(stack).problem)
+    assert review(stack) == []
+    assert deferral(stack).serving == {"etcd-1", "etcd-2"}
+    assert deferral(stack).leaving == (("etcd-3",) if "size" in changes else ())
+    assert deferral(in_run(stack, is_limited=True)).leaving == ()
+
+
+def test_a_serving_voter_does_not_leave_in_a_deferral(world):
+    world.program, world.down = {"is_foreign": True}, {"etcd-1"}
+    assert deferral(half_done(edit(**RESTART, size=2))).leaving == ()
+
+
+@pytest.mark.parametrize("kind", ["simple", "jwt"])
+@pytest.mark.parametrize(
+    "fields", [{"rotations": CredentialRotations((PASSWORD,))}, {"applied_passwords": {"new": "x"}}]
+)
+def test_a_half_done_change_of_users_defers_only_with_signed_tokens(world, kind, fields):
+    world.program, world.down = {"is_foreign": True}, {"etcd-3"}
+    stack = edit(**RESTART, auth_token=kind)
+    stack = with_previous(stack, access=replace(stack.clusters[0].previous.access, **fields))
+    assert bool(deferral(stack)) is (kind == "jwt")
+
+
+def test_a_half_done_rollout_can_replace_a_rejected_certificate(world):
+    world.login = {"is_rejected": True, "error": "certificate expired"}
+    assert "first run an update without this edit" in str(*review(edit(**RESTART)))
+    assert (found := review(half_done(edit(**RESTART)))) == REFUSED
+    assert "raise its `cert_generation`" in str(*found)
+    raised = half_done(edit(**RESTART, clients=(replace(CLIENT, cert_generation=2),)))
+    assert "again, which first delivers the new certificate" in str(deferral(raised).problem)
+    world.login = {"is_loaded": False}
+    assert review(raised) == REFUSED
+
+
+def test_an_interrupted_adoption_starts_the_member_that_it_has_stopped(world):
+    world.program = {"is_foreign": True}
+    assert review(half_done(adopting())) == REFUSED
+    assert deferral(half_done(adopting(["etcd-2"]))).serving == {"etcd-1", "etcd-3"}
+
+
+@pytest.mark.parametrize(("alarms", "loaded"), [((), WRONG), ({"NOSPACE"}, RIGHT)])
+def test_only_a_cure_reloads_the_primary_although_a_replica_fails(world, alarms, loaded):
+    world.keys = replace(world.keys, alarms=alarms)
+    world.machines[REPLICA] = replace(world.primary, ignores_reload=True)
+    assert (review(edit(**QUOTA)), world.primary.loaded) == (LEFT if alarms else REFUSED, loaded)
+
+
+def test_a_learner_serves_no_client_before_its_promotion(world):
+    world.program = {"is_foreign": True}
+    assert (review(with_learner(last={"repair": 1})), world.visits) == ([], [])
+    # A rejoin waits for that promotion.
+    world.down = {"etcd-2"}
+    assert deferral(half_done(with_learner(**RESTART))).serving == {"etcd-1"}
+
+
+def test_the_removal_of_a_learner_that_never_joined_is_not_held(world):
+    world.program = {"is_foreign": True}
+    removal = Removal("etcd-4", "https://10.10.10.13:2380", "etcd-1")
+    stack = half_done(with_plan(edit(**RESTART), unjoined_removals=(removal,)))
+    assert "removal of etcd-4" in str(deferral(stack).problem)
+
+
+def test_a_stopped_member_does_not_shorten_the_time_for_a_slow_server(world):
+    world.down = {"etcd-3"}
+    assert (review(edit(**RESTART)), {*world.limits}) == ([], {None})
+
+
+@pytest.mark.parametrize(
+    ("fields", "is_deferred"),
+    [
+        ({}, False),
+        ({"managed": {"user": {"app": None}}}, False),
+        ({"managed": {"user": {"app": ["main"]}}}, True),
+        ({"managed": {"user": {"deleted": []}}}, True),
+        ({"managed": {"role": {"main": [["read", "prefix", "/"]]}}}, True),
+        ({"generated": {("app", 1), ("app", 2)}}, True),
+        ({"rotations": CredentialRotations((REVOCATION,))}, False),
+        ({"given_passwords": {"tool": "next"}}, True),
+    ],
+)
+def test_a_repair_is_not_refused_for_a_change_of_access_that_has_begun(world, fields, is_deferred):
+    world.program, world.down = {"is_foreign": True}, {"etcd-3"}
+    assert bool(deferral(with_access(signed(**RESTART), **fields))) is is_deferred
+
+
+def test_the_renewal_of_a_ca_cannot_be_undone_for_a_repair(world):
+    world.program, world.down = {"is_foreign": True}, {"etcd-3"}
+    pki = (stack := edit(**RESTART)).clusters[0].pki
+    assert deferral(with_plan(stack, pki=replace(pki, trust=replace(pki.trust, renewed=(1,)))))
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"move": MovePlan(begins=True, is_pending=True, expects_data_from="")},
+        {"action": MemberAction.JOIN},
+    ],
+)
+def test_a_new_address_is_named_as_the_repair(world, fields):
+    world.program, world.down = {"is_foreign": True}, {"etcd-3"}
+    members = {**(stack := edit(**RESTART)).clusters[0].members}
+    members["etcd-3"] = replace(members["etcd-3"], **fields)
+    removals = (Removal("etcd-3", "", "etcd-1"),) if "action" in fields else ()
+    found = review(with_plan(stack, members=members, unjoined_removals=removals))
+    assert "keep your edit of the host of etcd-3" in str(*found)
