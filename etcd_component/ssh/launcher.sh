@@ -669,6 +669,11 @@ check_attempt() {
 	case "$_event ${_said:+$(cat "$_work/sudo.log")}" in
 	accepts*) true >"$_machine.accepted" ;;
 	ends*' is not in the sudoers'* | ends*' is not allowed to '* | ends*'I/O plugin'*) ;;
+	# sudo-rs starts to change an expired password without an error.
+	'asks ')
+		end_attempts "sudo on $_host asks again without an error, as for an expired password or a second factor" \
+			"renew the password if it has expired; $(account_advice)"
+		;;
 	asks* | 'ends '?*) end_refused ;;
 	# A machine that dies in the middle of a run holds up no others.
 	*) [ -e "$_machine.accepted" ] || end_unconfirmed "$_host" ;;
@@ -684,8 +689,8 @@ check_account() {
 end_refused() {
 	_wanted='the right password'
 	[ "$_account" = "$_user" ] || _wanted="the password of $_account, not of $_user, since sudoers has targetpw, rootpw or runaspw"
-	end_attempts "sudo on $_host has refused the password of $_account (${_said:-it asks again})" \
-		"give $_wanted. If you did, the account may be locked; $(account_advice)"
+	end_attempts "sudo on $_host has refused the password of $_account ($_said)" \
+		"give $_wanted. If you did, the account may be locked or expired; $(account_advice)"
 }
 
 account_advice() {

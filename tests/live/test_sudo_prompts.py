@@ -128,3 +128,35 @@ def test_a_refusal_in_the_words_of_the_site_is_not_repeated(nodes, launchers):
     for process in [launchers.start(SUDO, WRONG) for _ in range(3)]:
         assert result(process)[:2] == (1, b"")
     assert take_attempts(nodes, SUDO) == 1
+
+
+def test_a_refusal_names_root_if_the_attempt_counts_against_root(nodes, launchers):
+    shell(nodes, SUDO, "chpasswd", stdin=f"root:root{PASSWORD}\n")
+    for setting in "targetpw", "!targetpw, rootpw", "!rootpw, runaspw":
+        shell(nodes, SUDO, f"echo 'Defaults {setting}' >>/etc/sudoers.d/admin")
+        launchers.new_run()
+        assert result(launchers.start(SUDO, f"root{PASSWORD}")) == ROOT
+        assert "the password of root, not of admin" in result(launchers.start(SUDO, PASSWORD))[2]
+        tally = shell(nodes, SUDO, "faillock --user root; faillock --user root --reset")
+        assert (tally.split().count("V"), take_attempts(nodes, SUDO)) == (1, 0)
+
+
+def test_an_unusable_account_gets_a_command_that_shows_the_cause(nodes, launchers):
+    """sshd checks the account only at the login, so the open connection goes on working."""
+    misleading = []
+    for number in BOTH:
+        for fault, words, check, sign in (
+            ("chage -E 1", "refused the account admin", "chage -l admin", "1970"),
+            ("chage -d 0", "renew", "chage -l admin", "must be changed"),
+            ("passwd -l", "the account may be locked", "passwd -S admin", "admin L"),
+        ):
+            launchers.new_run()
+            assert result(launchers.start(number, PASSWORD)) == ROOT
+            shell(nodes, number, f"{fault} admin")
+            error = result(launchers.start(number, PASSWORD))[2]
+            if words not in error or f"`{check}`" not in error:
+                misleading.append(f"{number}, {fault}: {error}")
+            assert sign in shell(nodes, number, check)
+            shell(nodes, number, "chage -E -1 -d 20000 admin; passwd -u admin")
+            take_attempts(nodes, number)
+    assert not misleading, "".join(misleading)
