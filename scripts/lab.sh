@@ -114,7 +114,7 @@ check_lab() {
 		fail "stacks/Pulumi.$1.yaml has the address of node $((_nodes + 9)), and the lab has 10 to 39. Correct the address."
 	find_python || { (check_python) && find_python; } ||
 		fail "The lab also needs root on Debian. Or try it in a privileged container, with Docker or Podman: make container"
-	"${python:?}" -m dev.demo.prepare check
+	"${python:?}" -m dev.demo.prepare check "$lab_name"
 }
 
 # build_lab STACK : fills the caches with all that the stack needs. After check_lab.

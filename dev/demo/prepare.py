@@ -1,4 +1,4 @@
-"""What precedes the nodes: `python3 -m dev.demo.prepare check`, and `... build STACK_FILE`.
+"""What precedes the nodes: `python3 -m dev.demo.prepare check LAB`, and `... build STACK_FILE`.
 
 It runs before `.venv` exists, so it needs only the standard library.
 """
@@ -7,15 +7,16 @@ from __future__ import annotations
 
 import subprocess
 import sys
-from concurrent.futures import Future, ThreadPoolExecutor, wait
+from concurrent.futures import ThreadPoolExecutor, wait
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from dev.lab import LabError, base, check, releases
+from dev.lab import Lab, LabError, base, check, mirrors, network, releases
 from etcd_component.cli import progress, terminal
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     Tell = Callable[[str], None]
 
@@ -38,38 +39,53 @@ def _script(name: str, tell: Tell) -> None:
         raise LabError("".join(lines[-15:]).rstrip() or f"{name} ended with {process.returncode}")
 
 
-def _etcd(versions: Sequence[str], engine: Future[None], tell: Tell) -> None:
-    for version in versions:
-        releases.fetch(version)
-    # Two builds at once would both compile Go's standard library, and need twice the memory.
-    tell("")
-    engine.result()
+def check_machine(lab: str) -> None:
+    """Install the lab's packages, and find what else it lacks, within seconds. Raises LabError."""
+    check.require(terminal.say)
+    releases.architecture()
+    try:
+        network.require_free_subnet(Lab.named(lab).naming)
+    except LabError as error:
+        raise LabError(f"{error}\n{check.CONTAINER}") from None
+    if not base.is_built():
+        mirrors.require_usable(base.NODES)
+
+
+def build(versions: Sequence[str]) -> None:
+    """Fill the caches. Raises LabError.
+
+    Downloads come first, so that a missing registry does not show only after the compilation.
+    """
+    _run_together(
+        "Downloading",
+        {
+            "Debian": lambda _: base.ensure(lambda _: None),
+            "Python packages": lambda _: _script("scripts/python", lambda _: None),
+            "Go modules": lambda _: [*map(releases.fetch, versions)],
+        },
+    )
+    _run_together("Building", {"Pulumi": partial(_compile, versions)})
+
+
+def _compile(versions: Sequence[str], tell: Tell) -> None:
+    """Two builds at once would both compile Go's standard library, and need twice the memory."""
+    _script("dev/engine/get", tell)
     for version in versions:
         tell(f"etcd {version}: compiling")
         releases.ensure(version, lambda _: None)
 
 
-def build(versions: Sequence[str]) -> None:
-    """Fill the caches; all downloads overlap with the compiler. Raises LabError."""
-    activities: dict[str, str] = {}
-    jobs: dict[str, Future[None]] = {}
-    with progress.shown("Building", in_logs=True) as line, ThreadPoolExecutor(4) as pool:
-
-        def start(name: str, job: Callable[[Tell], object]) -> Future[None]:
-            def run() -> None:
-                job(lambda text: activities.update({name: text}))
-
-            activities[name] = name
-            jobs[name] = pool.submit(run)
-            return jobs[name]
-
-        engine = start("Pulumi", lambda tell: _script("dev/engine/get", tell))
-        start("etcd", lambda tell: _etcd(versions, engine, tell))
-        start("Debian", lambda _: base.ensure(lambda _: None))
-        start("Python packages", lambda _: _script("scripts/python", lambda _: None))
+def _run_together(title: str, work: Mapping[str, Callable[[Tell], object]]) -> None:
+    """Run jobs under one line of progress. Raises LabError with the errors of all."""
+    activities = {name: name for name in work}
+    with progress.shown(title, in_logs=True) as line, ThreadPoolExecutor() as pool:
+        jobs = {
+            name: pool.submit(job, partial(activities.__setitem__, name))
+            for name, job in work.items()
+        }
         while wait(jobs.values(), timeout=0.25).not_done:
             running = (activities[name] for name, job in jobs.items() if not job.done())
-            line.tell("; ".join(filter(None, running)))
+            line.tell("; ".join(running))
     errors = {str(error): error for job in jobs.values() if (error := job.exception())}
     for error in errors.values():
         if not isinstance(error, LabError):
@@ -78,13 +94,13 @@ def build(versions: Sequence[str]) -> None:
         raise LabError("\n".join(errors))
 
 
-def main(step: str, stack_file: str = "") -> int:
+def main(step: str, argument: str) -> int:
     """Take one step; return the exit status."""
     try:
         if step == "check":
-            check.require(terminal.say)
+            check_machine(argument)
         else:
-            build(releases.of_stack(Path(stack_file).read_text(encoding="utf-8")))
+            build(releases.of_stack(Path(argument).read_text(encoding="utf-8")))
     except LabError as error:
         terminal.say(str(error))
         return 1

@@ -4,13 +4,11 @@ from __future__ import annotations
 
 import hashlib
 import platform
-import re
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from dev.lab import cache
-from dev.lab.errors import LabError
-from dev.lab.shell import attempt, run
+from dev.lab import cache, mirrors
+from dev.lab.shell import run
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -21,7 +19,6 @@ NODES = "bookworm"
 NEXT = "trixie"
 """The release after it."""
 
-_KEYRING = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
 _PACKAGES = (
     "systemd",
     "systemd-sysv",
@@ -72,17 +69,24 @@ chmod 0440 etc/sudoers.d/admin
 def ensure(say: Callable[[str], None], suite: str = NODES) -> Path:
     """Return the directory of the base system of a release of Debian.
 
-    It is built first if this user's cache lacks it. Raises LabError when Debian's keys are missing,
-    or the build fails.
+    It is built first if this user's cache lacks it. Raises LabError when the build fails.
     """
-    recipe = "\n".join((suite, platform.machine(), *_PACKAGES, _CUSTOMIZE))
-    key = hashlib.sha256(recipe.encode()).hexdigest()[:12]
 
     def build(target: Path) -> None:
         say(f"base system ({suite}): building (once, takes about a minute)")
         _build(target, suite)
 
-    return cache.cached(f"lab-base/{suite}-{key}", build) / "root"
+    return cache.cached(_cache_entry(suite), build) / "root"
+
+
+def is_built(suite: str = NODES) -> bool:
+    """Tell whether the cache has this base system, so that no mirror is needed."""
+    return (cache.cache_home() / _cache_entry(suite)).is_dir()
+
+
+def _cache_entry(suite: str) -> str:
+    recipe = "\n".join((suite, platform.machine(), *_PACKAGES, _CUSTOMIZE))
+    return f"lab-base/{suite}-{hashlib.sha256(recipe.encode()).hexdigest()[:12]}"
 
 
 def _build(target: Path, suite: str) -> None:
@@ -95,52 +99,13 @@ def _build(target: Path, suite: str) -> None:
 
 def bootstrap(target: Path, suite: str, *options: str) -> None:
     """Make a minimal Debian with mmdebstrap, from this host's mirrors. Raises LabError."""
-    sources = _sources(suite)
+    sources = mirrors.sources(suite)
     run(
         [
             *("mmdebstrap", "--variant=minbase", *options),
-            *(f"--aptopt={option}" for option in _proxies()),
+            *(f"--aptopt={option}" for option in mirrors.proxies()),
             *(suite, str(target)),
             *(["-"] if sources else []),
         ],
         stdin="".join(f"{line}\n" for line in sources),
     )
-
-
-def _sources(suite: str) -> list[str]:
-    """Lines of sources.list for the base, on the Debian mirrors that this host itself uses.
-
-    Empty where it uses none; mmdebstrap then takes Debian's own.
-    """
-    listed = run(
-        [
-            "apt-get",
-            "indextargets",
-            "--format",
-            "$(REPO_URI) $(RELEASE) $(COMPONENT) $(ORIGIN)",
-            "Created-By: Packages",
-        ]
-    )
-    lines = {}
-    for line in listed.splitlines():
-        uri, release, component, origin = line.split()[:4]
-        # apt knows the origin only after `apt-get update`; before, rely on the usual path.
-        unknown = origin.startswith("$")
-        if component != "main" or not (origin == "Debian" or (unknown and "/debian" in uri)):
-            continue
-        if release.endswith("-security"):
-            lines["security"] = f"deb {uri} {suite}-security main"
-        elif "-" not in release:
-            lines["main"] = f"deb {uri} {suite} main"
-    if "main" in lines:
-        return list(lines.values())
-    if not _KEYRING.exists():
-        message = f"{_KEYRING} is missing: install the package debian-archive-keyring."
-        raise LabError(message)
-    return []
-
-
-def _proxies() -> list[str]:
-    """Proxy settings of this host's apt, as options of apt."""
-    dumped = attempt(["apt-config", "dump"]).stdout
-    return [line for line in dumped.splitlines() if re.match(r"Acquire::\w+::Proxy\b", line)]

@@ -9,7 +9,7 @@ import sys
 import tempfile
 from typing import TYPE_CHECKING
 
-from dev.lab import cache, cgroups, firewall, sysctls
+from dev.lab import cache, cgroups, firewall, mirrors, sysctls
 from dev.lab.errors import LabError
 from dev.lab.naming import HOME
 from dev.lab.shell import attempt, environment, load_module, run
@@ -54,9 +54,9 @@ def require(say: Callable[[str], None]) -> None:
 def missing_packages() -> list[str]:
     """Return the Debian packages that must be installed first."""
     path = environment()["PATH"]
-    return sorted(
-        package for program, package in _PACKAGES.items() if not shutil.which(program, path=path)
-    )
+    missing = [each for program, each in _PACKAGES.items() if not shutil.which(program, path=path)]
+    # Ubuntu has only its own keys, and the nodes run Debian.
+    return sorted(missing if mirrors.KEYRING.exists() else [*missing, "debian-archive-keyring"])
 
 
 def install_packages(say: Callable[[str], None]) -> None:

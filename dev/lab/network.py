@@ -28,7 +28,7 @@ def ensure_bridge(naming: Naming) -> None:
 
     Raises LabError if another interface of this host uses the subnet.
     """
-    _refuse_taken_subnet(naming)
+    require_free_subnet(naming)
     bridge = naming.bridge
     if not (_INTERFACES / bridge).exists():
         run(["ip", "link", "add", bridge, "type", "bridge"])
@@ -104,13 +104,15 @@ def numbers(naming: Naming) -> set[int]:
     }
 
 
-def _refuse_taken_subnet(naming: Naming) -> None:
+def require_free_subnet(naming: Naming) -> None:
+    """Raise LabError if another interface of this host has an address of the lab."""
     for interface in json.loads(run(["ip", "-json", "-4", "address", "show"])):
         for entry in interface.get("addr_info", []):
             taken = str(entry.get("local", "")).startswith(f"{naming.subnet}.")
             if taken and interface["ifname"] != naming.bridge:
                 message = (
-                    f"{interface['ifname']} of this host already has {entry['local']}: "
-                    f"choose another subnet with --subnet."
+                    f"{interface['ifname']} of this host already has {entry['local']}, and the lab"
+                    f" needs {naming.subnet}.0/24: free that subnet, or give `python3 -m dev.lab`"
+                    " another one with --subnet."
                 )
                 raise LabError(message)

@@ -93,7 +93,7 @@ def builds(tmp_path, monkeypatch):
     return compiled
 
 
-def test_the_downloads_run_beside_the_engine_whose_progress_is_shown(builds, tmp_path, monkeypatch):
+def test_the_downloads_precede_the_engine_whose_progress_is_shown(builds, tmp_path, monkeypatch):
     def tell(_, text):
         if text == "pulumi: 7 of 9":
             assert builds == []
@@ -102,19 +102,49 @@ def test_the_downloads_run_beside_the_engine_whose_progress_is_shown(builds, tmp
     monkeypatch.setattr(progress.Progress, "tell", tell)
     put_script(
         tmp_path / "dev/engine/get",
-        f"cd {tmp_path}; echo '  pulumi: 7 of 9' >&2; for _ in $(seq 600); do"
-        " ls python debian modules shown 2>&1 && exit; sleep 0.1; done; exit 1",
+        f"cd {tmp_path}; ls python debian modules || exit; echo '  pulumi: 7 of 9' >&2;"
+        " for _ in $(seq 600); do ls shown 2>&1 && exit; sleep 0.1; done; exit 1",
     )
     prepare.build(["3.7.3"])
     assert builds == ["3.7.3"]
 
 
-def test_each_failed_build_is_reported_once(builds, tmp_path):
-    put_script(tmp_path / "dev/engine/get", "echo no Go >&2; exit 1")
+def fail_with(message):
+    def fail(*_):
+        raise LabError(message)
+
+    return fail
+
+
+def test_each_failed_build_is_reported_once(builds, tmp_path, monkeypatch):
+    put_script(tmp_path / "dev/engine/get", f"touch {tmp_path}/compiled")
     put_script(tmp_path / "scripts/python", "echo no uv >&2; exit 1")
-    with pytest.raises(LabError, match=r"\Ano Go\nno uv\Z"):
-        prepare.build(["3.7.3"])
+    monkeypatch.setattr(prepare.releases, "fetch", fail_with("no Go"))
+    with pytest.raises(LabError, match=r"\Ano uv\nno Go\Z"):
+        prepare.build(["3.6.16", "3.7.3"])
     assert builds == []
+    assert not (tmp_path / "compiled").exists()
+
+
+@pytest.mark.parametrize(
+    "failing", ["releases.architecture", "network.require_free_subnet", "mirrors.require_usable"]
+)
+def test_the_first_phase_finds_what_a_later_one_would(tmp_path, monkeypatch, capsys, failing):
+    monkeypatch.setenv("PULUMI_ETCD_CACHE", str(tmp_path))
+    monkeypatch.setattr("dev.lab.laboratory._stored_subnet", lambda _: None)
+    for name in ("check.require", "network.require_free_subnet", "mirrors.require_usable"):
+        monkeypatch.setattr(f"dev.lab.{name}", lambda _: None)
+    assert prepare.main("check", "demo") == 0
+    monkeypatch.setattr(f"dev.lab.{failing}", fail_with("the reason"))
+    assert prepare.main("check", "demo") == 1
+    assert "the reason" in capsys.readouterr().err
+
+
+def test_a_missing_keyring_is_installed_with_the_programs(tmp_path, monkeypatch):
+    monkeypatch.setattr(check.mirrors, "KEYRING", tmp_path / "keyring.gpg")
+    assert "debian-archive-keyring" in check.missing_packages()
+    (tmp_path / "keyring.gpg").touch()
+    assert "debian-archive-keyring" not in check.missing_packages()
 
 
 def briefly(log, script):
