@@ -18,7 +18,7 @@ from tests.live.readme import Step, steps, with_blocks_unindented
 TASKS: Final = (
     "operations/change-a-setting.md#top",
     "operations/change-a-setting.md#health-check-and-drift",
-    "reference/copy-files.md",
+    "clients/copy-files.md",
     "operations/defrag.md",
     "operations/backup.md",
     "emergencies/restore.md#restore-the-newest-backup",
@@ -200,12 +200,12 @@ def variables(topic: str, subnet: str) -> Any:
 
 def kubernetes_variables() -> Any:
     """The inventory's variables for a cluster under Kubernetes."""
-    return yaml.safe_load(_only(_blocks("reference/certificate-logins.md#kubernetes", "yaml")))
+    return yaml.safe_load(_only(_blocks("clients/certificate-logins.md#kubernetes", "yaml")))
 
 
 def certificate_login_edits() -> list[Any]:
     """The edits that give an existing cluster logins by certificate, one for each update."""
-    blocks = _text("reference/certificate-logins.md#on-an-existing-cluster").split("\n\n")
+    blocks = _text("clients/certificate-logins.md#on-an-existing-cluster").split("\n\n")
     table = _only([block for block in blocks if block.startswith("| step | edit |")])
     return [
         yaml.safe_load("\n".join(re.findall("`(.*?)`", cell)))
@@ -215,7 +215,7 @@ def certificate_login_edits() -> list[Any]:
 
 def company_ca(heading: str) -> str:
     """The only block under a heading of the recipe for a company's CA."""
-    return _only(_blocks(f"reference/company-ca.md#{anchor_of(heading)}", r"\w+"))
+    return _only(_blocks(f"operations/company-ca.md#{anchor_of(heading)}", r"\w+"))
 
 
 def s3_policy(bucket: str) -> str:

@@ -21,7 +21,7 @@ _ROTATION: tuple[Variables, ...] = (
     {"etcd_ca_signing": 2},
     {"etcd_ca_trusted": [2]},
 )
-"""Steps 1 to 3 of docs/reference/certificate-logins.md."""
+"""Steps 1 to 3 of docs/clients/certificate-logins.md."""
 
 
 def begin(scene: Scene, stop: Point | None) -> Outcome:

@@ -270,7 +270,7 @@ SETTINGS: Final = (
         "sshUser",
         types.USER_NAME,
         "Login name on the nodes. `ansible_user` overrides it. Without it, each person may have"
-        " [their own](openssh.md#ssh-logins).",
+        " [their own](../plan/openssh.md#ssh-logins).",
         unset="`User` of `~/.ssh/config`, else `root`",
         example="admin",
     ),
@@ -340,14 +340,14 @@ SETTINGS: Final = (
         "sshTrustOnFirstUse",
         types.BOOLEAN,
         "Accept the host key of a machine that is not known yet, and [pin it in the"
-        " state](../reference/clouds.md#host-keys). Like OpenSSH's `accept-new`.",
+        " state](../programs/clouds.md#host-keys). Like OpenSSH's `accept-new`.",
         default=False,
         example=True,
     ),
     Declaration(
         "sshBootTimeout",
         types.duration(0, 3600),
-        "How long an update [waits for new machines](../reference/clouds.md#booting).",
+        "How long an update [waits for new machines](../programs/clouds.md#booting).",
         unset="`0` for an inventory, `5m` for arguments",
         example="5m",
     ),

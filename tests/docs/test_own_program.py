@@ -62,7 +62,7 @@ def test_the_documented_outputs_exist():
 
 def test_the_page_on_other_languages_shows_the_typescript_program_that_is_compiled():
     root = Path(__file__).parents[2]
-    page = (root / "docs/reference/other-languages.md").read_text()
+    page = (root / "docs/programs/other-languages.md").read_text()
     shown = re.findall(r"```typescript\n(.*?)```", page, re.DOTALL)
     assert shown == [(root / "examples/typescript/index.ts").read_text()]
 

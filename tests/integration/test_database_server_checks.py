@@ -124,11 +124,11 @@ def test_the_last_file_counts_in_any_style_of_yaml(text, is_readable, values, tm
 def test_the_manuals_link_wins_in_a_directory(values, tmp_path):
     advice, (right, wrong) = said(planned(*EDITS["login"])), values
     directory = install(tmp_path, "directory", wrong, right)
-    link = re.search("`(ln -sf [^`]+)`", (ROOT / "docs/reference/copy-files.md").read_text())[1]
+    link = re.search("`(ln -sf [^`]+)`", (ROOT / "docs/clients/copy-files.md").read_text())[1]
     subprocess.run(link.replace("/etc/patroni", str(directory)).split(), check=True)
     assert passes(advice, directory)
 
 
 def test_the_manual_checks_a_login_as_the_messages_do():
-    page = (ROOT / "docs/reference/copy-files.md").read_text()
+    page = (ROOT / "docs/clients/copy-files.md").read_text()
     assert f" {database_servers.TRY_LOGIN} && systemctl reload patroni\n" in page

@@ -158,7 +158,7 @@ def test_a_diagram_shows_and_its_page_fits_a_phone(tab, name):
         "docs/zones.md",
         "docs/zones.md#the-leaders-zone",
         "docs/zones.html#the-leaders-zone",
-        "docs/plan/openssh.md#sudo-passwords",
+        "docs/reference/openssh.md#sudo-passwords",
         "docs/emergencies/restore.md#take-a-machine-back",
         "docs/emergencies/restore.html#take-a-machine-back",
     ],

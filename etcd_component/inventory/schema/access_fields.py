@@ -56,7 +56,7 @@ CLIENT_FIELDS: Final = with_defaults(
         choice(*get_args(Kind)),
         "Required. `patroni` reads and writes its prefix, `vip-manager` reads one key, `generic`"
         " has `permission` for its prefix,"
-        " [`kubernetes`](../reference/certificate-logins.md#kubernetes) has the role `root`.",
+        " [`kubernetes`](../clients/certificate-logins.md#kubernetes) has the role `root`.",
         example="patroni",
     ),
     Declaration(

@@ -227,7 +227,7 @@ _PROXY: Final = (
     Parameter(
         "etcd_proxy",
         types.PROXY,
-        "HTTP [proxy](../reference/closed-networks.md#a-proxy) through which nodes download the"
+        "HTTP [proxy](../plan/closed-networks.md#a-proxy) through which nodes download the"
         " archive and reach S3.",
         unset="direct connections",
         example="http://proxy.example.com:3128",
@@ -382,7 +382,7 @@ _ACCESS: Final = (
         types.CERT_LOGINS,
         "Allow clients that log in by their certificate alone. All others still need a password."
         " Set it when you create the cluster: an existing one first needs `prepare` and a new CA."
-        " [Logins by certificate](../reference/certificate-logins.md).",
+        " [Logins by certificate](../clients/certificate-logins.md).",
         example=True,
         effect=_RESTART,
     ),

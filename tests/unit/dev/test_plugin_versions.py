@@ -34,8 +34,8 @@ def test_every_project_requires_the_oldest_supported_engine() -> None:
     ("file", "pattern"),
     [
         ("dev/plugins/install", r"install_plugin {} (\S+)"),
-        ("docs/reference/closed-networks.md", r"install resource {} v(\S+)"),
-        ("docs/reference/closed-networks.md", r"pulumi-resource-{}-v([0-9.]+)-linux"),
+        ("docs/plan/closed-networks.md", r"install resource {} v(\S+)"),
+        ("docs/plan/closed-networks.md", r"pulumi-resource-{}-v([0-9.]+)-linux"),
     ],
 )
 def test_a_plugin_has_the_version_of_its_sdk(name: str, file: str, pattern: str) -> None:

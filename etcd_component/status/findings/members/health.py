@@ -118,7 +118,7 @@ CERTIFICATE_EXPIRING = FindingType(
     "certificate-expiring",
     Section.UPDATE,
     "A certificate expires within 30 days. One that an adoption"
-    " [kept](../reference/company-ca.md#a-ca-without-its-key) is not renewed.",
+    " [kept](../operations/company-ca.md#a-ca-without-its-key) is not renewed.",
     traits=Trait.NOT_IN_PREVIEW,
 )
 CERTIFICATE_SERVED = FindingType(
