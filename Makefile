@@ -10,11 +10,16 @@ needed = $(if $($1),"$$$1",$(error make $@ needs $1=...; `make help` has an exam
 run = MONITOR=$(call flag,MONITOR,1) PATRONI=$(call flag,PATRONI,1) scripts/stack $@ '$(STACK)'
 
 .DEFAULT_GOAL := help
-.PHONY: help up preview destroy outputs client etcdctl monitoring dashboards status preflight relogin switch-transport recover env setup \
+.PHONY: help try up preview destroy outputs client etcdctl monitoring dashboards status preflight relogin switch-transport recover env setup \
 	backup backups backup-verify backup-key defrag container lab-up lab-down down migrate docs test test-all test-slow test-feature test-vm test-pairs test-guards lint bench walk site dist pictures screens checksums
 
 help:
 	@scripts/help $(MAKEFILE_LIST)
+
+##@ A first look, without machines and without root
+
+try: ## preview the cluster of three with a throwaway state and key; logs in nowhere
+	@scripts/try
 
 ##@ The lab: a cluster on Linux nodes of its own on this machine (root on Debian, or in the container)
 
