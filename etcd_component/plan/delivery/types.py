@@ -15,9 +15,9 @@ class Deferral:
     """An update must end no token, but has urgent work. It does that work, and then fails."""
 
     serving: frozenset[str]
-    """These voters get their files, but their other steps stay pending, as do users and roles."""
+    """The voters that only get their files. Their other steps, users and roles stay pending."""
     leaving: tuple[str, ...]
-    """These members serve no client, so they leave although a failed update deletes nothing."""
+    """The members that serve no client, and leave although a failed update deletes nothing."""
     problem: Problem
     """The error with which the update ends."""
 

@@ -56,6 +56,10 @@ def learner_state():
     return parse(with_client_certificates(deepcopy(exported(model(last={"learner": True})))))
 
 
+# Build the shared states before any patch. A test of `dev/guards` would also have no time for that.
+state(), state(**SIGNED), learner_state()
+
+
 def edit(**changes):
     return stack_plan_of(state(), model(**changes))
 
@@ -114,8 +118,6 @@ class Servers(World):
 
 @pytest.fixture
 def world(monkeypatch):
-    # These are shared, so they must not see the patches.
-    state(), state(auth_token="jwt"), state(**SIGNED), learner_state()
     made = Servers()
     monkeypatch.setattr(observer, "visit", made.visit)
     # The mocks export no private keys.

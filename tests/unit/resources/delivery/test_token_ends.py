@@ -12,20 +12,18 @@ from tests.unit.helpers.clients.simulated_servers import (
     PRIMARY,
 )
 from tests.unit.helpers.plan.checking import in_run
-from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.resources.delivery.logins import (
     CLIENT,
     QUOTA,
     RESTART,
     RIGHT,
+    SIGNED,
     UNCHECKED,
     WRONG,
     adopting,
     edit,
-    model,
     review,
     signed,
-    state,
     with_access,
     with_plan,
     with_previous,
@@ -80,8 +78,8 @@ def test_a_member_that_pulumi_replaces_stops_too(world, step, login):
 
 @pytest.mark.parametrize("kind", ["simple", "jwt"])
 def test_a_new_user_ends_only_signed_tokens(world, kind):
-    before = state(auth_token=kind) if kind == "jwt" else state()
-    review(stack_plan_of(before, model(auth_token=kind, users=(User("app", ()),))))
+    change = signed if kind == "jwt" else edit
+    review(change(users=(*SIGNED["users"], User("new", ()))))
     assert bool(world.visits) is (kind == "jwt")
 
 
