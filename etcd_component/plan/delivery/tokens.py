@@ -79,8 +79,10 @@ def _removed(plan: ClusterPlan) -> set[str]:
 
 
 def _may_restart(plan: ClusterPlan, member: MemberPlan) -> bool:
+    """Without a recorded rollout, the state does not show which files a member has loaded."""
     return (
         member.restarts
+        or plan.previous.of(member.name).rollout is None
         or member.repeats_rollout
         or member.starts_early
         or member.is_moving

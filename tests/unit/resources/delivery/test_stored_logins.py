@@ -265,3 +265,15 @@ def test_only_problems_that_may_hide_a_patroni_are_listed(world):
     assert f"{PRIMARY}: unreadable" in str(*review(edit(**RESTART)))
     world.program = {"problem": "it has anchors"}
     assert f"{PRIMARY}: " not in str(*review(edit(**RESTART)))
+
+
+def test_a_mend_only_looks_at_the_other_clients_of_its_server(world, monkeypatch):
+    asked = set()
+
+    def noting(login, requests):
+        asked.update((each.client, login.host) for each in requests if each.mode != LOOK)
+        return world.visit(login, requests)
+
+    monkeypatch.setattr(observer, "visit", noting)
+    review(edit(**RESTART, clients=(CLIENT, replace(CLIENT, name="second"))))
+    assert asked == {("main", PRIMARY)}

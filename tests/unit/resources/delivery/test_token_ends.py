@@ -161,3 +161,9 @@ def test_a_client_of_another_kind_is_not_checked(world):
 @pytest.mark.parametrize("change", [{"password": "new"}, {"name": "next"}])
 def test_a_rotation_of_the_login_ends_signed_tokens(world, change):
     assert (review(signed(clients=(replace(CLIENT, **change),))), world.logins) == ([], {RIGHT})
+
+
+def test_a_member_without_a_recorded_rollout_may_restart(world):
+    records = (stack := edit()).clusters[0].previous.instances
+    records = {**records, "etcd-3": replace(records["etcd-3"], rollout=None)}
+    assert (review(with_previous(stack, instances=records)), world.logins) == ([], {RIGHT})
