@@ -8,7 +8,7 @@ import pytest
 
 from dev.released import COMMITS
 from etcd_component.manual import former_pages, topics
-from etcd_component.manual.pages import ROOT, Page, anchor_of, by_path
+from etcd_component.manual.pages import ROOT, Page, anchor_of, by_path, without_links
 
 RELEASES = [*COMMITS.values(), "49c3dde0", "36437f67", "b0e19841"]
 """With a commit that had the pages in one folder, one with an index in each, and one of 0.8."""
@@ -30,13 +30,15 @@ def links(commit):
     return set(grep(commit, "-oE", pattern).split())
 
 
+@functools.cache
 def shows(topic):
     return (place := topics.find(topic)) and place.text
 
 
 def sections(commit):
-    headings = re.findall(r"(docs/\S+\.md):#+ (.*)", git("grep", "^##", commit, "--", "docs"))
-    return {f"{Page(path).topic}/{anchor_of(title)}" for path, title in headings}
+    found = git("grep", "^##", commit, "--", "docs", "README.md", "SECURITY.md")
+    headings = re.findall(r"(?m)^\w+:(\S+\.md):#+ (.*)", found)
+    return {f"{Page(path).topic}/{anchor_of(without_links(title))}" for path, title in headings}
 
 
 def test_the_top_of_docs_has_only_the_index_and_the_alerts():
@@ -59,7 +61,14 @@ def test_help_shows_each_topic_that_a_released_message_names(commit):
     assert [topic for topic in named if not shows(topic)] == []
 
 
-@pytest.mark.parametrize("commit", WITH_HELP)
+@pytest.mark.parametrize("commit", COMMITS.values())
+def test_help_shows_each_released_section(commit):
+    assert len(sections(commit)) > 50
+    lost = sorted(topic for topic in sections(commit) if not shows(topic))
+    assert lost == [], "add them to etcd_component/manual/former_topics.toml"
+
+
+@pytest.mark.parametrize("commit", RELEASES)
 def test_help_shows_each_released_page_by_its_path_and_its_topic(commit):
     paths = re.findall(r"docs/\S+\.md", git("ls-tree", "-r", "--name-only", commit, "docs"))
     names = [re.search(r"([\w-]+)(/README)?\.md", path.removeprefix("docs/"))[1] for path in paths]
@@ -68,7 +77,7 @@ def test_help_shows_each_released_page_by_its_path_and_its_topic(commit):
 
 @pytest.mark.parametrize(("topic", "present"), former_pages.TOPICS.items())
 def test_a_former_topic_shows_its_present_place(topic, present):
-    assert shows(topic), "correct its row in etcd_component/manual/former_pages.py"
+    assert shows(topic), "correct its row in etcd_component/manual/former_topics.toml"
     assert topics.find(topic).topic == present
 
 
