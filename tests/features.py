@@ -12,49 +12,43 @@ from dataclasses import dataclass
 class Feature:
     description: str
     in_readme: tuple[str, ...] = ()
-    """The benefits and the tasks that it stands for, in the README's words."""
+    """The README's benefits that it stands for, and the topics of the pages with its tasks."""
 
 
 FEATURES = {
-    "addresses": Feature(
-        "new addresses, NAT, IPv6 and host names", ("machines get new addresses; NAT",)
-    ),
+    "addresses": Feature("new addresses, NAT, IPv6 and host names", ("members",)),
     "adoption": Feature("taking over a running etcd", ("Adoption in place",)),
     "backup": Feature(
         "backups, their targets and their verification",
         (
             "Proved backups and restore",
-            "back up to S3, SFTP or a directory",
-            "prepare a bucket or an SFTP server",
+            "backup",
+            "backup-targets",
         ),
     ),
-    "cert-logins": Feature("logins by certificate"),
-    "certificates": Feature(
-        "renewals, and rotations of the CA", ("renew certificates, rotate the CA",)
-    ),
-    "clients": Feature("the files for clients", ("connect Patroni and other clients",)),
+    "cert-logins": Feature("logins by certificate", ("certificate-logins",)),
+    "certificates": Feature("renewals, and rotations of the CA", ("certificates", "company-ca")),
+    "clients": Feature("the files for clients", ("connect-clients", "copy-files")),
     "clouds": Feature("instance roles, proxies, and the examples for clouds"),
     "create": Feature("a new cluster"),
-    "defrag": Feature("defragmentation and NOSPACE", ("free space; `database space exceeded`",)),
-    "destroy": Feature("the removal of a cluster", ("destroy a cluster",)),
-    "disaster-recovery": Feature("a restore on new machines"),
-    "disks": Feature("full and missing disks, and links to them"),
-    "fence": Feature("members that missed a restore"),
+    "defrag": Feature("defragmentation and NOSPACE", ("defrag",)),
+    "destroy": Feature("the removal of a cluster", ("destroy",)),
+    "disaster-recovery": Feature("a restore on new machines", ("drill",)),
+    "disks": Feature("full and missing disks, and links to them", ("full-disk",)),
+    "fence": Feature("members that missed a restore", ("missed-restore",)),
     "guards": Feature("what protects the data from partial, foreign or simultaneous runs"),
     "half-done": Feature("interrupted operations, pairs of them, and random walks"),
     "hand-back": Feature("returning an adopted cluster to its former tool"),
     "install": Feature("the sources of etcd, and the programs of a node"),
     "kubernetes": Feature("a real API server as client"),
     "lab": Feature("the lab itself"),
-    "lost-members": Feature(
-        "dead machines and damaged data", ("a machine is down, or has lost its data",)
-    ),
-    "lost-state": Feature("continuing a cluster without Pulumi's state"),
-    "members": Feature("joins, removals and learners", ("add, remove or replace a member",)),
+    "lost-members": Feature("dead machines and damaged data", ("dead-machine",)),
+    "lost-state": Feature("continuing a cluster without Pulumi's state", ("lost-state",)),
+    "members": Feature("joins, removals and learners", ("members",)),
     "monitoring": Feature(
-        "the monitor, with labels, alerts and dashboards", ("set up monitoring",)
+        "the monitor, with labels, alerts and dashboards", ("set-up-monitoring", "alerts")
     ),
-    "on-call": Feature("the commands for the person on call"),
+    "on-call": Feature("the commands for the person on call", ("on-call",)),
     "openssh": Feature("the system's `ssh` as transport, through proxies and with certificates"),
     "other-units": Feature("systemd units that depend on ours, or have their names"),
     "package": Feature("the installed package, without a checkout"),
@@ -65,7 +59,7 @@ FEATURES = {
             "It delivers Patroni's files, and checks them",
             "A restore brings back no old leader key",
             "The status sees PostgreSQL",
-            "connect Patroni and other clients",
+            "patroni",
         ),
     ),
     "patroni-move": Feature("moving Patroni to a new cluster"),
@@ -84,16 +78,18 @@ FEATURES = {
     "restore": Feature(
         "restores from a backup, a file or a survivor", ("Proved backups and restore", "restore")
     ),
-    "revocation": Feature("taking access away", ("revoke a client",)),
-    "root-password": Feature("root's password", ("change the root password",)),
+    "revocation": Feature("taking access away", ("access",)),
+    "root-password": Feature("root's password", ("access",)),
     "secrets": Feature("no secret in output, state, processes or journals"),
-    "settings": Feature("rolling restarts", ("change a setting",)),
+    "settings": Feature("rolling restarts", ("change-a-setting", "reboot")),
     "several-clusters": Feature("several clusters in one stack, or on the same machines"),
     "ssh": Feature("logins to the machines"),
-    "status": Feature("health, drift and their remedies", ("check health, undo drift",)),
+    "status": Feature(
+        "health, drift and their remedies", ("change-a-setting", "split-brain", "troubleshooting")
+    ),
     "tls": Feature("who can connect, and with which rights"),
-    "users": Feature("users, roles and tokens", ("declare users and roles",)),
-    "versions": Feature("the versions of etcd", ("upgrade or downgrade etcd",)),
+    "users": Feature("users, roles and tokens", ("access",)),
+    "versions": Feature("the versions of etcd", ("versions",)),
     "zones": Feature("the leader's zone, and slow links"),
 }
 

@@ -21,9 +21,8 @@ TASKS = [
     page.topic
     for page in pages.by_path().values()
     if page.part in {"operations", "emergencies", "clients", "monitoring", "move-in", "programs"}
-    or page.topic in {"new-project", "nodes", "state", "closed-networks", "clouds"}
-    or page.topic in {"certificate-logins", "company-ca", "copy-files"}
-    if page.topic not in {"alerts", "troubleshooting"}
+    or page.topic in {"new-project", "nodes", "state", "closed-networks"}
+    if page.topic not in {"alerts", "troubleshooting", "other-languages"}
 ]
 CHECKS = documented.checks()
 HEALTH_IS_THE_TASK = {"create-cluster", "freed-disk", "rejoined-member"}

@@ -10,6 +10,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from etcd_component.manual import pages
 from tests.features import FEATURES
 
 ROOT = Path(__file__).parents[2]
@@ -69,10 +70,9 @@ def test_a_build_machine_leaves_out_no_core_scenario(on_nodes):
 def test_each_benefit_of_the_readme_and_task_of_the_index_has_a_feature():
     readme = (ROOT / "README.md").read_text()
     section = readme.partition("\n## What sets it apart")[2].partition("\n## ")[0]
-    index = (ROOT / "docs/README.md").read_text()
-    table = index.partition("| task | edit |\n|---|---|\n")[2].partition("\n\n")[0]
+    parts = {"clients", "operations", "emergencies", "monitoring"}
     benefits = re.findall(r"(?m)^- (?:\*\*)?([^*.\n]+)", section)
-    tasks = re.findall(r"(?m)^\| \[?([^]|]+)", table)
+    tasks = [page.topic for page in pages.by_path().values() if page.part in parts]
     covered = {words for feature in FEATURES.values() for words in feature.in_readme}
     assert {*benefits, *tasks} == covered, "update `in_readme` in tests/features.py"
 
