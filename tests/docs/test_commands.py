@@ -32,7 +32,7 @@ def test_no_text_needs_a_checkout():
     ),
 )
 def test_a_named_command_is_accepted(line):
-    assert parse(shlex.split(line))
+    assert parse(shlex.split(line.partition(" > ")[0]))
 
 
 @pytest.mark.parametrize("name", COMMANDS)

@@ -332,8 +332,8 @@ class Logins:
         elif not self._plan.previous.deliveries.keys().isdisjoint(lost):
             way = (
                 f"keep a client of kind patroni with `hosts` and the prefix {self._prefix(scope)}."
-                " To move the scope to another, add that one and delete the former in one edit. To"
-                " go on without `hosts`, first delete only that field"
+                " To replace a client, add the new client and delete the old client in one edit."
+                " To go on without `hosts`, first delete only that field"
             )
         elif hint := self._easy_way(scope, lost):
             way = f"{hint}. Otherwise, {way}"
