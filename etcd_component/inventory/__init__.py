@@ -14,7 +14,7 @@ from typing import Any
 from etcd_component import ssh
 from etcd_component.advice.text import Text
 from etcd_component.inventory import stack_secrets
-from etcd_component.inventory.building import servers
+from etcd_component.inventory.building import login_errors, servers
 from etcd_component.inventory.building.builder import ClusterBuilder, InstanceBuilder, build_cluster
 from etcd_component.inventory.building.monitor import MonitorBuilder, build_monitor
 from etcd_component.inventory.checks import (
@@ -206,19 +206,19 @@ def look_up_logins(
 ) -> None:
     """Look up the keys and host keys of all nodes in parallel."""
 
-    def look_up(builder: InstanceBuilder) -> None:
+    def look_up(builder: InstanceBuilder) -> Sequence[tuple[str, str]]:
         instance, options = builder.instance, builder.login_options
         if instance.lost or options is None or not context.is_valid:
-            return
+            return ()
         try:
             login = context.login(instance.node.address, instance, **options)
             builder.instance = replace(instance, node=replace(instance.node, login=login))
         except ssh.LoginError as error:
-            for finding in error.findings:
-                diagnostics.error(builder.location, *finding)
+            return error.findings
+        return ()
 
     builders = [builder for cluster in clusters for builder in cluster.instances]
-    for_each(look_up, builders)
+    login_errors.report(zip(builders, for_each(look_up, builders), strict=True), diagnostics)
     _add_new_machines(builders, context.previous.known_machines)
 
 

@@ -138,7 +138,7 @@ class Settings:
     adoption: Adoption | None = None
     """Not a parameter. What the inspection found, once a review has completed the model."""
     version_is_default: bool = field(default=False, compare=False)
-    """Whether the inventory names no version, and the running one was not known at its load."""
+    """Whether the inventory names no version, and no running one was known at its load."""
     final_snapshot: bool = True
     """Keep a snapshot on each node when the cluster is destroyed."""
     defrag: Defrag | None = None

@@ -162,6 +162,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(adopted_settings.expiring_certificates),
         _each_cluster(cert_logins.only_prepared),
         _each_cluster(etcd_bugs.known_bugs),
+        etcd_bugs.default_release,
         _each_cluster(generations.lowered),
         _each_cluster(revocations.unknown_generations),
         _each_cluster(unreachable.skipped_members),
@@ -184,7 +185,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         deletions.former_launchers,
         deletions.last_sound_data,
     ],
-    CheckStage.LOGINS: [ssh_logins.refused],
+    CheckStage.LOGINS: [ssh_logins.refused, ssh_logins.unanswered],
 }
 
 

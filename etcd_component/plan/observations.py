@@ -189,3 +189,5 @@ class Observations:
     """The members that leave with complete data; queried only if all voters are damaged."""
     refused_logins: Mapping[str, Failure] = field(default_factory=dict)
     """The machines of these instances, or of the monitor, answer but would run no step."""
+    unanswered_logins: Mapping[str, str] = field(default_factory=dict)
+    """The machines of these instances, or of the monitor, may be down. The value is the reason."""

@@ -94,7 +94,7 @@ def build_cluster(group: Group, context: BuildContext, diagnostics: Diagnostics)
         values |= {"version": PARAMETERS["etcd_version"].default, "version_is_default": True}
     if "version" not in values:
         values["version"] = default_version.choose(name, group.location, context, diagnostics)
-        values["version_is_default"] = not previous.available
+        values["version_is_default"] = not previous.release
     settings = _build_settings(name, replace(group, vars=vars_), values, context, diagnostics)
     was_adopted = previous.adoption.found is not None
     trusted_cas.check(settings, vars_, diagnostics, is_adopted=was_adopted or "etcd_adopt" in vars_)

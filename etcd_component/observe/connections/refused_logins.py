@@ -1,6 +1,7 @@
-"""Finds the machines that answer, but on which no step of an update could run."""
+"""Finds the machines on which no step of an update could run."""
 
 from collections.abc import Collection
+from dataclasses import replace
 
 from etcd_component.observe.connections import logins
 from etcd_component.observe.nodes import machines
@@ -9,20 +10,20 @@ from etcd_component.plan.types import StackPlan
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.ssh.failures import Failure, Kind
+from etcd_component.ssh.failures import Failure, Kind, kind_of
 from etcd_component.ssh.probe import RUNS_CLOUD_INIT
 
 
-def observed(plan: StackPlan, names: Collection[str]) -> dict[str, Failure]:
-    """Log in to the machines of these instances, or of the monitor, and return the failures.
+def observed(plan: StackPlan, names: Collection[str]) -> StackPlan:
+    """Log in to the machines of these instances, or of the monitor, and record the failures.
 
-    A machine that does not answer is left out: it may be back when Pulumi connects. So is one that
-    may still boot, of which `CheckStage.MACHINES` has warned.
+    A machine that does not answer has not refused: it may be back when Pulumi connects. Nor has one
+    that may still boot, of which `CheckStage.MACHINES` has warned.
     """
     nodes = plan.configuration.nodes
     tried = [name for name in names if not nodes[name].login.lacks_host_key]
     reasons = for_each(logins.problem, [nodes[name].login for name in tried])
-    return {
+    refused = {
         name: failed
         for name, failed in zip(tried, reasons, strict=True)
         if isinstance(failed, Failure) and failed.remedy and failed.kind is not Kind.SLOW
@@ -30,6 +31,13 @@ def observed(plan: StackPlan, names: Collection[str]) -> dict[str, Failure]:
         if failed.kind is not Kind.UNCLEAR or all(reasons)
         if not any(each.name == name and _may_boot(each, failed) for each in machines.to_ask(plan))
     }
+    unanswered = {
+        name: reason.problem if isinstance(reason, Failure) else reason
+        for name, reason in zip(tried, reasons, strict=True)
+        if reason and kind_of(reason) in {None, Kind.UNCLEAR} and name not in refused
+    }
+    seen = replace(plan.observed, refused_logins=refused, unanswered_logins=unanswered)
+    return replace(plan, observed=seen)
 
 
 def _may_boot(machine: HostingMachine, failed: Failure) -> bool:

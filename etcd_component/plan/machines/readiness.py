@@ -1,7 +1,8 @@
 """The answers of machines show whether they have booted, and still hold their members."""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from itertools import starmap
 
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Command, Edit, Remedy, by_hand
@@ -9,12 +10,14 @@ from etcd_component.advice.text import Text, aside
 from etcd_component.model import Instance
 from etcd_component.model.errors import masked
 from etcd_component.model.login import host_and_port
+from etcd_component.model.words import join_words
 from etcd_component.plan.machines import replaced_machines
 from etcd_component.plan.observations import NO_CLAIM, NO_DATA, HostingMachine
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.machine.owner_file import names_instance
 from etcd_component.ssh import Login, failures, key_format
+from etcd_component.ssh.equal_failures import MachineFailure, merged
 from etcd_component.ssh.probe import Answer
 from etcd_component.state.records.cluster import ClusterRecord
 
@@ -22,6 +25,7 @@ from etcd_component.state.records.cluster import ClusterRecord
 def unusable(stack: StackPlan) -> Iterator[Problem]:
     """Refuse machines without a login or their member's data, and warn of doubtful ones."""
     gone, empty, is_preview = dict[str, str](), set[str](), stack.run.is_preview
+    not_ready = dict[HostingMachine, Answer]()
     yield from _without_password(stack)
     for machine, answer in stack.observed.machines.items():
         login, instance = machine.node.login, machine.instance
@@ -41,7 +45,7 @@ def unusable(stack: StackPlan) -> Iterator[Problem]:
             else:
                 yield _no_login(machine, answer)
         elif answer.problem and (machine.delay(answer) or login.lacks_host_key):
-            yield _not_ready(machine, answer) if is_preview else _no_login(machine, answer)
+            not_ready[machine] = answer
         elif answer.problem and instance and machine.node.resource_ids:
             yield _unchecked(instance, answer)
         elif instance and not (plan := stack.cluster(instance.cluster)).restore:
@@ -50,6 +54,7 @@ def unusable(stack: StackPlan) -> Iterator[Problem]:
             if not machine.is_new and (loss := _loss(plan, instance, answer)):
                 gone[machine.name] = loss
         yield from _first_uses(login, answer.login, is_preview=is_preview)
+    yield from _not_ready(not_ready) if is_preview else starmap(_no_login, not_ready.items())
     for plan in stack.clusters:
         yield from replaced_machines.refusals(plan, gone, empty)
 
@@ -67,14 +72,23 @@ def _without_password(stack: StackPlan) -> Iterator[Problem]:
         yield Problem(place, text, first.remedy, is_warning=not is_needed, separator=". Fix: ")
 
 
-def _not_ready(machine: HostingMachine, answer: Answer) -> Problem:
-    text = Coded(
-        "machine-not-ready",
-        "{name} is not ready yet ({why})",
-        name=machine.name,
-        why=masked(answer.problem),
-    )
-    return Problem("", text, answer.remedy, is_warning=True, separator="; if that lasts, ")
+def _not_ready(answers: Mapping[HostingMachine, Answer]) -> Iterator[Problem]:
+    """Warn once for each reason why machines take no login yet."""
+    remedies = {machine.name: answer.remedy for machine, answer in answers.items()}
+    for shared in merged(
+        MachineFailure(machine.name, machine.node.login.host, answer.problem)
+        for machine, answer in answers.items()
+    ):
+        text = Coded(
+            "machine-not-ready",
+            "{names} {are} not ready yet ({why})",
+            names=join_words(shared.names),
+            are="are" if len(shared.names) > 1 else "is",
+            why=masked(shared.words),
+        )
+        remedy = remedies[shared.names[0]]
+        remedy = remedy and remedy + shared.likewise
+        yield Problem("", text, remedy, is_warning=True, separator="; if that lasts, ")
 
 
 def _unchecked(instance: Instance, answer: Answer) -> Problem:

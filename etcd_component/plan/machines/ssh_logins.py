@@ -3,7 +3,10 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.model.errors import masked
+from etcd_component.model.resource_names import MONITOR, monitor_on
+from etcd_component.model.words import join_words
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import StackPlan
 from etcd_component.shared.operations.operations import Operation
@@ -43,6 +46,31 @@ def refused(plan: StackPlan) -> Iterator[Problem]:
                 reason=reason,
             )
             yield Problem(place, text, remedy, is_warning=True)
+
+
+def unanswered(plan: StackPlan) -> Iterator[Problem]:
+    """Warn once of the new machines that do not answer. The check for drift reports the others."""
+    seen = plan.observed
+    reported = {machine.name for machine, answer in seen.machines.items() if answer.problem}
+    reported |= {name for port in seen.silent_ports for name in port.users}
+    names = [
+        each for each in seen.unanswered_logins if each not in reported and _is_new(plan, each)
+    ]
+    if names:
+        text = Coded(
+            "new-machines-silent",
+            "no SSH answer from {names} ({why})",
+            names=join_words(names),
+            why=masked(seen.unanswered_logins[names[0]]),
+        )
+        advice = "Before the update, start each machine, or check its address and firewall"
+        remedy = by_hand(Action.LOOK, advice)
+        yield Problem("", text, remedy, is_warning=True, afterwards="", separator=". ")
+
+
+def _is_new(plan: StackPlan, name: str) -> bool:
+    owner = monitor_on(plan.configuration.nodes[name].address) if name == MONITOR else name
+    return plan.previous.available and not plan.previous.machine(owner).is_claimed
 
 
 def is_recovery(stack: StackPlan) -> bool:

@@ -12,7 +12,7 @@ from etcd_component.model import ROOT, Cluster, Settings, User, releases
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.words import join_words
 from etcd_component.plan.problem import Problem
-from etcd_component.plan.types import ClusterPlan
+from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.machine.finding import MachineFinding
 
 _NAMED = 5
@@ -104,6 +104,31 @@ def known_bugs(plan: ClusterPlan) -> Iterator[Problem]:
         is_minor=True,
         separator=". ",
     )
+
+
+def default_release(stack: StackPlan) -> Iterator[Problem]:
+    """Recommend a release for new clusters that name none, unless `known_bugs` does."""
+    clusters = [
+        plan.cluster
+        for plan in stack.clusters
+        if plan.previous.available and not (plan.previous.instances or plan.adopting)
+        if plan.cluster.settings.version_is_default and not any(known_bugs(plan))
+        if versions.reads_beyond_permission(plan.cluster.settings.version)
+    ]
+    if not (stack.run.is_preview and clusters):
+        return
+    text = Coded(
+        "default-release-has-bug",
+        "the default release, etcd {version}, lets a user read all keys that sort after its own"
+        " prefix",
+        version=clusters[0].settings.version,
+    )
+    advice = Text(
+        'For a new cluster, set {etcd_version:"{version}"}', version=releases.recommended()
+    )
+    place = join_words(f"cluster {each.name}" for each in clusters)
+    remedy = by_hand(Action.OTHER, advice)
+    yield Problem(place, text, remedy, is_warning=True, is_minor=True, separator=". ")
 
 
 def _reading_too_much(cluster: Cluster) -> Iterator[str]:

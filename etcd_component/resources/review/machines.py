@@ -69,8 +69,7 @@ async def with_refused_logins(plan: StackPlan, run: EngineRun) -> StackPlan:
         for name, node in plan.configuration.nodes.items()
         if await _any_runs(run.will_run.get(node.login, ()))
     ]
-    refused = await asyncio.to_thread(refused_logins.observed, plan, names)
-    return replace(plan, observed=replace(plan.observed, refused_logins=refused))
+    return await asyncio.to_thread(refused_logins.observed, plan, names)
 
 
 async def _any_runs(steps: Iterable[Callable[[], pulumi.Output[bool]]]) -> bool:

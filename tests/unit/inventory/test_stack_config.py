@@ -329,6 +329,7 @@ def test_no_message_contains_a_secret(load_stack: Load, key: str, value: Any) ->
 def test_unknown_host_keys_of_all_hosts_are_reported_together(load_stack: Load) -> None:
     hosts = {f"10.10.10.{n}": {"etcd_seq": n} for n in range(1, 6)}
     stack = {"inventory": {"etcd": {"hosts": hosts}}, "sshPrivateKey": KEY}
-    reported = errors(load_stack, stack, PATH=os.environ["PATH"])
-    assert [error.location for error in reported] == [f"etcd.hosts.{host}" for host in hosts]
-    assert all("ssh-keyscan -t ed25519" in error.fix for error in reported)
+    (error,) = errors(load_stack, stack, PATH=os.environ["PATH"])
+    assert error.location == "etcd.hosts.10.10.10.1"
+    assert "ssh-keyscan -t ed25519" in error.fix
+    assert all(host in error.fix for host in hosts)

@@ -45,7 +45,7 @@ OBSERVED_BEFORE = {
     CheckStage.OBSERVED: {"to_adopt", "not_restored", "other_etcd"},
     CheckStage.STORED_LOGINS: {"logins"},
     CheckStage.DELETIONS: {"damaged_data", "sound_data"},
-    CheckStage.LOGINS: {"refused_logins"},
+    CheckStage.LOGINS: {"refused_logins", "unanswered_logins"},
 }
 """A review fills these fields of `Observations` only then. `observe.edit` fills the others."""
 LOST = Edit("etcd_lost", True)

@@ -1,0 +1,28 @@
+"""One error for each reason why nodes have no login, however many nodes it concerns."""
+
+from collections.abc import Iterable
+
+from etcd_component.inventory.building.builder import InstanceBuilder
+from etcd_component.model.errors import Diagnostics
+from etcd_component.model.words import join_words
+from etcd_component.ssh.equal_failures import MachineFailure, host_in, merged
+
+
+def report(
+    findings: Iterable[tuple[InstanceBuilder, Iterable[tuple[str, str]]]], diagnostics: Diagnostics
+) -> None:
+    """Report each pair of a problem and its fix at the first node, and name the other nodes."""
+    failures, errors = [], {}
+    for builder, pairs in findings:
+        address = builder.instance.node.address
+        hosts = address, (builder.login_options or {}).get("host", address)
+        for problem, fix in pairs:
+            words = f"{problem}; {fix}"
+            failures.append(MachineFailure(address, host_in(words, hosts), words))
+            errors[address, words] = builder.location, problem, fix
+    for shared in merged(failures):
+        first, *others = shared.names
+        location, problem, fix = errors[first, shared.words]
+        if others:
+            fix += f" (likewise for {join_words(others)})"
+        diagnostics.error(location, problem, fix)
