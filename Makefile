@@ -105,7 +105,7 @@ destroy: ## remove the clusters from their machines, and DELETE THEIR DATA
 
 ##@ To develop this project
 
-test: ## the quick tests and, as root, the life of one cluster on lab nodes; of exhaustive tests a sample, by SEED=; test-whole: with all cases
+test: ## the quick suite, which `pytest` runs, and as root the life of one cluster on lab nodes; test-whole: with all unit tests; test-sample: with a sample of their cases, by SEED=
 	@dev/test
 
 test-all: ## all tests but test-vm, test-pairs and test-guards; test-whole, test-more and test-slow are its three parts; test-unit, test-live and so on: one directory of tests/

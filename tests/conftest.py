@@ -17,9 +17,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
 import pytest
-from xdist.remote import Producer
-from xdist.scheduler import LoadScopeScheduling
-from xdist.workermanage import WorkerController
 
 from dev.lab import check, lean
 from etcd_component.ssh import config as ssh_config
@@ -30,6 +27,8 @@ from tests.progress import Progress
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 sys.dont_write_bytecode = False
 
+# No test may hang. In pyproject.toml, this setting would be an error without pytest-timeout.
+os.environ.setdefault("PYTEST_TIMEOUT", "900")
 os.environ.setdefault(lean.VARIABLE, "1")
 # Pulumi and etcdctl run for seconds, and would spend a third of them on collecting garbage.
 os.environ.setdefault("GOGC", "400")
@@ -43,7 +42,7 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 # Pulumi's mocks need an event loop, which Python 3.14 no longer creates on demand.
 asyncio.set_event_loop(asyncio.new_event_loop())
 
-pytest_plugins = ["tests.features", "tests.sampling"]
+pytest_plugins = ["tests.features", "tests.quick", "tests.sampling"]
 # Failed assertions in helper modules then show their values, as those in tests do.
 pytest.register_assert_rewrite(
     "tests.backup", "tests.live", "tests.monitoring", "tests.node", "tests.scripts", "tests.unit"
@@ -66,6 +65,7 @@ class Parts:
     def pytest_collection_finish(self, session: pytest.Session) -> None:
         self.add_selected(item.nodeid for item in session.items)
 
+    @pytest.hookimpl(optionalhook=True)
     def pytest_xdist_node_collection_finished(self, ids: Sequence[str]) -> None:
         self.add_selected(ids)
 
@@ -113,7 +113,7 @@ class Parts:
             for path in TESTS.iterdir()
             if path.name not in {*self.outcomes, *collect_ignore} and any(path.rglob("test_*.py"))
         )
-        if left_out:
+        if left_out and not terminalreporter.config.pluginmanager.has_plugin("quick"):
             terminalreporter.write_line(f"not asked for: {', '.join(left_out)}")
             terminalreporter.write_line("`make test-all` runs every test of every part.")
         if os.environ.get("CI") == "true" and (parts := self.left_out()):
@@ -158,43 +158,6 @@ def pytest_sessionfinish() -> None:
     gc.freeze()
 
 
-class FileByFile(LoadScopeScheduling):
-    """Distributes the files to all processes, in the order in which tests are collected.
-
-    A part whose tests share servers or programs runs in one process, and so do the tests of the
-    shared live cluster.
-    """
-
-    def _split_scope(self, nodeid: str) -> str:
-        file = nodeid.split("::", maxsplit=1)[0]
-        match part_of(nodeid):
-            case "live":
-                return live_unit(TESTS.parent / file)
-            case "monitoring" | "scripts" | "provider" | "backup" | "lab":
-                return part_of(nodeid)
-        return file
-
-    def _assign_work_unit(self, node: WorkerController) -> None:
-        """One process prefers the part `node`, which mostly waits, while live tests compute."""
-        if node is self.nodes[-1]:
-            file = next((scope for scope in self.workqueue if part_of(scope) == "node"), None)
-            if file:
-                self.workqueue.move_to_end(file, last=False)
-        super()._assign_work_unit(node)
-
-    def _reschedule(self, node: WorkerController) -> None:
-        """Give a process more tests only when it needs them.
-
-        Otherwise, tests could wait behind a long one while other processes are idle.
-        """
-        if self._pending_of(self.assigned_work[node]) < _NEEDED:
-            super()._reschedule(node)
-
-
-_NEEDED = 2
-"""A process starts a test only when it knows the next one."""
-
-
 def lab_of_this_process(first: str) -> tuple[str, str]:
     """Name and subnet of this process's lab, given those of the first process."""
     name, subnet = first.split(":")
@@ -215,7 +178,10 @@ def live_unit(file: Path) -> str:
     return "live, with backups" if "backed_up" in text else file.name
 
 
-def pytest_xdist_make_scheduler(config: pytest.Config, log: Producer) -> LoadScopeScheduling:
+@pytest.hookimpl(optionalhook=True)
+def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> object:
+    from tests.scheduling import FileByFile  # xdist may not be installed
+
     config.option.loadscopereorder = False
     return FileByFile(config, log)
 

@@ -1,7 +1,7 @@
-"""What tests on nodes, and the others that `make test` leaves out, take from the manual.
+"""What tests on nodes, and the others that `make test-whole` leaves out, take from the manual.
 
 They read pages only through this module. tests/docs/test_documented.py calls each function, so
-an edit of a page that would break a slow test fails in `make test`.
+an edit of a page that would break a slow test fails in `make test-whole`.
 """
 
 import re

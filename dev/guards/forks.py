@@ -54,7 +54,7 @@ class Forks:
         self._is_collected = False
         output = io.StringIO()
         with tempfile.TemporaryDirectory() as scratch, contextlib.redirect_stdout(output):
-            options = ["-q", "-s", "--assert=plain", "-o", "timeout=0", "-p", "no:cacheprovider"]
+            options = ["-q", "-s", "--assert=plain", "-p", "no:timeout", "-p", "no:cacheprovider"]
             status = pytest.main([*options, f"--basetemp={scratch}/t", *files], plugins=[self])
         if status == pytest.ExitCode.INTERRUPTED:
             raise KeyboardInterrupt

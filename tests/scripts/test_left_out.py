@@ -32,14 +32,21 @@ def test_a_skipped_test_is_a_failure_only_on_a_build_machine(
 ) -> None:
     part = tmp_path / "tests/unit"
     part.mkdir(parents=True)
-    for name in ("conftest.py", "features.py", "progress.py", "sampling.py"):
+    for name in (
+        "conftest.py",
+        "features.py",
+        "progress.py",
+        "quick.py",
+        "sampling.py",
+        "scheduling.py",
+    ):
         shutil.copy(ROOT / "tests" / name, tmp_path / "tests")
     for name in parts:
         (part / f"test_{name}.py").write_text(TESTS[name])
     done = subprocess.run(
         [
             *(sys.executable, "-m", "pytest", "-n", processes, "-c", os.devnull),
-            *("--rootdir", str(tmp_path), "--import-mode=importlib", "tests"),
+            *("--rootdir", str(tmp_path), "--import-mode=importlib", "tests/unit"),
         ],
         cwd=tmp_path,
         env={**os.environ, "CI": ci, "PYTHONPATH": str(ROOT), "PYTEST_ADDOPTS": ""},

@@ -3,12 +3,12 @@
 import gc
 import textwrap
 from collections.abc import Callable
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
 import pytest
 import yaml
-from hypothesis import HealthCheck, settings
 
 from etcd_component import ssh
 from etcd_component.agent.probes import survey
@@ -28,14 +28,17 @@ PRIVATE_KEY = (
 
 Read = Callable[..., tuple[tuple[Cluster, ...], tuple[str, ...]]]
 
-# Neither chance nor a busy machine may fail a property.
-settings.register_profile(
-    "repeatable",
-    deadline=None,
-    derandomize=True,
-    suppress_health_check=[HealthCheck.too_slow, HealthCheck.function_scoped_fixture],
-)
-settings.load_profile("repeatable")
+if find_spec("hypothesis"):
+    from hypothesis import HealthCheck, settings
+
+    # Neither chance nor a busy machine may fail a property.
+    settings.register_profile(
+        "repeatable",
+        deadline=None,
+        derandomize=True,
+        suppress_health_check=[HealthCheck.too_slow, HealthCheck.function_scoped_fixture],
+    )
+    settings.load_profile("repeatable")
 
 
 @pytest.fixture(autouse=True)

@@ -153,15 +153,6 @@ def in_package():
     return readers(sources())
 
 
-def test_no_code_splits_searches_or_compares_a_message():
-    """Pass a value beside the words: a field, the type of an error, or the steps of a remedy."""
-    assert {place: what for place, what in in_package().items() if place not in EXCEPTIONS} == {}
-
-
-def test_no_exception_is_needless():
-    assert {*EXCEPTIONS} - {*in_package()} == set()
-
-
 @pytest.mark.parametrize(
     ("expression", "is_found"),
     [
@@ -182,3 +173,12 @@ def test_a_reader_is_found(expression, is_found):
     reader = f"from package.a import NO_CHANGES\ndef b(): return {expression}"
     trees = {"a.py": ast.parse(writer), "b.py": ast.parse(reader)}
     assert bool(readers(trees)) is is_found
+
+
+def test_no_code_splits_searches_or_compares_a_message():
+    """Pass a value beside the words: a field, the type of an error, or the steps of a remedy."""
+    assert {place: what for place, what in in_package().items() if place not in EXCEPTIONS} == {}
+
+
+def test_no_exception_is_needless():
+    assert {*EXCEPTIONS} - {*in_package()} == set()

@@ -11,6 +11,7 @@ import pytest
 
 from dev.lab.releases import RECOMMENDED
 from tests.live.conftest import systems_for
+from tests.quick import layers
 
 ROOT = Path(__file__).parents[3]
 STUBS = {
@@ -48,6 +49,9 @@ def all_files():
 
 def selected(done):
     argv = done.stdout.split()
+    if "tests" in argv:
+        argv.remove("tests")
+        argv += [str(folder.relative_to(ROOT)) for folder in layers()]
     return [
         file
         for file in all_files()
@@ -63,7 +67,7 @@ def test_a_build_machine_runs_the_linters_and_the_tests_and_fails_with_either(
     (tmp_path / ".ci").mkdir()
     shutil.copy(ROOT / ".ci/run", tmp_path / ".ci")
     (tmp_path / "Makefile").write_text(
-        f"lint test test-unit test-openssh test-more:\n\t@echo $@; [ $@ != '{failing}' ]\n"
+        f"lint test-sample test-whole test-openssh test-more:\n\t@echo $@; [ $@ != '{failing}' ]\n"
     )
     variables = {"PATH": os.environ["PATH"], "HOME": str(tmp_path)}
     done = subprocess.run(
@@ -71,10 +75,10 @@ def test_a_build_machine_runs_the_linters_and_the_tests_and_fails_with_either(
     )
     assert sorted(done.stdout.split()) == [
         "lint",
-        "test",
         "test-more",
         "test-openssh",
-        "test-unit",
+        "test-sample",
+        "test-whole",
     ]
     assert bool(done.returncode) == bool(failing)
 
@@ -91,13 +95,14 @@ def test_the_tests_of_ssh_get_the_current_client(run, tmp_path):
 
 
 def test_the_default_and_the_rest_are_every_file_once(run):
-    assert sorted(selected(run()) + selected(run("rest"))) == all_files()
+    assert sorted(selected(run("whole")) + selected(run("rest"))) == all_files()
 
 
 def test_the_default_has_the_story_and_no_part_that_builds(run):
     builders = ("tests/backup/", "tests/lab/", "tests/live/", "tests/node/")
     chosen = [file for file in selected(run()) if file.startswith(builders)]
     assert chosen == ["tests/live/test_story.py"]
+    assert run().stdout.endswith(" tests/live/test_story.py tests\n")
 
 
 def test_the_story_alone_gets_only_the_systems_of_make_up(run):
@@ -107,7 +112,7 @@ def test_the_story_alone_gets_only_the_systems_of_make_up(run):
 
 def test_only_the_default_is_a_sample(run, monkeypatch):
     monkeypatch.setenv("SEED", "7")
-    assert run().stdout == run("whole").stdout.replace("pytest", "pytest --sample=7")
+    assert run("sample").stdout == run("whole").stdout.replace("pytest", "pytest --sample=7")
     assert "--sample" not in run("all").stdout + run("unit").stdout
 
 

@@ -59,6 +59,22 @@ def error_of(call, *values, **more):
     return error
 
 
+@pytest.mark.parametrize(
+    ("host", "stack"),
+    [
+        ({"ansible_host": "-oProxyJump"}, {}),
+        ({"ansible_host": "a b"}, {}),
+        ({"ansible_user": "-l"}, {}),
+        ({}, {"sshBastion": "-J"}),
+        ({}, {"sshBastion": 'a"b@gate'}),
+        ({}, {"sshBastion": "a\nb@gate"}),
+        ({}, {"sshBastion": "gate", "sshBastionPrivateKeyFile": "a\nb"}),
+    ],
+)
+def test_what_ssh_would_misread_is_refused(host, stack):
+    assert error_of(load, {}, host, **stack).location.endswith([*host, *stack][-1])
+
+
 def test_what_the_stack_does_not_say_is_left_to_each_person(home):
     (home / ".ssh/config").write_text("User ada\nPort 2200\nHostName a.invalid\nProxyJump a,b\n")
     found = login(environ={"SSH_AUTH_SOCK": str(home / "dead")})
@@ -175,22 +191,6 @@ def test_a_server_may_have_an_absolute_key_file():
     loaded = load({"etcd_clients": {"app": {"kind": "generic", "prefix": "/a/", "hosts": hosts}}})
     (server,) = loaded.servers
     assert (server.login.obstacle, server.login.key_file) == ((), "/keys/a")
-
-
-@pytest.mark.parametrize(
-    ("host", "stack"),
-    [
-        ({"ansible_host": "-oProxyJump"}, {}),
-        ({"ansible_host": "a b"}, {}),
-        ({"ansible_user": "-l"}, {}),
-        ({}, {"sshBastion": "-J"}),
-        ({}, {"sshBastion": 'a"b@gate'}),
-        ({}, {"sshBastion": "a\nb@gate"}),
-        ({}, {"sshBastion": "gate", "sshBastionPrivateKeyFile": "a\nb"}),
-    ],
-)
-def test_what_ssh_would_misread_is_refused(host, stack):
-    assert error_of(load, {}, host, **stack).location.endswith([*host, *stack][-1])
 
 
 def test_the_key_of_a_flag_may_be_anywhere(monkeypatch):

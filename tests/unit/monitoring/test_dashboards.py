@@ -12,9 +12,6 @@ from typing import Any
 
 import pytest
 import yaml
-from grafana_foundation_sdk.cog.encoder import JSONEncoder
-from grafana_foundation_sdk.cog.plugins import register_default_plugins
-from grafana_foundation_sdk.models.dashboard import Dashboard
 
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.dashboards import boards
@@ -45,11 +42,23 @@ def board(request: pytest.FixtureRequest) -> Any:
     return json.loads(grafana()[request.param])
 
 
-register_default_plugins()
+def test_panel_ids_are_unique(board: Any) -> None:
+    numbers = [panel["id"] for panel in board["panels"]]
+    assert len(numbers) == len(set(numbers))
+
+
+def read_by_the_library(board: Any) -> Any:
+    pytest.importorskip("grafana_foundation_sdk", reason="`make test-unit` installs Grafana's SDK")
+    from grafana_foundation_sdk.cog.encoder import JSONEncoder
+    from grafana_foundation_sdk.cog.plugins import register_default_plugins
+    from grafana_foundation_sdk.models.dashboard import Dashboard
+
+    register_default_plugins()
+    return json.loads(JSONEncoder().encode(Dashboard.from_json(board)))
 
 
 def test_the_grafana_library_reads_every_field_of_a_dashboard(board: Any) -> None:
-    read = json.loads(JSONEncoder().encode(Dashboard.from_json(board)))
+    read = read_by_the_library(board)
     assert lost_fields(board, read) == []
 
 
@@ -81,16 +90,11 @@ def test_the_grafana_library_drops_unknown_fields() -> None:
     board = json.loads(grafana()["etcd-cluster.json"])
     board["panels"][1]["gridPos"]["depth"] = 1
     board["panels"][1]["options"]["colourMode"] = "background"
-    read = json.loads(JSONEncoder().encode(Dashboard.from_json(board)))
+    read = read_by_the_library(board)
     assert lost_fields(board, read) == [
         ".panels[1].gridPos.depth",
         ".panels[1].options.colourMode",
     ]
-
-
-def test_panel_ids_are_unique(board: Any) -> None:
-    numbers = [panel["id"] for panel in board["panels"]]
-    assert len(numbers) == len(set(numbers))
 
 
 def test_panels_do_not_overlap_or_exceed_the_width(board: Any) -> None:

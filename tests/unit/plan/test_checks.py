@@ -114,6 +114,14 @@ def unlisted(trees):
     }
 
 
+def test_a_refusal_ends_the_stages_and_a_warning_does_not(monkeypatch):
+    monkeypatch.setitem(CHECKS, CheckStage.PRECONDITION, [lambda _: [WARNING]])
+    monkeypatch.setitem(CHECKS, CheckStage.EDIT, [lambda _: [REFUSAL]])
+    monkeypatch.setitem(CHECKS, CheckStage.PREDICTION, [lambda _: pytest.fail("it ran")])
+    plan = checked(stack_plan_of(None, cluster(1)), *PREFLIGHT)
+    assert (plan.refusals, plan.warnings) == ((REFUSAL,), (WARNING,))
+
+
 def test_every_check_is_listed():
     assert unlisted(sources()) == {*NOT_LISTED}, "add it to CHECKS in plan/checks.py"
 
@@ -257,14 +265,6 @@ def test_an_update_predicts_nothing_and_asks_no_machine_that_it_lacks(monkeypatc
     done = performed(monkeypatch, is_preview=False, has_machines=False)
     skipped = {*OF_MACHINES, CheckStage.PREDICTION}
     assert done == [*(each for each in BEFORE_SUMMARY if each not in skipped), CheckStage.ADVICE]
-
-
-def test_a_refusal_ends_the_stages_and_a_warning_does_not(monkeypatch):
-    monkeypatch.setitem(CHECKS, CheckStage.PRECONDITION, [lambda _: [WARNING]])
-    monkeypatch.setitem(CHECKS, CheckStage.EDIT, [lambda _: [REFUSAL]])
-    monkeypatch.setitem(CHECKS, CheckStage.PREDICTION, [lambda _: pytest.fail("it ran")])
-    plan = checked(stack_plan_of(None, cluster(1)), *PREFLIGHT)
-    assert (plan.refusals, plan.warnings) == ((REFUSAL,), (WARNING,))
 
 
 @pytest.mark.parametrize("is_preview", [True, False])

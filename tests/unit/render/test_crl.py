@@ -22,6 +22,17 @@ KEYS: dict[str, Callable[[], Any]] = {
 SERIALS = (2**127 + 1, 5, 0x0A1B2C)
 
 
+def test_a_crl_may_be_empty() -> None:
+    key, name = KEYS["P-256"](), named("CA")
+    authority = dated(name, name, key).sign(key, hashes.SHA256())
+    private = key.private_bytes(
+        serialization.Encoding.PEM,
+        serialization.PrivateFormat.TraditionalOpenSSL,
+        serialization.NoEncryption(),
+    ).decode()
+    assert not list(x509.load_der_x509_crl(crl.signed(pem_of(authority), private, ())))
+
+
 @pytest.mark.parametrize("kind", KEYS)
 def test_the_same_ca_and_serials_give_the_same_bytes(kind: str, tmp_path: Path) -> None:
     key, name = KEYS[kind](), named("CA")
@@ -53,14 +64,3 @@ def test_the_same_ca_and_serials_give_the_same_bytes(kind: str, tmp_path: Path) 
     )
     assert "verify OK" in result.stderr
     assert "Serial Number: 0A1B2C" in result.stdout
-
-
-def test_a_crl_may_be_empty() -> None:
-    key, name = KEYS["P-256"](), named("CA")
-    authority = dated(name, name, key).sign(key, hashes.SHA256())
-    private = key.private_bytes(
-        serialization.Encoding.PEM,
-        serialization.PrivateFormat.TraditionalOpenSSL,
-        serialization.NoEncryption(),
-    ).decode()
-    assert not list(x509.load_der_x509_crl(crl.signed(pem_of(authority), private, ())))

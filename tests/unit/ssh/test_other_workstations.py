@@ -20,18 +20,18 @@ def advised(error):
     return shlex.split(re.search("`(.*?)`", error.value.findings[0][1])[1])
 
 
+@pytest.mark.parametrize("user", ["CORP\\", r"\jdoe", r"CORP\\jdoe", "CORP\tom", r"a\"b", "-l"])
+def test_a_mangled_login_is_refused(user):
+    with pytest.raises(InvalidValue):
+        KEYS["sshUser"](user)
+
+
 @pytest.mark.parametrize("user", [r"CORP\jdoe", r"corp\tom", "jdoe@corp.example", "CORP+jdoe"])
 def test_a_login_of_a_domain_reaches_ssh(user):
     assert KEYS["sshBastion"](f"{user}@gate:2222").user == user
     with client.prepared(Login("node", 22, KEYS["sshUser"](user))) as node:
         printed, _ = node.start("", "-G", stdout=subprocess.PIPE).communicate()
     assert f"user {user}" in printed.decode().splitlines()
-
-
-@pytest.mark.parametrize("user", ["CORP\\", r"\jdoe", r"CORP\\jdoe", "CORP\tom", r"a\"b", "-l"])
-def test_a_mangled_login_is_refused(user):
-    with pytest.raises(InvalidValue):
-        KEYS["sshUser"](user)
 
 
 def test_sudoers_lines_escape_the_login():

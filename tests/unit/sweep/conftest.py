@@ -8,7 +8,7 @@ from tests.sampling import sample
 from tests.unit.sweep.harness import EXIT, Sweep
 
 SAMPLE = 2
-"""The cases of each scenario that `make test` runs."""
+"""The cases of each scenario that `make test-sample` runs."""
 _SWEPT = pytest.StashKey()
 
 

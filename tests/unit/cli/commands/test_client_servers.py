@@ -22,6 +22,7 @@ def test_preflight_names_a_server_that_is_not_ready_and_passes(monkeypatch, caps
     stack.configuration.return_value, stack.recorded_clusters.return_value = None, ()
     monkeypatch.setattr(preflight, "Stack", lambda _: stack)
     monkeypatch.setattr(preflight, "plan_stack", lambda *_: mock.Mock(clusters=()))
+    monkeypatch.setattr("shutil.which", lambda name: name)  # `ssh` is not started
     down = client.UNREACHABLE, "", "ssh: connect to host a.invalid port 22: No route to host"
     monkeypatch.setattr(client, "run_command", mock.Mock(side_effect=[down]))
     assert preflight.run("prod") == 0

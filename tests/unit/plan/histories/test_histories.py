@@ -52,6 +52,12 @@ def require_variety(met, *, least):
         assert codes & {row.name for row in ROWS}, "no operation had to wait for another"
 
 
+@pytest.mark.parametrize("edits", ["lose-last grow", "lose-last+grow", "lose-last renumber"])
+def test_a_lost_learner_leaves_room_for_a_join(edits):
+    require_success(outcome := replay(f"builtin single grow-learner {edits}"))
+    assert not outcome.stack.refusals
+
+
 def test_random_histories(request):
     if (seed := request.config.getoption("sample")) is None:
         require_variety(refusals_in(FIXED_SEED, 12), least=12)
@@ -69,12 +75,6 @@ def test_many_random_histories():
 @pytest.mark.parametrize("history", [os.environ["HISTORY"]] if os.getenv("HISTORY") else MENDED)
 def test_replay_of_a_history(history):
     require_success(replay(history))
-
-
-@pytest.mark.parametrize("edits", ["lose-last grow", "lose-last+grow", "lose-last renumber"])
-def test_a_lost_learner_leaves_room_for_a_join(edits):
-    require_success(outcome := replay(f"builtin single grow-learner {edits}"))
-    assert not outcome.stack.refusals
 
 
 def test_each_edit_can_change_a_valid_inventory():

@@ -31,6 +31,23 @@ def login(**more: Any) -> model.Login:
     return dataclasses.replace(own, **more)
 
 
+def test_the_facts_of_a_node_may_follow_a_login_banner(monkeypatch) -> None:
+    member = {"ID": "255", "name": "n", "peerURLs": ["p"], "clientURLs": ["c"], "isLearner": True}
+    printed = document(drop_ins=["/x", "/y"], members=[member], rejoin=3, is_loaded=False)
+    answer_calls(monkeypatch, lambda *_: f"Welcome!\n{json.dumps(printed)}\n")
+    parsed = nodes.inspect("etcd", "/data", login())
+    assert (parsed.owner, parsed.stage, parsed.rejoin, parsed.is_loaded) == (
+        "a",
+        "joined",
+        3,
+        False,
+    )
+    assert parsed.drop_ins == ("/x", "/y")
+    assert parsed.members == (ListedMember(255, "n", ("p",), ("c",), is_learner=True),)
+    bare = facts_in('{"schema": 1, "owner": "", "program": "", "stage": "none"}')
+    assert (bare.stage, bare.members) == ("none", ())
+
+
 def test_private_keys_are_in_files_that_only_the_owner_can_read(tmp_path: Path) -> None:
     directory = tmp_path / "private"
     client.prepare(login(private_key_passphrase="open sesame", bastion=BASTION), directory)
@@ -67,23 +84,6 @@ def document(**more: Any) -> dict[str, Any]:
     """The facts that a node prints about an instance without drift."""
     fields = dataclasses.asdict(Facts(owner="a", program="00", stage="joined", data="whole"))
     return {"schema": 1, **fields, **more}
-
-
-def test_the_facts_of_a_node_may_follow_a_login_banner(monkeypatch) -> None:
-    member = {"ID": "255", "name": "n", "peerURLs": ["p"], "clientURLs": ["c"], "isLearner": True}
-    printed = document(drop_ins=["/x", "/y"], members=[member], rejoin=3, is_loaded=False)
-    answer_calls(monkeypatch, lambda *_: f"Welcome!\n{json.dumps(printed)}\n")
-    parsed = nodes.inspect("etcd", "/data", login())
-    assert (parsed.owner, parsed.stage, parsed.rejoin, parsed.is_loaded) == (
-        "a",
-        "joined",
-        3,
-        False,
-    )
-    assert parsed.drop_ins == ("/x", "/y")
-    assert parsed.members == (ListedMember(255, "n", ("p",), ("c",), is_learner=True),)
-    bare = facts_in('{"schema": 1, "owner": "", "program": "", "stage": "none"}')
-    assert (bare.stage, bare.members) == ("none", ())
 
 
 def test_output_without_facts_is_refused(monkeypatch) -> None:

@@ -1,0 +1,92 @@
+"""`pytest` in a new clone and a new environment, as a user without root, network or tools."""
+
+import os
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from tests.unit.helpers.source_code import FLOOR
+
+pytestmark = pytest.mark.root  # to become another user
+
+ROOT = Path(__file__).parents[2]
+NOBODY = 65534
+ABSENT = re.compile(r"pulumi.*|go|git|make|ssh.*|sftp|openssl|ps|pgrep|zstd|curl|sudo|systemctl")
+"""Programs that a small image of Python lacks."""
+MOCKS = "tests/unit/resources/testing/test_mocks.py"
+PROPERTIES = "tests/unit/model/test_suggestions.py"
+ADVICE = "pip install -e '.[test]'"
+
+
+def run(directory, *command):
+    done = subprocess.run(command, cwd=directory, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout[-8000:] + done.stderr
+    return done.stdout
+
+
+@pytest.fixture
+def clone(tmp_path):
+    clone = tmp_path / "clone"
+    for name in ("clone", "home", "bin"):
+        (tmp_path / name).mkdir()
+    files = run(ROOT, "git", "ls-files", "--cached", "--others", "--exclude-standard")
+    run(ROOT, "cp", "-a", "--parents", "-t", clone, *files.splitlines())
+    run(clone, "sh", "-c", "git init -q && git add .")
+    for program in Path("/usr/bin").iterdir():
+        if not ABSENT.fullmatch(program.name):
+            (tmp_path / "bin" / program.name).symlink_to(program)
+    return clone
+
+
+def as_user(clone, line):
+    """Run a command on a read-only machine, and require that it changes neither clone nor home."""
+    own = clone.parent
+    run(own, "chown", "-R", str(NOBODY), ".")
+    printed = run(
+        own,
+        *(ROOT / "dev/guards/confine", own),
+        *("setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"),
+        *("env", "-i", "-C", clone, f"HOME={own}/home", f"PATH={own}/venv/bin:{own}/bin"),
+        *("sh", "-ec", line),
+    )
+    run(own, "chown", "-R", "0", ".")
+    assert run(clone, "git", "ls-files", "--modified", "--others", "--exclude-standard") == ""
+    assert [*(own / "home").rglob("*")] == []
+    return printed
+
+
+def test_pytest_passes_after_pip_install(clone):
+    run(clone, "/usr/bin/python3", "-m", "venv", "../venv")
+    install = ("../venv/bin/pip", "install", "--no-compile", "-e")
+    run(clone, *install, ".", "pytest")
+    # All files are collected, but only a few tests run twice.
+    others = " ".join(f"--deselect=tests/unit/{name}" for name in FLOOR if name != "model")
+    printed = as_user(clone, f"pytest {others}")
+    assert "Left out: the files that import hypothesis" in printed
+    assert ADVICE in printed.splitlines()[-2]
+
+    run(clone, *install, ".[test]")
+    printed = as_user(clone, "pytest")
+    print(printed)
+    *_, rest, counts = printed.splitlines()
+    assert re.search(r"= \d+ passed, \d+ deselected", counts)
+    assert "make test-all" in rest
+    assert ADVICE not in printed
+    assert "Left out" not in printed
+    assert MOCKS in printed
+    # The package's folder `manual` is tested through the command `help`.
+    assert {*re.findall(r"(?m)^tests/unit/(\w+)/", printed)} == FLOOR.keys() - {"manual"}
+
+
+def test_uv_has_pytest_and_needs_no_network_after_the_setup(clone):
+    uv = shutil.which("uv", path=run(ROOT, "scripts/python", "--uv-dir").strip() or None)
+    # Copies, because the user becomes the owner of these files.
+    run(clone, "env", f"PATH=/usr/bin:{os.environ['PATH']}", "UV_LINK_MODE=copy", "scripts/python")
+    shutil.copy(uv, clone.parent / "uv")
+    uv = "../uv --offline --no-cache"
+    printed = as_user(clone, f"{uv} sync --inexact; {uv} run pytest {PROPERTIES}")
+    assert re.search(r"= \d+ passed", printed)
+    assert ADVICE not in printed
