@@ -5,6 +5,7 @@ from dataclasses import dataclass, field, replace
 
 from etcd_component.cli.stack import Stack
 from etcd_component.model.words import join_words
+from etcd_component.plan.delivery.login_verdicts import members_below
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.status.collect import scopes, servers
 from etcd_component.status.collect.desired import DesiredCluster
@@ -34,11 +35,7 @@ def try_logins(stack: Stack, cluster: DesiredCluster, reading: ScopesReading) ->
     """Have the servers in `hosts` try the logins in Patroni's files. Changes nothing."""
     if reading.error:
         return TriedLogins(unknown=[f"Patroni's keys cannot be read ({reading.error})"])
-    members = {
-        f"{scope.prefix}members/{each.name}": (scope, each)
-        for scope in reading.scopes
-        for each in scope.servers
-    }
+    members = members_below(reading, "/")
     reports = servers.look(_requests(stack, cluster, members), tries_login=False)
     logins = [
         login
