@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../docs/schema/stack.json
 # Five members: two may be lost.
+# The addresses are those of the lab, which `make up` starts. For a preview without machines, run `make try`.
 # The passphrase is "lab". It is public, so a stack file for machines of your own must not have this line.
 encryptionsalt: v1:p6u+v/jV0TY=:v1:kjmHzk6mumJ1BTEt:VFvA9wgagJtRdP2mME7nIZ94xNEMjA==
 config:

@@ -39,6 +39,8 @@ class ReviewedStack:
 
         if not sdk.is_mocked():
             sdk.disable_debug_log(pulumi_arguments(), os.environ)
+        elif not pulumi.runtime.settings.get_monitor():
+            display.warn("only Pulumi gives this program its stack file. Run `pulumi preview`")
         get, warnings = _settings()
         with sdk.as_run_error():
             self._review = UpdateReview(load(get, _environment()), whole_stack=True).perform()
