@@ -67,7 +67,8 @@ def test_a_build_machine_runs_the_linters_and_the_tests_and_fails_with_either(
     (tmp_path / ".ci").mkdir()
     shutil.copy(ROOT / ".ci/run", tmp_path / ".ci")
     (tmp_path / "Makefile").write_text(
-        f"lint test-sample test-whole test-openssh test-more:\n\t@echo $@; [ $@ != '{failing}' ]\n"
+        "lint test test-sample test-whole test-openssh test-more:\n"
+        f"\t@echo $@; [ $@ != '{failing}' ]\n"
     )
     variables = {"PATH": os.environ["PATH"], "HOME": str(tmp_path)}
     done = subprocess.run(
@@ -75,6 +76,7 @@ def test_a_build_machine_runs_the_linters_and_the_tests_and_fails_with_either(
     )
     assert sorted(done.stdout.split()) == [
         "lint",
+        "test",
         "test-more",
         "test-openssh",
         "test-sample",
