@@ -40,6 +40,6 @@ class FileByFile(LoadScopeScheduling):
 
 
 _APART = {"tests/scripts/test_quick_suite.py", "tests/scripts/test_try.py"}
-"""These take minutes and share nothing with their part, which would otherwise end last."""
+"""The files that take minutes and share nothing with their part, which would end last."""
 _NEEDED = 2
 """A process starts a test only when it knows the next one."""
