@@ -164,6 +164,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(etcd_bugs.known_bugs),
         etcd_bugs.default_release,
         _each_cluster(generations.lowered),
+        _each_cluster(learners.under_patroni),
         _each_cluster(revocations.unknown_generations),
         _each_cluster(unreachable.skipped_members),
         _each_cluster(fence_warnings.weakened_fence),

@@ -1,7 +1,8 @@
-"""etcd limits the number of learners in a cluster."""
+"""Checks for learners: etcd limits their number, and they serve no client."""
 
 from collections.abc import Iterator, Sequence
 
+from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
@@ -34,6 +35,20 @@ def no_room_to_return(stack: StackPlan) -> Iterator[Problem]:
             yield Problem(
                 plan.place, _too_many(plan, returning, learners), _promotion(plan, learners)
             )
+
+
+def under_patroni(plan: ClusterPlan) -> Iterator[Problem]:
+    """Warn of a lasting learner. Patroni finds it in the member list, and does not skip it."""
+    learners = [each.name for each in plan.present if each.instance.learner]
+    if learners and any(each.kind == PATRONI for each in plan.cluster.settings.clients):
+        text = Coded(
+            "learner-under-patroni",
+            "when a voter stops, Patroni may switch to a learner ({learners}), which refuses its"
+            " login, and the primary is then demoted",
+            learners=join_words(learners),
+        )
+        fix = "remove each learner, or make it unreachable from the database servers"
+        yield Problem(plan.place, text, by_hand(Action.DECIDE, fix), is_warning=True)
 
 
 def _blocking(plan: ClusterPlan) -> list[str]:

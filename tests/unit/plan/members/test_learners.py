@@ -6,6 +6,7 @@ from etcd_component.advice.remedy import Action, Edit
 from etcd_component.model.resource_types import INSTANCE
 from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.state.last_update import parse
+from tests.unit.helpers.clients.simulated_servers import MAIN
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.model.models import setting, with_instance
 from tests.unit.helpers.plan.checking import in_run
@@ -58,3 +59,13 @@ def test_a_learner_that_leaves_makes_room_too_late():
 )
 def test_with_room_nothing_is_refused(before, after):
     assert refusals(after, before) == []
+
+
+@pytest.mark.parametrize("clients", [(), (MAIN,)])
+@pytest.mark.parametrize("learner", [False, True])
+def test_a_learner_under_patroni_gets_a_warning(clients, learner):
+    model = with_instance(cluster(4, clients=clients), 4, learner=learner)
+    found = checked(stack_plan_of(parse(exported(cluster(3))), model), CheckStage.ADVICE).warnings
+    own = [str(each) for each in found if each == Code("learner-under-patroni")]
+    assert len(own) == bool(clients and learner)
+    assert all("a learner (etcd-4), which refuses its login" in each for each in own)
