@@ -167,3 +167,10 @@ def test_a_member_without_a_recorded_rollout_may_restart(world):
     records = (stack := edit()).clusters[0].previous.instances
     records = {**records, "etcd-3": replace(records["etcd-3"], rollout=None)}
     assert (review(with_previous(stack, instances=records)), world.logins) == ([], {RIGHT})
+
+
+def test_an_interrupted_repair_may_still_restart_its_member(world):
+    members = (stack := edit(last={"repair": 1})).clusters[0].members
+    claimed = replace(members["etcd-3"], repairs=False, starts_early=False)
+    stack = with_plan(stack, members={**members, "etcd-3": claimed})
+    assert (review(stack), world.logins) == ([], {RIGHT})
