@@ -1,0 +1,88 @@
+"""A note or warning as a value, so that ordering it and finding repeats need not read its words."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from enum import IntEnum
+from typing import TYPE_CHECKING
+
+from etcd_component.advice.text import join
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+MEMBER_DOWN = "member-down"
+"""The code of every warning whose cause is that its subjects, which are members, do not answer."""
+
+
+class Rank(IntEnum):
+    """The importance of a message. The closing lines of an update end with the highest."""
+
+    NOTE = 1
+    MINOR = 2
+    """A warning that asks for nothing after this update, so the closing lines omit it."""
+    WARNING = 3
+    URGENT = 4
+    """Clients fail, or PostgreSQL may lose its primary, unless the reader acts."""
+
+
+@dataclass(frozen=True)
+class Message:
+    """A message. It reads as the headline, an indented line for each detail, and the remedy."""
+
+    headline: str
+    """What is wrong, and where."""
+    details: tuple[str, ...] = ()
+    remedy: str = ""
+    code: str = ""
+    subjects: tuple[str, ...] = ()
+    """What the code applies to. Set this only if the code and a subject identify one cause."""
+    rank: Rank = Rank.WARNING
+    separator: str = "; "
+    """The text before the remedy."""
+    afterwards: str | None = None
+    """The replacement once the update has succeeded, which the program itself never learns.
+
+    Empty if the success settles the message; None if the whole message still applies.
+    """
+    is_summary: bool = False
+    """Whether the message says what the update will do or has done."""
+
+    def __str__(self) -> str:
+        """Return the whole text, which keeps its parts."""
+        problem = join("\n  ", (self.headline, *self.details))
+        return join(self.separator, filter(None, (problem, self.remedy)))
+
+    def rendered(self, render: Callable[[str], str]) -> Message:
+        """Return a copy with `render` applied to each of its texts."""
+        return replace(
+            self,
+            headline=render(self.headline),
+            details=tuple(map(render, self.details)),
+            remedy=render(self.remedy),
+            afterwards=self.afterwards and render(self.afterwards),
+        )
+
+
+class ShownMessages:
+    """The messages that a reader has seen, to recognize repeats."""
+
+    def __init__(self) -> None:
+        """Begin with no message."""
+        self._texts: set[str] = set()
+        self._causes: dict[tuple[str, str], Rank] = {}
+
+    def add(self, shown: Message) -> None:
+        """Record a message."""
+        self._texts.add(str(shown))
+        for subject in shown.subjects:
+            cause = shown.code, subject
+            self._causes[cause] = max(shown.rank, self._causes.get(cause, shown.rank))
+
+    def __contains__(self, new: Message) -> bool:
+        """Return whether the message was shown, or its code for all of its subjects.
+
+        A cause that has become more urgent is no repeat.
+        """
+        ranks = (self._causes.get((new.code, subject), 0) for subject in new.subjects)
+        return min(ranks, default=0) >= new.rank or str(new) in self._texts

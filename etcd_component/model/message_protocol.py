@@ -1,0 +1,66 @@
+"""How the program passes its messages to `etcd-cluster` as values.
+
+Pulumi's events have no field that a program could set. So `etcd-cluster` puts a `Request` into the
+environment, and the program then appends a line of JSON to each message. Plain `pulumi`, and an
+`etcd-cluster` that asks for another version of this protocol, get only the sentences.
+"""
+
+import json
+import os
+from dataclasses import asdict, dataclass
+from typing import Final
+
+from etcd_component.advice.message import Message, Rank
+
+_VARIABLE: Final = "ETCD_CLUSTER_MESSAGES"
+_VARIABLE_UP_TO_0_8: Final = "ETCD_MARK_SUMMARIES"
+_VERSION: Final = 3
+"""Raise this with any change of the fields of `Request` or `Message`."""
+_MARK: Final = f"\n[etcd-message {_VERSION}] "
+
+
+@dataclass(frozen=True, slots=True)
+class Request:
+    """What `etcd-cluster` tells the program about the command that the user has typed."""
+
+    stack: str = ""
+    """The stack that the user has named; empty for the selected one."""
+    asks_sudo: bool = False
+    update_follows: bool = False
+    """Whether the run is the preview of `etcd-cluster up`."""
+    is_confirmed: bool = False
+    """Whether that update starts without a question."""
+
+    def environment(self) -> dict[str, str]:
+        """Return the variables that pass this request to the program."""
+        return {_VARIABLE: f"{_VERSION} {json.dumps(asdict(self))}"}
+
+
+def request() -> Request | None:
+    """Return the request for this run; None without one for this version of the protocol."""
+    version, _, fields = os.environ.get(_VARIABLE, "").partition(" ")
+    return Request(**json.loads(fields)) if version == str(_VERSION) else None
+
+
+def runs_under_cli() -> bool:
+    """Return whether an `etcd-cluster` of any release reads Pulumi's events."""
+    return bool(os.environ.get(_VARIABLE) or os.environ.get(_VARIABLE_UP_TO_0_8))
+
+
+def encode(value: Message) -> str:
+    """Return the text of a diagnostic: the sentences, and then the fields."""
+    return f"{value}{_MARK}{json.dumps(vars(value), ensure_ascii=False)}"
+
+
+def decode(diagnostic: str, rank: Rank) -> Message:
+    """Return the message in a diagnostic. Any other text becomes a headline of the given rank."""
+    text, mark, encoded = diagnostic.rpartition(_MARK)
+    if not mark:
+        return Message(diagnostic, rank=rank)
+    try:
+        fields = json.loads(encoded)
+        tuples = {name: tuple(fields[name]) for name in ("details", "subjects")}
+        return Message(**fields | tuples | {"rank": Rank(fields["rank"])})
+    except (ValueError, KeyError, TypeError):
+        # Pulumi masks each secret of the stack, even one that equals the name of a field.
+        return Message(text, rank=rank)
