@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from enum import Enum
-from typing import Union
+from typing import TYPE_CHECKING, Union
 
 from etcd_component.advice.terms import Terms
-from etcd_component.advice.text import Part, Text, aside, join, parts, render
+from etcd_component.advice.text import Part, Text, aside, flatten, join, parts
+
+if TYPE_CHECKING:
+    from etcd_component.advice.text import Spelling
 
 
 class EditKind(Enum):
@@ -32,7 +35,7 @@ class Edit(Part):
     """The instance on whose host it is set; empty for the whole cluster."""
     is_parameter = True
 
-    def render(self, terms: Terms) -> str:
+    def render(self, terms: Terms, _spell: Spelling = str) -> str:
         """The parameter in the reader's words."""
         return terms.setting(
             self.parameter, None if isinstance(self.value, EditKind) else self.value
@@ -47,9 +50,9 @@ class Command(Part):
     instance: str = ""
     """The instance on whose node it runs; empty for the machine that runs Pulumi."""
 
-    def render(self, _terms: Terms) -> str:
-        """The command line, which is the same for all readers."""
-        return f"`{self.line}`"
+    def render(self, _terms: Terms, spell: Spelling = str) -> str:
+        """Return the command line as the reader has to type it."""
+        return f"`{self.line if self.instance else spell(self.line)}`"
 
 
 class Action(Enum):
@@ -91,9 +94,9 @@ class Manual(Part):
     words: str
     instance: str = ""
 
-    def render(self, terms: Terms) -> str:
+    def render(self, terms: Terms, spell: Spelling = str) -> str:
         """Its words in the reader's terms."""
-        return render(self.words, terms)
+        return flatten(self.words, terms, spell)
 
 
 Step = Union[Edit, Command, Manual]
@@ -147,6 +150,11 @@ class Remedy(Text):
 def by_hand(action: Action, words: str, instance: str = "") -> Remedy:
     """A remedy of one manual step."""
     return Remedy("{step}", step=Manual(action, words, instance))
+
+
+def mention(line: str) -> Text:
+    """Return a command that is no step of a remedy. In a template, write `{pulumi:up}` instead."""
+    return aside(Remedy("{command}", command=Command(line)))
 
 
 def steps(message: str) -> tuple[Step, ...]:

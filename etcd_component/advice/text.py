@@ -1,4 +1,4 @@
-"""A message that remembers its parts, so that it can be put into either vocabulary."""
+"""A message that remembers its parts, so that each reader gets their terms and commands."""
 
 from __future__ import annotations
 
@@ -11,6 +11,10 @@ from etcd_component.advice.terms import Terms
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
+    Spelling = Callable[[str], str]
+    """Turns the line of an advised command into the one that the reader has to type."""
+
+_PROGRAMS = ("pulumi", "etcd-cluster")
 _PARAMETERS = ("etcd_", "ansible_")
 _FIELD_IN_BACKTICKS = r"`(\{(\w+)(?:[^`{}]|\{\w+\})*\})`"
 
@@ -21,7 +25,7 @@ class Part(ABC):
     is_parameter = False
 
     @abstractmethod
-    def render(self, terms: Terms) -> str:
+    def render(self, terms: Terms, spell: Spelling = str, /) -> str:
         """Its words."""
 
 
@@ -33,12 +37,14 @@ class Text(str):
     - a parameter: `{etcd_lost}`, `{etcd_lost:true}`, `{etcd_seq:{seq}}`, `{etcd_restore.number}`
     - a setting of the stack: `{etcd:sshUser}`, or `{sshUser}` without its prefix
     - a part of an inventory: `{inventory}`, `{host}`, `{hosts}`, `{line}`, `{lines}`
+    - a command that is no step of a remedy: `{pulumi:up}`, `{etcd-cluster:client {name} ./files}`
 
     Values are never translated, so the user's own names stay as they are; pass them as values,
     never within the template. `parameter` and `either` make the terms that no field can express.
 
     Nesting, `join`, `+` and `str` keep the parts, also `str` of an exception that was raised with
     a text. An f-string and the methods of `str` give a plain string without them; see `in_both`.
+    The commands in such a string no longer get the reader's stack.
     """
 
     __slots__ = ("template", "values")
@@ -47,7 +53,7 @@ class Text(str):
 
     def __new__(cls, template: str, /, **values: object) -> Text:  # noqa: D102
         values = {name: _with_parts(value) for name, value in values.items()}
-        text = super().__new__(cls, template.format_map(_Fields(values, Terms.INVENTORY)))
+        text = super().__new__(cls, template.format_map(_Fields(values, Terms.INVENTORY, str)))
         text.template, text.values = template, values
         return text
 
@@ -84,14 +90,17 @@ def in_both(change: Callable[[str], str], text: str) -> str:
     """A message after a change of its characters, such as a cut, made in both vocabularies."""
     if not isinstance(text, Text):
         return change(text)
-    return either(change(render(text, Terms.INVENTORY)), change(render(text, Terms.ARGUMENTS)))
+    return Text("{term}", term=_Changed(change, text))
 
 
 def capitalised(text: str) -> str:
     """A message at the beginning of a sentence. It keeps its parts."""
-    return Text(
-        "{words}", words=in_both(lambda words: words[:1].upper() + words[1:], text), of=text
-    )
+    return Text("{words}", words=in_both(_capitalise, text), of=text)
+
+
+def _capitalise(words: str) -> str:
+    # Not a lambda, because the agent pickles the refusal of a child process.
+    return words[:1].upper() + words[1:]
 
 
 def join(separator: str, texts: Iterable[str]) -> Text:
@@ -101,19 +110,37 @@ def join(separator: str, texts: Iterable[str]) -> Text:
 
 
 def render(text: str, terms: Terms) -> str:
-    """A message in the reader's words. A plain string has no terms, and stays as it is."""
+    """Return a message in the reader's terms. Only its commands remain parts, for `spelled`."""
+    commands = []
+
+    def collect(line: str) -> str:
+        commands.append(line)
+        return line
+
+    words = flatten(text, terms, collect)
+    return Text("{term}", term=_InTerms(text, terms)) if commands else words
+
+
+def spelled(text: str, spell: Spelling) -> str:
+    """Return a message with its commands as the reader types them. It keeps both vocabularies."""
+    inventory, arguments = (flatten(text, terms, spell) for terms in Terms)
+    return inventory if inventory == arguments else either(inventory, arguments)
+
+
+def flatten(text: str, terms: Terms, spell: Spelling = str) -> str:
+    """Return a message as a plain string. A plain string has no parts, and stays as it is."""
     if not isinstance(text, Text):
         return text
-    if terms is Terms.INVENTORY:
+    if terms is Terms.INVENTORY and spell is str:
         return str.__str__(text)
 
     def without_backticks(field: re.Match[str]) -> str:
         # An argument brings its own.
         is_term = field[2] not in text.values or _is_parameter(text.values[field[2]])
-        return field[1] if is_term else field[0]
+        return field[1] if is_term and terms is Terms.ARGUMENTS else field[0]
 
     template = re.sub(_FIELD_IN_BACKTICKS, without_backticks, text.template)
-    return template.format_map(_Fields(text.values, terms))
+    return template.format_map(_Fields(text.values, terms, spell))
 
 
 def in_argument_terms(text: str) -> str:
@@ -149,7 +176,7 @@ class _Parameter(Part):
     def __init__(self, name: str, value: object) -> None:
         self.name, self.value = name, value
 
-    def render(self, terms: Terms) -> str:
+    def render(self, terms: Terms, _spell: Spelling = str) -> str:
         return terms.setting(self.name, self.value)
 
 
@@ -157,33 +184,62 @@ class _Aside(Part):
     def __init__(self, words: str) -> None:
         self.words = words
 
-    def render(self, terms: Terms) -> str:
-        return render(self.words, terms)
+    def render(self, terms: Terms, spell: Spelling = str) -> str:
+        return flatten(self.words, terms, spell)
 
 
 class _Either(Part):
     def __init__(self, inventory: str, arguments: str) -> None:
         self.inventory, self.arguments = inventory, arguments
 
-    def render(self, terms: Terms) -> str:
-        return render(self.inventory if terms is Terms.INVENTORY else self.arguments, terms)
+    def render(self, terms: Terms, spell: Spelling = str) -> str:
+        return flatten(self.inventory if terms is Terms.INVENTORY else self.arguments, terms, spell)
+
+
+class _Changed(Part):
+    def __init__(self, change: Callable[[str], str], text: str) -> None:
+        self.change, self.text = change, text
+
+    def render(self, terms: Terms, spell: Spelling = str) -> str:
+        return self.change(flatten(self.text, terms, spell))
+
+
+class _InTerms(Part):
+    def __init__(self, text: str, terms: Terms) -> None:
+        self.text, self.terms = text, terms
+
+    def render(self, _terms: Terms, spell: Spelling = str) -> str:
+        return flatten(self.text, self.terms, spell)
 
 
 class _Fields:
     """The fields of a template in one vocabulary."""
 
-    def __init__(self, values: dict[str, object], terms: Terms) -> None:
-        self._values, self._terms = values, terms
+    def __init__(self, values: dict[str, object], terms: Terms, spell: Spelling) -> None:
+        self._values, self._terms, self._spell = values, terms, spell
 
     def __getitem__(self, name: str) -> Any:
         if name not in self._values:
+            if name in _PROGRAMS:
+                return _CommandField(name, self._spell)
             if name == "etcd" or name.startswith(_PARAMETERS) or not name.islower():
                 return _ParameterField(name, self._terms)
             return self._terms.word(name)
         value = self._values[name]
         if isinstance(value, Part):
-            return value.render(self._terms)
-        return render(value, self._terms) if isinstance(value, Text) else value
+            return value.render(self._terms, self._spell)
+        return flatten(value, self._terms, self._spell) if isinstance(value, Text) else value
+
+
+class _CommandField:
+    """A command in a template, whose arguments stand in the place of the format."""
+
+    def __init__(self, program: str, spell: Spelling) -> None:
+        self._program, self._spell = program, spell
+
+    def __format__(self, arguments: str) -> str:
+        line = self._spell(f"{self._program} {arguments}")
+        return f"`{line}`"
 
 
 class _ParameterField:

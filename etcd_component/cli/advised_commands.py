@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from etcd_component.cli.command_table import COMMANDS, PASS_ON, PROGRAM
+from etcd_component.model.invocation import Invocation
 
 _QUOTED: Final = re.compile(
     r"(?P<past>\b(?:last|last successful|No) )?"
@@ -36,6 +37,11 @@ def with_arguments(stack: str, *, asks_sudo: bool) -> Iterator[None]:
         yield
     finally:
         _Typed.stack, _Typed.asks_sudo = "", False
+
+
+def typed() -> Invocation:
+    """Return the arguments of the running command that advice repeats."""
+    return Invocation(_Typed.stack, _Typed.asks_sudo)
 
 
 def line(name: str, *words: str) -> str:

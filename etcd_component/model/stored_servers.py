@@ -6,7 +6,7 @@ from dataclasses import asdict, replace
 from typing import Final
 
 from etcd_component.advice.terms import Terms
-from etcd_component.advice.text import render
+from etcd_component.advice.text import flatten
 from etcd_component.model.decoding import from_json
 from etcd_component.model.delivery import Delivery
 from etcd_component.model.login import Login, Transport
@@ -30,7 +30,7 @@ def encoded(deliveries: Mapping[str, Delivery], terms: Terms = Terms.INVENTORY) 
     """Return the text for the deliveries of a cluster, which are by client."""
 
     def recorded(server: Node) -> Node:
-        obstacle = tuple(str(render(each, terms)) for each in server.login.obstacle)
+        obstacle = tuple(flatten(each, terms) for each in server.login.obstacle)
         if server.login.uses_openssh and any("/" in each for each in obstacle):
             obstacle = _WITHOUT_PATHS
         login = replace(_keyless(server.login), obstacle=obstacle) if obstacle else server.login

@@ -58,6 +58,7 @@ FORMATS = {
     "guest/texts.py:with_settings": "the first line of a delivered file",
     "ssh/plugin_errors.py:_of_login": "the error of installed agents, also those of release 0.7",
     "state/decoding/cluster.py:_left_behind": "the names of resources in released states",
+    "advice/node_output.py:_read": "the output of installed agents and recorded launchers",
     "state/release_0_2.py:result": "the output that release 0.2 has stored",
 }
 """Functions that read words of ours which are a fixed format, and so must not be reworded."""

@@ -59,6 +59,8 @@ def is_declared(name):
 
 
 def is_term(name, written):
+    if name in {"pulumi", "etcd-cluster"}:
+        return bool(written)
     if name == "etcd":
         return written in KEYS
     if name in DECLARED and (name.startswith(("etcd_", "ansible_")) or not name.islower()):
