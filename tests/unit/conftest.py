@@ -66,6 +66,8 @@ def no_traces(monkeypatch):
     """The agent must not write to this machine's journal, nor keep this process's garbage."""
     monkeypatch.setattr(gc, "freeze", lambda: None)
     monkeypatch.setattr(output._State, "warnings", ())
+    monkeypatch.setattr(output._State, "annotated", ())
+    monkeypatch.setattr(output._State, "is_annotating", False)
     monkeypatch.setattr(frame, "_log", lambda _: None)
 
 

@@ -69,6 +69,12 @@ def objection(timing: Timing, round_trips: Mapping[str, float]) -> str:
     )
 
 
+def endangers_patroni(timing: Timing, round_trip: float) -> bool:
+    """Return whether an election with the advised settings outlasts Patroni's default times."""
+    seconds = election_seconds(advised(timing, round_trip).election_timeout, round_trip)
+    return bool(times_to_outlast(seconds, Times()))
+
+
 def _advice_for_patroni(timing: Timing, round_trip: float) -> str:
     seconds, default = election_seconds(timing.election_timeout, round_trip), Times()
     needed = times_to_outlast(seconds, default)

@@ -17,7 +17,7 @@ from etcd_component.etcd_api.errors import (
     may_pass,
 )
 from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
-from etcd_component.shared.io.output import being_done, doing, refuse, refusing, say
+from etcd_component.shared.io.output import being_done, doing, progress, refuse, refusing
 from etcd_component.shared.members import moving
 
 if TYPE_CHECKING:
@@ -73,7 +73,7 @@ def change(
                 doing(task)
             elif str(error) != announced and not isinstance(error, NotFound):
                 announced = str(error)
-                say(f"{instance.name}: waiting; etcd reports: {announced}")
+                progress(f"{instance.name}: waiting; etcd reports: {announced}")
         else:
             return
         time.sleep(_PAUSE)

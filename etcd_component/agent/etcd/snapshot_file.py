@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.system.process import run
 from etcd_component.etcd_api.errors import UnexpectedAnswer
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import say
+from etcd_component.shared.io.output import progress
 from etcd_component.shared.values.sizes import MIB
 
 if TYPE_CHECKING:
@@ -63,7 +63,7 @@ def receive(
             tail = held[-_DIGEST:]
             if time.monotonic() >= next_report:
                 next_report += _REPORT_SECONDS
-                say(f"{name}: received {received // MIB} of {size // MIB} MiB of the snapshot")
+                progress(f"{name}: received {received // MIB} of {size // MIB} MiB of the snapshot")
     return received > _DIGEST and digest.digest() == tail
 
 

@@ -46,6 +46,7 @@ def run(run: Run[GuardOptions]) -> None:
     state = node_state.read(paths)
     if state.is_taken_over:
         stack_takeover.give_back(paths, state)
+        say(f"{options.name}: will not be uninstalled")
         return
     keeps_data = hand_back.if_unfinished(run, state)
     # No member has stopped yet, so a refusal leaves the cluster running.

@@ -109,7 +109,10 @@ def _warn_of_alarm(instance: Instance, client: EtcdClient) -> None:
         if space.has_alarm(client, instance.client_url):
             troubles = {Trouble.LOST_STATE, Trouble.NOSPACE_HISTORY}
             fix = table.in_trouble(Operation.ADOPTION, troubles).remedy
-            warn("the alarm NOSPACE is raised, so the cluster takes no writes; " + fix)
+            warn(
+                "the alarm NOSPACE is raised, so the cluster takes no writes; " + fix,
+                is_urgent=True,
+            )
 
 
 def _require_program(instance: Instance, record: NodeAdoption) -> None:

@@ -22,7 +22,7 @@ from etcd_component.agent.system import systemd
 from etcd_component.etcd_api.errors import AlreadyExists, ApiError
 from etcd_component.etcd_api.members import CORRUPT, voter_urls
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import doing, refuse, refusing, say
+from etcd_component.shared.io.output import doing, progress, refuse, refusing, say
 from etcd_component.shared.members.configuration import max_learners
 from etcd_component.shared.operations.verdict import Refuse
 
@@ -154,7 +154,7 @@ def _add_learner(run: Run[JoinOptions], instance: Instance, session: Session) ->
     # AlreadyExists: an earlier request succeeded, but its response was lost.
     with refusing(ApiError, problem), contextlib.suppress(AlreadyExists):
         membership.change(session, instance, seconds, "add", body, before=await_turn)
-    say(f"{instance.name}: added as a learner")
+    progress(f"{instance.name}: added as a learner")
 
 
 def _await_turn(instance: Instance, session: Session, declared: str, end: float) -> None:
@@ -181,6 +181,6 @@ def _await_turn(instance: Instance, session: Session, declared: str, end: float)
             if now >= end:
                 refuse(f"{instance.name} cannot join until {others} is a voter, or is removed")
             if others != announced:
-                say(f"{instance.name}: waiting; {others} must become a voter first")
+                progress(f"{instance.name}: waiting; {others} must become a voter first")
             announced = others
         time.sleep(_TURN_PAUSE)

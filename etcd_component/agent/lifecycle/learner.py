@@ -14,7 +14,7 @@ from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, NotALearner
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import doing, refuse, refusing, say
+from etcd_component.shared.io.output import doing, progress, refuse, refusing
 from etcd_component.shared.operations.verdict import Refuse
 from etcd_component.shared.values.sizes import MIB
 
@@ -84,7 +84,9 @@ class LearnerWatcher:
         except ApiError:
             size = 0
         here = sum(map(files.size_of, files.walk(self._instance.data / "member" / "snap")))
-        say(f"{self._instance.name}: has {here // MIB} of {size // MIB} MiB of the cluster's data")
+        progress(
+            f"{self._instance.name}: has {here // MIB} of {size // MIB} MiB of the cluster's data"
+        )
 
 
 def must_be_promoted(run: Run[JoinOptions], instance: Instance, client: EtcdClient) -> bool:
@@ -135,7 +137,7 @@ def _await_entries(instance: Instance, session: Session) -> None:
             return
         if time.monotonic() - shown >= _INTERVAL:
             shown = time.monotonic()
-            say(f"{instance.name}: {behind} entries behind the leader")
+            progress(f"{instance.name}: {behind} entries behind the leader")
 
 
 def entries_behind(index: int, applied: float | None) -> int:

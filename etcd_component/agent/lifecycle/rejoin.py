@@ -25,7 +25,7 @@ from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.members import CORRUPT, voter_urls
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import doing, refuse, refusing, say, warn
+from etcd_component.shared.io.output import doing, progress, refuse, refusing, say, warn
 from etcd_component.shared.members import sides
 from etcd_component.shared.members.configuration import max_learners
 from etcd_component.shared.members.divergence import ONLY_COPY, PROBLEM
@@ -302,7 +302,7 @@ def await_room_for_learner(
         return
     # The same update may be promoting a declared learner.
     if managed := [each.label for each in learners if not admission.is_unmanaged(each, declared)]:
-        say(f"{instance.name}: waiting; {', '.join(managed)} must become a voter first")
+        progress(f"{instance.name}: waiting; {', '.join(managed)} must become a voter first")
         for _ in attempts(run.waits.add):
             members = session.members()
             if not (learners := blocking(members)):

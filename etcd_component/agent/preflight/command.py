@@ -87,7 +87,7 @@ def look(subject: Subject, checks: Iterable[_Check] = ()) -> list[MachineFinding
     for check in checks or _CHECKS:
         for finding in check(subject):
             if isinstance(finding, Remark):
-                warn(_prefix(subject) + finding.text)
+                warn(_prefix(subject) + finding.text, is_urgent=finding.is_urgent)
             else:
                 findings.append(finding)
     return findings

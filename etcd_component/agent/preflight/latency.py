@@ -6,7 +6,7 @@ from functools import cache
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.agent.decide.timing import Timing, objection
+from etcd_component.agent.decide.timing import Timing, endangers_patroni, objection
 from etcd_component.agent.system import tcp
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.machine.finding import Remark
@@ -21,8 +21,9 @@ if TYPE_CHECKING:
 
 def round_trips(subject: Subject) -> Iterator[Remark]:
     """The heartbeat interval and the election timeout are long enough for the network."""
-    if text := objection(_timing(subject.options), measure(subject.options)):
-        yield Remark(text)
+    timing, trips = _timing(subject.options), measure(subject.options)
+    if text := objection(timing, trips):
+        yield Remark(text, is_urgent=endangers_patroni(timing, max(trips.values())))
 
 
 @cache  # The last line of a preflight has the figure too.

@@ -19,7 +19,7 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.members import parse_members
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import print_json, say
+from etcd_component.shared.io.output import print_json, progress
 from etcd_component.shared.patroni import keys
 from etcd_component.shared.restore import database_file, patroni_keys
 from etcd_component.shared.values.json_object import json_object
@@ -38,7 +38,7 @@ def send(run: Run[RestoreOptions]) -> None:
     """Print this member's reading as JSON."""
     instance = Instance.load(run.paths)
     # The error of a broken connection quotes the first line, so that must not be the reading.
-    say(f"{instance.name}: reads Patroni's keys")
+    progress(f"{instance.name}: reads Patroni's keys")
     print_json({"reading": asdict(read(instance, node_state.read(run.paths), run.options.number))})
 
 

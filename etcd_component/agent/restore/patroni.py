@@ -91,7 +91,8 @@ def _keep_login(session: Session, name: str, login: EtcdLogin) -> None:
     except Refusal:
         warn(
             f"{name}: etcd refuses the current password or roles of the user {login.name}, so they"
-            " may be those of the restored data. If Patroni logs in as that user, check its log"
+            " may be those of the restored data. If Patroni logs in as that user, check its log",
+            is_urgent=True,
         )
 
 

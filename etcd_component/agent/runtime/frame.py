@@ -215,6 +215,7 @@ def _execute(run: Run[Options]) -> None:
         run.program.require_known_format(run.options)
         output.use_terms(run.options.terms or run.program.recorded_terms(run.options))
     function = command.load()
+    output.use_annotations(enabled=bool(run.options.owner) and not command.for_people)
     authorize = _load(command.authorize or run.program.authorize) if command.claimed else None
     gc.freeze()
     gc.enable()
@@ -237,7 +238,7 @@ def _execute(run: Run[Options]) -> None:
     signal.alarm(0)
     if command.limit:
         if run.options.owner and output.warnings():
-            _log(output.warnings())
+            _log(output.annotated_warnings())
         output.prove(run.program.name, run.word, _result(run))
 
 

@@ -65,7 +65,7 @@ def announce(unit: str, setting: str) -> None:
     for each in running_with(of(unit), setting):
         units = " ".join(each.affected)
         start = f"; then run `systemctl start {units}`"
-        warn(f"this stops {units}, because {each.cause}. Fix: " + each.fix + start)
+        warn(f"this stops {units}, because {each.cause}. Fix: " + each.fix + start, is_urgent=True)
 
 
 def require_none(unit: str, denial: str, *settings: str) -> None:

@@ -15,7 +15,7 @@ from urllib.parse import unquote, urlsplit
 
 from etcd_component.shared.io import mirror
 from etcd_component.shared.io.mirror import DownloadFailed, PassingDownloadFailure
-from etcd_component.shared.io.output import say
+from etcd_component.shared.io.output import progress
 from etcd_component.shared.io.proxy import ProxyError
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ def fetch(address: Address, into: Path, waits: Waits) -> str:
         except PassingDownloadFailure as error:
             if time.monotonic() + pause >= end:
                 raise
-            say(f"{error}; trying again in {pause:g} s")
+            progress(f"{error}; trying again in {pause:g} s")
         time.sleep(pause)
         pause *= 2
     return _attempt(address, into, waits, end)
@@ -68,7 +68,7 @@ def _attempt(address: Address, into: Path, waits: Waits, end: float) -> str:
                 raise DownloadFailed(reason)
             if now - reported >= _REPORT_SECONDS:
                 reported = now
-                say(transfer.progress())
+                progress(transfer.progress())
     finally:
         transfer.abandoned = True
     if transfer.error is not None:

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from etcd_component.advice import codes
 from etcd_component.shared.io.files import PRIVATE, remove, remove_if_empty
-from etcd_component.shared.io.output import refuse, say
+from etcd_component.shared.io.output import progress, refuse
 
 BACKUP = "backup-{cluster}"
 """The name of the lock of a cluster's backups, as a template."""
@@ -36,7 +36,7 @@ def hold(directory: Path, name: str, program: str, seconds: float) -> None:
         while not _taken(descriptor):
             waited = time.monotonic() - begun
             if waited > _PATIENCE and not announced:
-                say(f"waiting for another {program} that runs on this machine")
+                progress(f"waiting for another {program} that runs on this machine")
                 announced = True
             if waited > seconds:
                 refuse(

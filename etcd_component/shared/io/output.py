@@ -10,13 +10,17 @@ from typing import TYPE_CHECKING, NoReturn, TextIO
 
 from etcd_component.advice import codes, terms
 from etcd_component.advice import text as texts
-from etcd_component.shared.io.printable import printable_message
+from etcd_component.shared.io.printable import printable, printable_message
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
 WARNING = "warning: "
 """Begins the line of a warning, which the program and `etcd-cluster` find by it."""
+ANNOTATION = 'result v1: {"warning": '
+"""Begins the line that classifies the next warning. Older releases hide it as they hide results."""
+PROGRESS = " ..."
+"""Ends a line that matters only while its step runs, or if the step fails."""
 JOURNAL_TAG = "etcd-update"
 """A successful step also logs its warnings, because Pulumi keeps no output of a deletion."""
 _LINE = 4000
@@ -53,6 +57,13 @@ class _State:
     lines = 0
     terms = ""
     warnings: tuple[str, ...] = ()
+    is_annotating = False
+    annotated: tuple[str, ...] = ()
+
+
+def use_annotations(*, enabled: bool) -> None:
+    """Set whether further warnings have annotations, which only a program can use."""
+    _State.is_annotating = enabled
 
 
 def use_terms(name: str) -> None:
@@ -74,6 +85,15 @@ def say(text: str) -> None:
     _print(_State.last, sys.stdout)
 
 
+def progress(text: str) -> None:
+    """Print a line on a wait or on an intermediate stage. Indented lines may follow it."""
+    say(_one_line(text) + PROGRESS)
+
+
+def _one_line(text: str) -> str:
+    return re.sub(r"\s*\n\s*", " ", rendered(text).strip())
+
+
 def print_json(document: object) -> None:
     """Print a document for another program. Its line may be longer than `say` allows."""
     sys.stdout.write(f"{json.dumps(_with_rendered_texts(document))}\n")
@@ -87,15 +107,28 @@ def _with_rendered_texts(value: object) -> object:
     return rendered(value) if isinstance(value, str) else value
 
 
-def warn(text: str) -> None:
+def warn(text: str, *, is_urgent: bool = False, down: tuple[str, ...] = ()) -> None:
     """Print a warning as one line of standard output, however much else was printed.
 
-    The run continues. An update repeats the warning at its end, so it must stand alone.
+    The run continues. An update repeats the warning at its end, so it must stand alone. It is
+    urgent if clients fail, or PostgreSQL may lose its primary, unless the reader acts. With `down`,
+    an update omits it if another warning has said that these members do not answer.
     """
-    _State.last = WARNING + re.sub(r"\s*\n\s*", " ", rendered(text).strip())
-    if len(_State.warnings) < _LINES:
-        _State.warnings += (printable_message(_State.last)[:_LINE],)
-        print(_State.warnings[-1], flush=True)
+    _State.last = WARNING + _one_line(text)
+    if len(_State.warnings) >= _LINES:
+        return
+    printed = printable_message(_State.last)[:_LINE]
+    _State.warnings += (printed,)
+    if _State.is_annotating and (is_urgent or down):
+        fields = printable(json.dumps({"urgent": is_urgent, "down": down}))[:_LINE]
+        printed = f"{ANNOTATION}{fields}}}\n{printed}"
+    _State.annotated += (printed,)
+    print(printed, flush=True)
+
+
+def annotated_warnings() -> tuple[str, ...]:
+    """Return this run's warnings as they were printed."""
+    return _State.annotated
 
 
 def warnings() -> tuple[str, ...]:

@@ -26,6 +26,7 @@ class Remark:
     """A warning that does not stop the run."""
 
     text: str
+    is_urgent: bool = False
 
 
 def in_sentences(finding: MachineFinding | None) -> str:

@@ -75,7 +75,7 @@ def look(instance: Instance, declared: str = "", *, warns: bool = True) -> tuple
     found = compare(instance, declared)
     text = f"{instance.name}: {found.doubt}"
     if warns and found.silent and not any(text in each for each in warnings()):
-        warn(text)
+        warn(text, down=found.silent)
     return found.sides
 
 

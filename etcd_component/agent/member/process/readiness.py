@@ -22,7 +22,7 @@ from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import pause_after
 from etcd_component.etcd_api.members import voter_urls
 from etcd_component.shared.diagnosis.symptom import CauseScope
-from etcd_component.shared.io.output import doing, refuse, say
+from etcd_component.shared.io.output import doing, progress, refuse, say
 from etcd_component.shared.members.divergence import ONLY_COPY, PROBLEM
 from etcd_component.shared.members.peer import Peer
 
@@ -167,7 +167,7 @@ def _say_who_is_missing(instance: Instance, client: EtcdClient, named: str) -> N
     missing = [str(report) for report in reports if report.state.kind != FORMED]
     doing("waiting for etcd to be ready")
     if missing:
-        say(f"{instance.name}: waiting for the other members; these do not answer:")
+        progress(f"{instance.name}: waiting for the other members; these do not answer:")
         say("\n".join(missing))
 
 

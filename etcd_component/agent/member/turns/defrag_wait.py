@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.etcd import observe
 from etcd_component.agent.system.waits import attempts
-from etcd_component.shared.io.output import doing, say
+from etcd_component.shared.io.output import doing, progress
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -25,6 +25,6 @@ def await_defragmentation(client: EtcdClient, members: Sequence[Member], seconds
             return waited
         if not waited:
             doing(f"waiting for the defragmentation of {names[0]}")
-            say(f"waiting until {names[0]} is defragmented")
+            progress(f"waiting until {names[0]} is defragmented")
         waited = True
     return False

@@ -16,7 +16,7 @@ from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.shared.io import parallel
-from etcd_component.shared.io.output import Refusal, being_done, doing, refuse, say, warn
+from etcd_component.shared.io.output import Refusal, being_done, doing, progress, refuse, warn
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -94,7 +94,7 @@ class Turn:
                 return
             if rival not in told:
                 doing(f"waiting for the turn of {rival} to end")
-                say(f"{name}: waiting, because {rival} has the turn to stop or pause")
+                progress(f"{name}: waiting, because {rival} has the turn to stop or pause")
                 told.add(rival)
             # Two runs that have seen each other's flags must not try again together.
             time.sleep(os.urandom(1)[0] / 1000)

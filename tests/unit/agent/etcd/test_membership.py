@@ -75,7 +75,7 @@ def test_reason_for_waiting_is_reported_once(
 ) -> None:
     client = FakeClient(failing(error, error, error))
     membership.change(session(client, distrust=9), instance(), 9, "promote", {})
-    assert capsys.readouterr().out == f"etcd-1: waiting; etcd reports: {error}\n"
+    assert capsys.readouterr().out == f"etcd-1: waiting; etcd reports: {error} ...\n"
     # All retries go to the same member, so there is no new login.
     assert client.methods == ["cluster/member/promote"] * 4
 

@@ -430,8 +430,8 @@ def test_download_progress_is_printed(
     server: Mirror, get: Get, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(download, "_REPORT_SECONDS", 0.2)
-    say = Mock(wraps=download.say)
-    monkeypatch.setattr(download, "say", say)
+    say = Mock(wraps=download.progress)
+    monkeypatch.setattr(download, "progress", say)
 
     def slowly(answer: Handler) -> None:
         answer.head(Content_Length=str(len(CONTENT)))

@@ -35,6 +35,7 @@ _QUERIES = {
     ),
 }
 _NEW_OUTPUT = {"last": "ready", "doing": "starting", "lines": 0, "terms": "", "warnings": ()}
+_NEW_OUTPUT |= {"is_annotating": False, "annotated": ()}
 
 
 class _ProgramError(Exception):

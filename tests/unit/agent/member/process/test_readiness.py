@@ -421,7 +421,7 @@ def test_learner_reports_snapshot_progress_and_is_restarted_once(
     (instance.data / "member" / "snap" / "db.tmp").write_bytes(bytes(2 << 20))
     assert watcher.check(3.0)
     watcher.check(5.9)
-    assert capsys.readouterr().out == "etcd-1: has 2 of 5 MiB of the cluster's data\n"
+    assert capsys.readouterr().out == "etcd-1: has 2 of 5 MiB of the cluster's data ...\n"
     (instance.data / "member" / "snap" / "1.snap").touch()
     watcher.check(5.9)
     assert restarted == []
