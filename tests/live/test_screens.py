@@ -87,6 +87,15 @@ class Tasks:
         self.stack.edit(etcd_clients=self.client(password_generation=3))
         self.screens.record("new-password-member-down")
 
+    def replace_the_dead_machine(self):
+        self.lab.kill(FIRST + 1)
+        config = self.stack.config
+        hosts = config["inventory"]["etcd"]["hosts"]
+        hosts[self.lab.address(1)]["etcd_lost"] = True
+        hosts[self.lab.address(3)] = {"etcd_seq": 5}
+        self.stack.write(config)
+        self.screens.record("replace-dead-machine")
+
 
 @pytest.mark.slow
 def test_everyday_tasks_print_the_golden_screens(pair, project, connect):
@@ -105,6 +114,7 @@ def test_everyday_tasks_print_the_golden_screens(pair, project, connect):
         tasks.resize("remove-member", 3)
         tasks.restore()
         tasks.work_with_a_member_down()
+        tasks.replace_the_dead_machine()
 
     advice = "If these changes are intended, run `make screens`."
     assert not tasks.screens.differences, "\n".join([*tasks.screens.differences, advice])
