@@ -20,15 +20,19 @@ class Progress:
     def __init__(self, activity: str) -> None:
         """`activity` is shown while there is no detail."""
         self._activity, self._detail, self._began = activity, "", time.monotonic()
+        self._since = self._began
 
-    def tell(self, detail: str) -> None:
-        """Show this instead of the activity; an empty text shows the activity again."""
-        self._detail = detail
+    def tell(self, detail: str, *, since: float | None = None) -> None:
+        """Show this instead of the activity; an empty text shows the activity again.
+
+        The seconds count from the monotonic time `since`, by default from the activity's start.
+        """
+        self._detail, self._since = detail, self._began if since is None else since
 
     @property
     def line(self) -> str:
         """The seconds so far, and the text."""
-        return f"[{time.monotonic() - self._began:.0f} s] {self._detail or self._activity}"
+        return f"[{time.monotonic() - self._since:.0f} s] {self._detail or self._activity}"
 
 
 @contextlib.contextmanager

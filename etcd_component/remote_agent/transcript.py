@@ -1,19 +1,28 @@
-"""The agent's output without what it prints for the Pulumi program."""
+"""The reader of the agent's output. `shared/io/output.py` writes the format.
 
+Agents of all releases write it, but those up to 0.8 mark no progress and annotate no warning.
+"""
+
+import json
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from dataclasses import replace
 from typing import Final
 
+from etcd_component.advice.message import MEMBER_DOWN, Message, Rank
 from etcd_component.model import resource_names
-from etcd_component.shared.io.output import WARNING
+from etcd_component.shared.io.output import ANNOTATION, PROGRESS, WARNING
 from etcd_component.shared.machine.node_services import SERVICES
 
 _RESULT: Final = re.compile(r"result v\d+: ")
 _PROOF: Final = re.compile(r"(.*) \[etcd-\w+ [\w-]+ done\]")
+_MEMBER: Final = re.compile(r"(?P<name>(?P<cluster>\S+)-\d+):? ")
+_REFUSAL: Final = ("etcd-node: ", "etcd-monitor: ")
 
 
 def for_people(lines: Iterable[str]) -> list[str]:
-    """The lines without results and without the proof, which repeats the last sentence."""
+    """Return the lines without results and without the proof, which repeats the last sentence."""
     kept: list[str] = []
     for line in lines:
         if proof := _PROOF.fullmatch(line):
@@ -24,21 +33,62 @@ def for_people(lines: Iterable[str]) -> list[str]:
     return kept
 
 
+def sentences(lines: Iterable[str]) -> list[str]:
+    """Return the lines for people without warnings, and with a refusal only after its details."""
+    kept = [line for line in for_people(lines) if not line.startswith(WARNING)]
+    if starts := [number for number, line in enumerate(kept) if line.startswith(_REFUSAL)]:
+        refusal = kept[starts[-1] :]
+        first = slice(starts[0], starts[0] + len(refusal))
+        if len(starts) > 1 and kept[first] == refusal:
+            del kept[first]
+    return kept
+
+
+def paragraphs(lines: Iterable[str]) -> list[list[str]]:
+    """Group each line with the indented lines that continue it."""
+    groups: list[list[str]] = []
+    for line in lines:
+        if not (groups and line[:1].isspace()):
+            groups.append([])
+        groups[-1].append(line)
+    return groups
+
+
+def without_progress(lines: Iterable[str]) -> list[str]:
+    """Return the lines that still matter when their step has succeeded."""
+    return [line for each in paragraphs(lines) if not each[0].endswith(PROGRESS) for line in each]
+
+
 def subject(step: str) -> str:
     """Return the name by which a person knows what a step works on, such as `etcd-1`."""
     return resource_names.subject_of(step, SERVICES)
 
 
 def of_step(step: str, line: str) -> str:
-    """A line of a node, after the step's subject unless it begins with the member's name."""
-    first = line.partition(" ")[0].removesuffix(":")
-    is_member = first[-1:].isdigit() and step.startswith(f"{first}-")
-    is_member |= bool(re.fullmatch(rf"{re.escape(subject(step))}-\d+", first))
-    return line if is_member else f"{subject(step)}: {line}"
+    """Return a line after the step's subject, unless the agent has put its member's name first."""
+    member = _MEMBER.match(line)
+    if member and (step.startswith(f"{member['name']}-") or member["cluster"] == subject(step)):
+        return line
+    return f"{subject(step)}: {line}"
 
 
-def warning(step: str, line: str) -> str:
-    """The warning in a line of a step, with its origin; empty for any other line."""
-    if line.startswith(WARNING) and not _PROOF.fullmatch(line):
-        return of_step(step, line.removeprefix(WARNING).rstrip())
-    return ""
+def warnings(step: str, lines: Iterable[str]) -> Iterator[Message]:
+    """Yield the warnings in the lines of a step, each with its origin."""
+    annotation = ""
+    for line in lines:
+        if line.startswith(ANNOTATION):
+            annotation = _RESULT.sub("", line, count=1)
+        elif line.startswith(WARNING) and not _PROOF.fullmatch(line):
+            headline = of_step(step, line.removeprefix(WARNING).rstrip())
+            yield _annotated(Message(headline), annotation)
+            annotation = ""
+
+
+def _annotated(plain: Message, annotation: str) -> Message:
+    # Another program of the login may have written into the annotation.
+    with suppress(ValueError, TypeError, KeyError):
+        fields = json.loads(annotation)["warning"]
+        down = tuple(map(str, fields["down"]))
+        rank = Rank.URGENT if fields["urgent"] else Rank.WARNING
+        return replace(plain, code=MEMBER_DOWN if down else "", subjects=down, rank=rank)
+    return plain

@@ -5,19 +5,17 @@ import re
 from itertools import groupby
 from pathlib import Path
 
+from etcd_component.cli.engine import phases
 from etcd_component.cli.terminal import wrapped
 
 FOLDER = Path(__file__).parent
 QUESTION = "Update the stack prod? [y/N] y\n"
 
 _WIDTH = 118
+_HEADINGS = {each.heading for each in (*phases._PHASES.values(), *phases._DELETION_PHASES.values())}
 _ON_A_BUSY_MACHINE = (
     r"\[\d+ s\] ",
-    r"etcd(-\d)?: (waiting|waits for|has \d+ of \d+ MiB|received \d+ of|\d+ entries behind)",
     r"waiting for another etcd-node",  # `backup` has met a run of the timer.
-    r"etcd-\d: fetched [\d.]+ ",
-    r"etcd-\d: +- etcd-\d at ",
-    r"etcd(-\d)?: .*; trying again in",
     r"warning: .*(for a synchronous write|a round trip takes)",
     r"warning: etcd-\d: (the probe \w+ has no result|etcd's quota is \d+ MiB, but only)",
 )
@@ -31,10 +29,6 @@ _VARYING = {
     r"\b[\d.]+ (s|min|seconds?|minutes?) (ago|old)": r"N s \2",
     r"\b[\d.]+ (ms|s|[KM]iB|keys)\b": r"N \1",
     r"revision \d+": "revision N",
-    r"Python [\d.]+": "Python VERSION",
-    r"\b(amd|arm)64\b": "ARCH",
-    # A founder does not wait for others that are late.
-    r"started as a founder; .*": "bootstrapped the cluster with 2 other members; runs, voter",
     r"etcd-\d (took over|had them)": r"etcd-N \1",
     r"(?<=healthy) +\d+ +\d+(?= +N)": "  N  N",
 }
@@ -71,7 +65,7 @@ def _aligned(table):
 
 def _in_fixed_order(screen):
     def kind(message):
-        return bool(re.match(r"etcd(: |-\d)|warning: ", message))
+        return message in _HEADINGS or bool(re.match(r"etcd(: |-\d)|warning: ", message))
 
     for is_parallel, group in groupby(re.split(r"\n(?! )", screen), kind):
         yield from "\n".join((sorted if is_parallel else list)(group)).split("\n")

@@ -5,6 +5,7 @@ all of its output, so only the steps that succeed are treated here.
 """
 
 import os
+from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from contextvars import copy_context
@@ -27,10 +28,10 @@ from etcd_component.status.collect.journal import Follower
 
 def show(current: EngineRun, step: str, stdout: str) -> None:
     """Show the warnings in the output of a step of this update, each once."""
-    for line in stdout.split("\n"):
-        if (text := transcript.warning(step, line)) and text not in current.warned:
-            current.warned.add(text)
-            display.warn(text)
+    for each in transcript.warnings(step, stdout.split("\n")):
+        if each.headline not in current.warned:
+            current.warned.add(each.headline)
+            display.warn(str(each))
 
 
 def hooks() -> pulumi.ResourceOptions:
@@ -100,7 +101,13 @@ def _following(current: EngineRun) -> Iterator[None]:
     def follow(keys: Path, login: Login) -> Follower | None:
         # Pulumi's log finds the engine in the context, which a new thread lacks.
         in_context: Callable[..., None] = context.copy().run
-        take = partial(in_context, show, current, login.host)
+        # A warning's annotation is the line before it.
+        recent: deque[str] = deque(maxlen=2)
+
+        def take(line: str) -> None:
+            recent.append(line)
+            in_context(show, current, login.host, "\n".join(recent))
+
         with suppress(InspectionError, OSError):  # The deletions must run nevertheless.
             return Follower(login, keys, take)
         return None

@@ -56,6 +56,7 @@ ANY_WORDING = {
 FORMATS = {
     "cli/engine/messages.py:summary": "a mark of the program",
     "guest/texts.py:with_settings": "the first line of a delivered file",
+    "remote_agent/transcript.py:warnings": "the annotation of an agent's warning",
     "ssh/plugin_errors.py:_of_login": "the error of installed agents, also those of release 0.7",
     "state/decoding/cluster.py:_left_behind": "the names of resources in released states",
     "advice/node_output.py:_read": "the output of installed agents and recorded launchers",

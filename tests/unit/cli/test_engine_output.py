@@ -69,7 +69,7 @@ def test_other_resources_are_always_listed(printed):
 
 
 def test_a_step_prints_its_sentence_once(printed):
-    urn = f"{STEP}etcd-1-backup"
+    urn = f"{STEP}etcd-1-backup-first"
     lines = [said(line, urn=urn, ephemeral=True) for line in AGENT]
     text = printed(*lines, step(urn, event="resOutputsEvent"), is_preview=False)
     assert text.startswith("etcd-1: stored\n\nResources")
@@ -176,7 +176,7 @@ def test_an_update_closes_with_its_summaries_and_warnings_and_counts_the_rest(pr
         said(f"{summary_mark.MARK}The same primary."),
         is_preview=False,
     )
-    above, _, closing = text.partition("Warnings above: 1.\n\n")
+    above, _, closing = text.partition("Resources: none.\n\n")
     assert "warning: no backups\n" in above
     assert "a detail\n" in above
     assert closing == (
@@ -227,14 +227,12 @@ def test_a_reminder_keeps_the_danger_to_a_primary(after_preview, harm):
 
 def test_after_a_preview_new_steps_come_last(after_preview):
     text = after_preview("pause it", f"resume it{summary_mark.ON_SUCCESS}resume it")
-    assert text.endswith("\nwarning: resume it")
+    assert text.endswith("warning: resume it")
 
 
 @pytest.mark.parametrize("previewed", ["a-1 lacks 10.0.0.12", "b-a-1 lacks 10.0.0.1"])
 def test_a_similar_warning_is_another_one(after_preview, previewed):
-    assert after_preview(previewed, "a-1 lacks 10.0.0.1") == (
-        "Warnings above: 1.\n\nwarning: a-1 lacks 10.0.0.1"
-    )
+    assert after_preview(previewed, "a-1 lacks 10.0.0.1") == ("warning: a-1 lacks 10.0.0.1")
 
 
 def test_a_removal_counts_as_done_only_after_a_success(printed):

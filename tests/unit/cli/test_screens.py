@@ -78,7 +78,7 @@ def test_the_first_clause_is_the_edit_and_no_side_effect(name, action):
     "line",
     [
         "waiting for another etcd-node that runs on this machine",
-        "etcd-2: fetched 11.5 of 23.0 MB",
+        "[30 s] etcd-2: fetched 11.5 of 23.0 MB ...",
         "warning: etcd-2: the probe clock has no result (see above).",
         "warning: etcd-2: etcd's quota is 8192 MiB, but only 7000 MiB are free for /data/etcd",
     ],
@@ -90,7 +90,7 @@ def test_what_depends_on_a_timer_or_on_the_host_is_left_out(line):
 def test_a_busy_machine_in_another_lab_gives_the_same_screen():
     calm = "etcd-1: at 10.1.1.10 in 3 s\netcd-2: runs\n\nDone.\n"
     busy = (
-        "etcd-2: waiting for another etcd-node\netcd-2: runs\n[30 s] Updating\n"
+        "waiting for another etcd-node\netcd-2: runs\n[30 s] Updating\n"
         "etcd-1: at 10.1.22.10 in 31 s\n\nDone.\n\nwarning: 12 ms for a synchronous write\n"
     )
     expected = golden.masked(calm, "10.1.1", "/a")

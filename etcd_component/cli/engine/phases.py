@@ -1,0 +1,88 @@
+"""The phases of an update. The heading of a phase replaces the lines of its routine steps."""
+
+from collections.abc import Sequence
+from typing import Final, NamedTuple
+
+from etcd_component.cli.engine.running_step import RunningStep
+from etcd_component.model import resource_names, resource_types
+from etcd_component.remote_agent import transcript
+from etcd_component.shared.machine.node_services import SERVICES
+
+
+class _Phase(NamedTuple):
+    heading: str
+    usual_lines: int = 1
+    """A step that prints more has done something unusual, so all of its lines are shown."""
+
+
+_MONITOR: Final = _Phase("Setting up the monitor")
+_PHASES: Final = {
+    **dict.fromkeys(("login", "agent"), _Phase("Connecting to the machines")),
+    "node": _Phase("Running the preflight checks", usual_lines=2),
+    **dict.fromkeys(("guard", "reguard", "config"), _Phase("Writing the configuration")),
+    "tls": _Phase("Installing certificates"),
+    **dict.fromkeys(("archive", "binary"), _Phase("Preparing etcd's programs")),
+    "member": _Phase("Bringing members online"),
+    "rollout": _Phase("Checking which members need a restart"),
+    **dict.fromkeys(("access", "declared"), _Phase("Setting up users and roles")),
+    **{each.name: _Phase("Setting up node services") for each in SERVICES},
+    **dict.fromkeys(("software", "secrets", "dashboards", "serve"), _MONITOR),
+}
+"""The phase of each kind of step. A kind that is missing here shows its lines."""
+_DELETION_PHASES: Final = {
+    **dict.fromkeys(("guard", "removal-check"), _Phase("Preparing the uninstall")),
+    **{each.name: _Phase("Removing node services") for each in SERVICES},
+}
+
+
+def activity(step: RunningStep) -> str:
+    """Return what a step is doing while it has printed nothing."""
+    if step.kind == "rollout":
+        return "restarting if needed"
+    if phase := _phase(step):
+        return phase.heading.lower()
+    verb = "deleting" if step.is_deletion else "running"
+    return f"{verb} the step {step.kind}" if step.kind else "in progress"
+
+
+class Phases:
+    """Each heading is shown once, whatever the number of members and clusters."""
+
+    def __init__(self) -> None:
+        """Begin before the first phase."""
+        self._headings: set[str] = set()
+        self._is_restore = False
+
+    def lines(self, step: RunningStep) -> list[str]:
+        """Return what to print for a step that has succeeded."""
+        self._is_restore |= step.kind in resource_names.RESTORE_STEPS
+        lines, phase = transcript.without_progress(step.sentences), _phase(step)
+        if not (lines and phase and self._is_routine(step, phase, lines)):
+            return step.named(lines)
+        if phase.heading in self._headings:
+            return []
+        self._headings.add(phase.heading)
+        return [phase.heading]
+
+    def _is_routine(self, step: RunningStep, phase: _Phase, lines: Sequence[str]) -> bool:
+        is_brief, result = len(lines) <= phase.usual_lines, step.result
+        if result is None:
+            return is_brief and (step.is_deletion or step.kind == "login")
+        if result.restarted or result.member == "joined":
+            return False
+        if step.kind == "declared":
+            # It has a line for each user. Only pruning and restored data make it delete any.
+            return step.is_creation and not (result.remove or self._is_restore)
+        # When these run again, they may start a stopped member or change root's password.
+        return is_brief and (step.is_creation or step.kind not in {"member", "access"})
+
+
+def _phase(step: RunningStep) -> _Phase | None:
+    if step.is_deletion:
+        # The step of a user named `db-1-guard` has a name like a member's.
+        is_of_member = resource_types.is_within(step.urn, resource_types.INSTANCE)
+        return _DELETION_PHASES.get(step.kind) if is_of_member else None
+    phase = _PHASES.get(step.kind)
+    if phase and resource_types.is_within(step.urn, resource_types.MONITOR):
+        return phase._replace(heading=_MONITOR.heading)
+    return phase

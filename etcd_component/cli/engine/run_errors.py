@@ -1,0 +1,76 @@
+"""The errors of one run of Pulumi, which are printed at its end, each cause once."""
+
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from etcd_component.cli import terminal
+from etcd_component.cli.engine import flag_advice, lost_connections
+from etcd_component.cli.engine.running_step import RunningStep, subject_of
+from etcd_component.model import resource_names
+from etcd_component.model.words import join_words
+from etcd_component.ssh import launcher_log
+from etcd_component.ssh.plugin_errors import KILLED
+from etcd_component.state import backend
+
+_CONSEQUENCE: Final = re.compile(
+    r"(error: )?((preview|update|destroy) (failed|canceled)"
+    r"|an unhandled error occurred: [Pp]rogram exited with non-zero exit code: 1)"
+)
+"""What Pulumi adds to another error."""
+_REFUSED: Final = frozenset({"Process exited with status 1", "exit status 1", "exit status 255"})
+"""The causes that add nothing to the output of the agent or of the launcher."""
+
+
+class RunErrors:
+    """The errors of the engine, of the program and of the steps."""
+
+    def __init__(self, stack: str) -> None:
+        """`stack` is named in the advice."""
+        self._stack = stack
+        self._errors: list[str] = []
+        self._step_errors: dict[str, str] = {}
+        self._failures: dict[str, set[str]] = {}
+        """The subjects of the failed steps, by the words of their failure."""
+        self._has_complained = False
+
+    def read_error(self, line: str) -> None:
+        """Take a line of Pulumi's standard error."""
+        if _CONSEQUENCE.fullmatch(line):
+            self._errors.append(line)
+        else:
+            self._has_complained |= line.startswith("error: ")
+            advice = backend.missing_access(line)
+            terminal.say(f"error: {advice}" if advice else flag_advice.reworded(line, self._stack))
+
+    def add(self, text: str) -> None:
+        """Take an error that is shown as it is."""
+        self._errors.append(f"error: {text}")
+
+    def explain_connection(self, urn: str, text: str) -> None:
+        """Take a step's error, to add advice if the step has lost its connection."""
+        self._step_errors.setdefault(resource_names.of_urn(urn), text)
+
+    def add_failed_command(self, urn: str, cause: str, output: str) -> None:
+        """Take the failure of a step's command, which is shown with all of its lines."""
+        if error := launcher_log.password_error(output):  # All steps have it.
+            self.add(f"{error[0]}. Fix: {error[1]}")
+            return
+        lines = RunningStep(urn, output=output.split("\n")).sentences
+        heading = "failed:" + ("" if lines and cause in _REFUSED else f" {cause}")
+        if cause == KILLED:
+            heading = "was interrupted" + (":" if lines else "")
+        self._failures.setdefault("\n  ".join([heading, *lines]), set()).add(subject_of(urn))
+
+    def lines(self, status: int) -> Iterator[str]:
+        """Yield the paragraphs for a run that has ended with this exit status."""
+        causes = [
+            f"error: the step for {join_words(sorted(subjects))} {words}"
+            for words, subjects in self._failures.items()
+        ]
+        causes += (error for error in self._errors if not _CONSEQUENCE.fullmatch(error))
+        for error in dict.fromkeys(causes or self._errors):
+            yield flag_advice.reworded(error, self._stack)
+        yield from lost_connections.explained(self._step_errors, self._stack)
+        if status and not (causes or self._errors or self._has_complained):
+            yield f"error: pulumi has ended with status {status}"

@@ -1,0 +1,97 @@
+"""A resource that Pulumi is changing, and what it has printed so far."""
+
+import logging
+import re
+import time
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from typing import Final
+
+from etcd_component.advice.message import Message
+from etcd_component.cli.engine import changes
+from etcd_component.model import resource_names
+from etcd_component.remote_agent import transcript
+from etcd_component.shared.protocol.result import Result
+from etcd_component.state import results, steps
+
+_LOG: Final = logging.getLogger(__name__)
+_DIAL: Final = re.compile(r"Dial (?:proxy |from proxy )?(\d+)/(\w+) failed: retrying")
+
+
+def is_our_step(urn: str) -> bool:
+    """Return whether a resource runs on a machine of a cluster or of the monitor."""
+    return steps.is_step(urn) and changes.is_ours(urn)
+
+
+def subject_of(urn: str) -> str:
+    """Return the name by which a person knows what a resource works on."""
+    name = resource_names.of_urn(urn)
+    return transcript.subject(name) if changes.is_ours(urn) else name
+
+
+@dataclass(slots=True)
+class RunningStep:
+    """One operation of Pulumi on one resource."""
+
+    urn: str
+    operation: str = ""
+    began: float = field(default_factory=time.monotonic)
+    output: list[str] = field(default_factory=list)
+
+    def read(self, lines: Iterable[str]) -> list[Message]:
+        """Take further output, log its lines for people, and return its new warnings."""
+        logged = len(transcript.for_people(self.output))
+        warned = len([*transcript.warnings(self.name, self.output)])
+        self.output.extend(lines)
+        for line in transcript.for_people(self.output)[logged:]:
+            _LOG.debug("step %s: %s", self.name, line)
+        return [*transcript.warnings(self.name, self.output)][warned:]
+
+    def catch_up(self, output: str) -> list[Message]:
+        """Like `read`, for the whole output, of which some lines may have been read."""
+        return self.read([line for line in output.split("\n") if line not in self.output])
+
+    @property
+    def name(self) -> str:
+        """The name of the resource."""
+        return resource_names.of_urn(self.urn)
+
+    @property
+    def kind(self) -> str:
+        """The end of the name, such as `rollout`; empty if this release knows no such step."""
+        return self.name.removeprefix(subject_of(self.urn)).removeprefix("-")
+
+    @property
+    def is_creation(self) -> bool:
+        """Whether the resource is new."""
+        return self.operation == "create"
+
+    @property
+    def is_deletion(self) -> bool:
+        """Whether the resource is deleted, which may be part of a replacement."""
+        return self.operation in {"delete", "delete-replaced"}
+
+    @property
+    def result(self) -> Result | None:
+        """The result; None without one, or if the project's release is too new to decode it."""
+        try:
+            return results.decode("\n".join(self.output))
+        except ValueError:
+            return None
+
+    @property
+    def sentences(self) -> list[str]:
+        """The lines for people, except warnings and failed dials, which were shown at once."""
+        return transcript.sentences(line for line in self.output if not _DIAL.fullmatch(line))
+
+    @property
+    def latest(self) -> str:
+        """The last thing that the step has said, in one line; empty if it has said nothing."""
+        if self.output and (dial := _DIAL.fullmatch(self.output[-1])):
+            return f"cannot connect, attempt {dial[1]} of {dial[2]}"
+        said = transcript.paragraphs(self.sentences)
+        return " ".join(map(str.strip, said[-1])) if said else ""
+
+    def named(self, lines: Iterable[str]) -> list[str]:
+        """Return lines of this step, each beginning with its subject."""
+        return [transcript.of_step(self.name, line) for line in lines]

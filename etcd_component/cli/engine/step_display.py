@@ -1,0 +1,106 @@
+"""The lines of the steps that have ended, and the progress line of those that run."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from etcd_component.advice.message import Message
+from etcd_component.cli import terminal
+from etcd_component.cli.engine import changes, phases
+from etcd_component.cli.engine.running_step import RunningStep, is_our_step, subject_of
+from etcd_component.cli.progress import Progress
+from etcd_component.model.words import join_words
+
+
+class StepDisplay:
+    """The steps of one run. The methods that take output return its new warnings."""
+
+    def __init__(self, progress: Progress) -> None:
+        """Begin with no step."""
+        self._progress, self._phases = progress, phases.Phases()
+        self._running: dict[str, RunningStep] = {}
+        self._is_cancelled = False
+        self.restarted: list[str] = []
+        """The members that have restarted."""
+
+    def begin(self, urn: str, operation: str) -> None:
+        """Take the start of an operation on a resource."""
+        self._running.setdefault(urn, RunningStep(urn)).operation = operation
+        self._tell_progress()
+
+    def read(self, urn: str, text: str) -> list[Message]:
+        """Take lines of a step."""
+        warnings = self._running.setdefault(urn, RunningStep(urn)).read(text.split("\n"))
+        self._tell_progress()
+        return warnings
+
+    def succeed(self, metadata: Mapping[str, Any]) -> list[Message]:
+        """Take the event for the end of a step, and print its lines or its phase."""
+        step = self._running.pop(metadata["urn"], None)
+        self._tell_progress()
+        if step is None or not is_our_step(step.urn):
+            return []
+        warnings = []
+        if self._is_cancelled:
+            # The plugin has passed on no line since, and it keeps no output of a deletion.
+            warnings = step.catch_up(_new_output(metadata) or "done")
+            _show(step.named(step.sentences))
+        else:
+            _show(self._phases.lines(step))
+        if (result := step.result) and result.restarted:
+            self.restarted.append(subject_of(step.urn))
+        return warnings
+
+    def fail(self, urn: str, output: str) -> list[Message]:
+        """End a step without printing, because its error quotes all of its `output`."""
+        step = self._running.pop(urn, RunningStep(urn))
+        self._tell_progress()
+        return step.catch_up(output)
+
+    def abandon(self, urn: str) -> None:
+        """Print all lines of a step that has not succeeded."""
+        if step := self._running.pop(urn, None):
+            _show(step.named(step.sentences))
+            self._tell_progress()
+
+    def abandon_all(self) -> None:
+        """Print all lines of the steps whose end Pulumi has not reported."""
+        for urn in [*self._running]:
+            self.abandon(urn)
+
+    def cancel(self) -> None:
+        """Say what Pulumi still waits for after Ctrl-C."""
+        self._is_cancelled = True
+        if self._running:
+            terminal.paragraphs(
+                f"{self._waiting()}: a step that has begun goes on, and is silent until it ends."
+                " No further step begins."
+            )
+            self._tell_progress()
+
+    def _waiting(self) -> str:
+        return f"Waiting for {join_words(dict.fromkeys(map(subject_of, self._running)))}"
+
+    def _tell_progress(self) -> None:
+        """Name the step that has run longest, with its last line."""
+        named = (urn for urn in self._running if is_our_step(urn) or not changes.is_ours(urn))
+        step = self._running.get(next(named, ""))
+        if self._running and self._is_cancelled:
+            self._progress.tell(self._waiting())
+        elif step:
+            (line,) = step.named([step.latest or phases.activity(step)])
+            self._progress.tell(line, since=step.began)
+        else:
+            self._progress.tell("")
+
+
+def _show(lines: list[str]) -> None:
+    if lines:
+        terminal.paragraphs(*lines)
+
+
+def _new_output(metadata: Mapping[str, Any]) -> str:
+    """Return what a step has printed; empty if that is secret, or is left from an earlier run."""
+    old, new = (
+        ((metadata.get(side) or {}).get("outputs") or {}).get("stdout") for side in ("old", "new")
+    )
+    return new if isinstance(new, str) and new != old else ""
