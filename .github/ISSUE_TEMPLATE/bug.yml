@@ -16,6 +16,13 @@ body:
     validations:
       required: true
   - type: textarea
+    id: log
+    attributes:
+      label: Debug log
+      description: >-
+        Repeat the command with `-v`, or with `ETCD_CLUSTER_LOG=FILE`, which also works for plain `pulumi`, and paste or attach the log.
+        It has no secrets, but it names your hosts, users and paths.
+  - type: textarea
     id: inventory
     attributes:
       label: Inventory

@@ -29,6 +29,8 @@ ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
     "shell": ("SHELL", "%(choices)s", {"choices": ("bash", "zsh", "fish")}),
     "version": ("VERSION", "a release of etcd, such as 3.6.18", {}),
     "-K": ("", "ask once for sudo's password; needs the transport openssh", {"dest": "asks_sudo"}),
+    "-v": ("", "log steps, calls and ignored errors on standard error; every command takes it",
+        {"dest": "is_verbose", "default": argparse.SUPPRESS}),
     "--all": ("", "destroy the stack's other resources, too", {"dest": "everything"}),
     "--all-scopes": ("", "list every scope of Patroni with its findings, however many", {}),
     "--ask-root-password": ("", "ask for root's password in the existing etcd", {}),
@@ -130,7 +132,10 @@ _NOTES: Final = (
         " `restore`), and run `etcd-cluster up`. See `etcd-cluster help restore`, and"
         " `etcd-cluster help on-call` for other emergencies."
     ),
-    "`etcd-cluster COMMAND --help` has a command's arguments, an example and its page.",
+    (
+        "`etcd-cluster COMMAND --help` has a command's arguments, an example and its page."
+        " `etcd-cluster COMMAND -v` logs what the command does."
+    ),
 )
 _PASSED_ON: Final = "What follows -- is passed on to `pulumi`."
 _LOADING: Final = (
@@ -213,7 +218,7 @@ def parser_of(name: str) -> _Parser:
     )
     failure = UNREADABLE if name in _STATUSES else 1
     parser.set_defaults(command=name, function=function, failure=failure)
-    for argument in arguments.split():
+    for argument in (*arguments.split(), "-v"):
         value, text, more = ARGUMENTS[argument]
         more = more | ({"metavar": value} if value else {"action": "store_true"})
         action = parser.add_argument(argument, help=text, **more)

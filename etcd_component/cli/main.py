@@ -8,10 +8,11 @@ from typing import Any
 
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
-from etcd_component.cli import advised_commands
+from etcd_component.cli import advised_commands, verbose
 from etcd_component.cli.arguments import UNREADABLE, parse
 from etcd_component.cli.project import selected_namesake, selected_stack
 from etcd_component.cli.terminal import say
+from etcd_component.etcd_api.call_log import logged
 from etcd_component.model.errors import InvalidInventory, ReportedError
 
 
@@ -28,7 +29,17 @@ def main() -> int:
     # `init` selects its stack, so the commands after it need no name.
     stack = "" if arguments["command"] == "init" else arguments.get("stack") or ""
     with advised_commands.with_arguments(stack, asks_sudo=arguments.get("asks_sudo", False)):
-        return _run(arguments)
+        return _run_with_log(arguments)
+
+
+def _run_with_log(arguments: dict[str, Any]) -> int:
+    with (
+        verbose.command_log(is_verbose=arguments.pop("is_verbose", False)),
+        logged(f"etcd-cluster {arguments['command']}") as call,
+    ):
+        status = _run(arguments)
+        call.outcome = f"exit status {status}"
+        return status
 
 
 def _run(arguments: dict[str, Any]) -> int:

@@ -62,13 +62,15 @@ def of_command(words: Sequence[str], commands: Collection[str]) -> list[str]:
     # `restart` and `reboot` are no misspelt `restore`.
     by_word |= dict.fromkeys(("restart", "reboot"), "See `etcd-cluster help reboot`.")
     by_word["logs"] = "See `etcd-cluster help set-up-monitoring/logs`."
+    if command := next((word for word in words if word in commands), None):
+        by_word["-v"] = f"The command comes first, as in `etcd-cluster {command} -v`."
     name = typed.lower()
     parts = (part for part in (name, *name.split("-")) if part in by_word)
     meant = name if name in by_word else closest(name, commands) or _nearest(name, by_word)
     if meant := meant or next(parts, None):
         fix = by_word[meant]
-    elif later := next((word for word in words if word in commands), None):
-        fix = f"The command comes first, as in `etcd-cluster {later}`."
+    elif command:
+        fix = f"The command comes first, as in `etcd-cluster {command}`."
     else:
         fix = "`etcd-cluster --help` lists the commands."
     return [f"there is no command {typed!r}.", fix]
@@ -84,6 +86,8 @@ def of_arguments(extra: Sequence[str], arguments: Sequence[str]) -> str:
         return f"{problem} Name the stack after the command, without a flag."
     if flag in {"--ask-become-pass", "--ask-sudo-pass"} and "-K" in arguments:
         return f"{problem} Did you mean -K?"
+    if flag in {"--verbose", "--debug"}:
+        return f"{problem} Did you mean -v?"
     names = [each[2:] for each in (*arguments, "--help") if each.startswith("--")]
     typed = _FLAGS.get(flag, flag).lstrip("-").lower()
     meant = _nearest(typed, names) or next((n for n in names if n.endswith(f"-{typed}")), None)

@@ -2,12 +2,12 @@
 
 import re
 import shlex
-import subprocess
 import sys
 from pathlib import Path
 from typing import Final
 
 from etcd_component.cli import project
+from etcd_component.debug_log import children
 from etcd_component.inventory import init_project
 from etcd_component.model.errors import ReportedError
 
@@ -23,7 +23,7 @@ def has(folder: Path, *packages: str) -> bool:
     """Tell whether the environment's Python starts, is new enough, and finds these packages."""
     words = [str(folder.absolute() / "bin/python"), "-c", _PROBE, *packages]
     try:
-        return not subprocess.run(words, cwd=folder, capture_output=True, check=False).returncode
+        return not children.run(words, cwd=folder, capture_output=True, check=False).returncode
     except OSError:
         return False
 

@@ -9,6 +9,7 @@ import json
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, cast
 
+from etcd_component.etcd_api.call_log import logged
 from etcd_component.etcd_api.connection import Connection, decoded, headers, whole
 
 if TYPE_CHECKING:
@@ -37,8 +38,10 @@ class Caller:
         """
         answers: list[dict[str, Any]] = []
         if len(bodies) > 1:
-            with contextlib.suppress(OSError, http.client.HTTPException):
+            label = self.connection.label("POST", f"/v3/{method}")
+            with contextlib.suppress(OSError, http.client.HTTPException), logged(label) as call:
                 answers.extend(self._answers(method, bodies))
+                call.outcome = f"HTTP 200 for {len(answers)} of {len(bodies)} requests"
             if len(answers) < len(bodies):
                 self.connection.close()
         return answers + [self(method, body) for body in bodies[len(answers) :]]

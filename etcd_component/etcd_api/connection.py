@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
+from etcd_component.etcd_api.call_log import logged
 from etcd_component.etcd_api.errors import (
     AnswerTimeout,
     ApiError,
@@ -176,13 +177,14 @@ class Connection:
         """
         self.close()
         try:
-            line = self._connect(seconds)
-            line.request("POST", f"/v3/{method}", json.dumps(body).encode(), headers(token))
-            for record in line.getresponse():
-                answer = decoded(record)
-                if not isinstance(answer, dict) or not isinstance(answer.get("result"), dict):
-                    raise _refusal(answer, record)
-                yield answer["result"]
+            with logged(self.label("POST", f"/v3/{method}")):
+                line = self._connect(seconds)
+                line.request("POST", f"/v3/{method}", json.dumps(body).encode(), headers(token))
+                for record in line.getresponse():
+                    answer = decoded(record)
+                    if not isinstance(answer, dict) or not isinstance(answer.get("result"), dict):
+                        raise _refusal(answer, record)
+                    yield answer["result"]
         except (OSError, http.client.HTTPException) as error:
             raise reason(error, connected=True) from None
         finally:
@@ -193,7 +195,8 @@ class Connection:
 
         Raises Unreachable.
         """
-        served = self.open_socket(seconds)
+        with logged(self.label("certificate of")):
+            served = self.open_socket(seconds)
         der = served.getpeercert(binary_form=True) or b""
         end = str((served.getpeercert() or {})["notAfter"])
         return der, float(ssl.cert_time_to_seconds(end))
@@ -203,6 +206,10 @@ class Connection:
         served = (self._kept or self._connect(seconds)).sock
         assert isinstance(served, ssl.SSLSocket)
         return served
+
+    def label(self, action: str, path: str = "") -> str:
+        """Return the name of a request in the log."""
+        return f"etcd {action} {self.url}{path}"
 
     def close(self) -> None:
         """Close the connection, if there is one."""
@@ -216,6 +223,14 @@ class Connection:
         return self._http if self._http and self._http.sock else None
 
     def _request(
+        self, verb: str, path: str, body: bytes | None, header: dict[str, str], seconds: float
+    ) -> tuple[http.client.HTTPResponse, bytes]:
+        with logged(self.label(verb, path)) as call:
+            response, content = self._exchange(verb, path, body, header, seconds)
+            call.outcome = f"HTTP {response.status}"
+            return response, content
+
+    def _exchange(
         self, verb: str, path: str, body: bytes | None, header: dict[str, str], seconds: float
     ) -> tuple[http.client.HTTPResponse, bytes]:
         end, kept = time.monotonic() + seconds, self._kept

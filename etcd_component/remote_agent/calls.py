@@ -12,6 +12,7 @@ from typing import Any, BinaryIO, TypeVar
 
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import join
+from etcd_component.debug_log import children
 from etcd_component.model import Instance, Login
 from etcd_component.model.decoding import from_json
 from etcd_component.model.words import join_words
@@ -118,6 +119,7 @@ class Agent:
     def call_installed(self, command: str, line: str, stdin: str) -> CallAnswer:
         """As `call`, but run the installed agent, with the line that a step would have."""
         call = CALLS[command]
+        line = children.named(f"etcd-node {command}", line)
         with _connecting(self):
             ended = client.run_once(self.login, line, stdin.encode(), call.seconds)
         return _answer(self, call, ended)

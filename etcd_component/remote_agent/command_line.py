@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from importlib import resources
 
 from etcd_component.advice.text import Text
+from etcd_component.debug_log.children import named
 from etcd_component.remote_agent import agent_file, guest_file
 from etcd_component.shared.machine.python import INSTALL_PYTHON, MINORS, TRIAL
 
@@ -129,22 +130,22 @@ def loaded(argv: Sequence[str], *, sudo: bool = False) -> tuple[str, bytes]:
     """
     program = agent_file.agent()
     loader = _LOADER.format(name="etcd-node", size=len(program), install=INSTALL_PYTHON)
-    return _python(loader, argv, sudo=sudo), program
+    return named(" ".join(["etcd-node", *argv[:1]]), _python(loader, argv, sudo=sudo)), program
 
 
 def script(module: str, argv: Sequence[str], *, sudo: bool = False) -> tuple[str, bytes]:
     """As `loaded`, for a script of `agent/first_contact`, which is much smaller than the agent."""
-    return _piped(_source(module).encode(), argv, sudo=sudo)
+    return _piped(module, _source(module).encode(), argv, sudo=sudo)
 
 
 def guest(*, sudo: bool) -> tuple[str, bytes]:
     """As `loaded`, for the program that visits a client's server."""
-    return _piped(guest_file.guest(), (), sudo=sudo)
+    return _piped("guest", guest_file.guest(), (), sudo=sudo)
 
 
-def _piped(program: bytes, argv: Sequence[str], *, sudo: bool) -> tuple[str, bytes]:
+def _piped(name: str, program: bytes, argv: Sequence[str], *, sudo: bool) -> tuple[str, bytes]:
     loader = f"import sys;exec(sys.stdin.buffer.read({len(program)}))"
-    return _python(loader, argv, sudo=sudo), program
+    return named(name, _python(loader, argv, sudo=sudo)), program
 
 
 def _python(code: str, argv: Sequence[str], *, sudo: bool) -> str:

@@ -24,6 +24,7 @@ from typing import Any, BinaryIO
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
+from etcd_component.debug_log import children
 from etcd_component.model.login import Login
 from etcd_component.ssh import denials, launcher, paths, sharing, sudo_password
 from etcd_component.ssh.errors import InspectionError, NoLoginError, StalledError
@@ -96,6 +97,7 @@ class SshClient:
         With OpenSSH's transport it first opens the shared connection, for which `seconds` is the
         limit, and raises NoLoginError or InspectionError.
         """
+        label = children.ssh_label(self.login, children.name_of(line))
         if not self.login.uses_openssh:
             argv = ["ssh", "-F", str(self.directory / "config"), "-T", *options, _NODE]
             line = before + line
@@ -106,8 +108,9 @@ class SshClient:
         else:
             sharing.log_in(self.login, self.dial_seconds, seconds)
             argv = launcher.for_command(self.login, self.dial_seconds, before, options)
-        return subprocess.Popen(
+        return children.start(
             [*argv, line],
+            label=label,
             env=_without_prompts() | sudo_password.environment(),
             cwd=paths.program_directory(),  # The stack's key file may be relative.
             # With a bastion, `ssh` starts a second process, which must be killed too.
@@ -244,7 +247,7 @@ def _decrypt(key: Path, passphrase: str) -> bool:
     """
     if shutil.which("ssh-keygen") is None:
         raise InspectionError("`ssh-keygen` is not installed on this machine")
-    done = subprocess.run(
+    done = children.run(
         ["ssh-keygen", "-p", "-N", "", "-f", str(key)],
         input=f"{passphrase}\n".encode(),
         env=_without_prompts(),
@@ -319,9 +322,10 @@ def session(
         "stderr": subprocess.PIPE,
     }
     has_sudo = command.startswith(_SUDO)
+    line = _SUDO_WITH_MARK + command.removeprefix(_SUDO) if has_sudo else command
     start = partial(
         client.start,
-        _SUDO_WITH_MARK + command.removeprefix(_SUDO) if has_sudo else command,
+        children.named(children.name_of(command), line),
         *["-v"] * verbose,
         before=f"echo {_STARTED}; ",
         seconds=seconds,

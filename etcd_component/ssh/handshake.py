@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
+from etcd_component.debug_log import children
 from etcd_component.model.login import Login
 from etcd_component.ssh import client, launcher, paths
 from etcd_component.ssh.errors import InspectionError
@@ -79,8 +80,9 @@ def _connect(login: Login, *more: str, own_trust: bool = False) -> tuple[str, st
     with tempfile.TemporaryDirectory(dir=launcher.own_directory()) as name:
         options = *_OPTIONS, *more
         argv = launcher.for_command(login, _DIAL_SECONDS, options=options, learn=Path(name))
-        process = subprocess.Popen(
+        process = children.start(
             [*argv, *["pin=own"] * own_trust, "exit 0"],
+            label=children.ssh_label(login, "host key check"),
             stdin=subprocess.DEVNULL,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.PIPE,

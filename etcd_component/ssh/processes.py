@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from etcd_component.debug_log.children import run
 from etcd_component.model.pulumi_command_line import PulumiCommandLine
 
 
@@ -52,7 +53,7 @@ def children() -> Iterator[tuple[int, Sequence[str]]]:
     if not candidates:
         command = ["pgrep", "-P", str(own)]
         with suppress(OSError, subprocess.CalledProcessError):
-            candidates = subprocess.check_output(command, text=True).split()
+            candidates = run(command, capture_output=True, text=True, check=True).stdout.split()
     for pid in map(int, candidates):
         if (process := _process(pid)) and process[0] == own:
             yield pid, process[1]
@@ -72,7 +73,7 @@ def _process_by_ps(pid: int) -> tuple[int, Sequence[str]] | None:
     """Without /proc, as on macOS. An argument with blanks, such as a message, is split."""
     command = ["ps", "-ww", "-o", "ppid=", "-o", "args=", "-p", str(pid)]
     try:
-        printed = subprocess.run(command, capture_output=True, text=True, check=True).stdout
+        printed = run(command, capture_output=True, text=True, check=True).stdout
         parent, *arguments = printed.split()
         return int(parent), arguments
     except (OSError, ValueError, subprocess.CalledProcessError):

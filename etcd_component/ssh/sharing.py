@@ -20,6 +20,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Final, TextIO
 
+from etcd_component.debug_log import children
 from etcd_component.model.login import Login
 from etcd_component.ssh import denials, failures, launcher, paths, processes, route
 from etcd_component.ssh.errors import InspectionError, NoLoginError
@@ -70,7 +71,7 @@ def log_in(login: Login, dial_seconds: int, seconds: float = LOGIN_SECONDS) -> P
             with _after_first(proxy):
                 argv = [*launcher.for_command(login, dial_seconds), ""]
                 try:
-                    status, printed, log = _run(argv, deadline - time.monotonic())
+                    status, printed, log = _run(login, argv, deadline - time.monotonic())
                 except subprocess.TimeoutExpired:
                     late = f"ssh timed out after {deadline - began:.0f} s"
                     raise InspectionError(
@@ -122,8 +123,13 @@ def _answers(path: str, seconds: float) -> bool:
     # The ProxyCommand keeps `ssh` from falling back to a connection of its own.
     argv = ["ssh", "-vTF", os.devnull, "-S", path, "-oProxyCommand=false", "node", "exit 0"]
     try:
-        subprocess.run(
-            argv, stdin=subprocess.DEVNULL, capture_output=True, check=False, timeout=seconds
+        children.run(
+            argv,
+            label="ssh (test of a shared connection)",
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            check=False,
+            timeout=seconds,
         )
     except subprocess.TimeoutExpired as expired:
         # With a session, only the start files of the login are slow.
@@ -152,11 +158,12 @@ def _is_open(path: str) -> bool:
     return False
 
 
-def _run(argv: Sequence[str], seconds: float) -> tuple[int, str, str]:
+def _run(login: Login, argv: Sequence[str], seconds: float) -> tuple[int, str, str]:
     """Return the launcher's status and both streams. Raises TimeoutExpired."""
     # In a session of its own, so that the end of one command does not end the shared proxy.
-    with subprocess.Popen(
+    with children.start(
         argv,
+        label=children.ssh_label(login, "login"),
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,

@@ -4,6 +4,7 @@ import os
 import shutil
 import subprocess
 
+from etcd_component.debug_log import children
 from etcd_component.ssh.errors import LoginError
 
 _SECONDS = 10
@@ -22,8 +23,9 @@ def run(
         problem = f"{command[0]} is not installed on this machine"
         raise LoginError(problem, "install the OpenSSH client")
     try:
-        return subprocess.run(
+        return children.run(
             [program, *command[1:]],
+            label="ssh -G" if command[1:2] == ("-G",) else "",
             capture_output=True,
             text=True,
             errors="replace",

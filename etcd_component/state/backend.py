@@ -11,6 +11,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from etcd_component.debug_log import children
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_types import is_foreign
 from etcd_component.state import formats
@@ -148,7 +149,7 @@ def _pulumi(
 ) -> str:
     """Standard output of a `pulumi` command; `action` names it in an error message."""
     try:
-        process = subprocess.run(
+        process = children.run(
             ["pulumi", *arguments, "--stack", stack, "--non-interactive"],
             input=stdin,
             capture_output=True,
@@ -163,7 +164,7 @@ def _pulumi(
         reason = f"timed out after {seconds:g} s"
     else:
         if process.returncode == 0:
-            return process.stdout
+            return str(process.stdout)
         reason = process.stderr.strip().removeprefix("error: ") or "unknown error"
         if "no stack selected" in process.stderr or "no stack named" in process.stderr:
             raise NoStackError(stack, action, reason)

@@ -8,10 +8,11 @@ import sys
 import tempfile
 import threading
 import warnings
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
+from etcd_component.cli.variables import exported
 from etcd_component.model.errors import ReportedError
 from etcd_component.ssh import launcher
 from etcd_component.ssh.sudo_password import ASKPASS, RUN
@@ -31,7 +32,7 @@ def provided(*, ask: bool) -> Iterator[None]:
             variables["ETCD_SUDO_SOCKET"] = held.enter_context(_served(_asked()))
         elif "/" in (program := os.environ.get(ASKPASS, "")):
             variables[ASKPASS] = str(Path(program).absolute())  # Launchers run in the project.
-        held.enter_context(_exported(variables))
+        held.enter_context(exported(variables))
         yield
 
 
@@ -73,15 +74,3 @@ def _served(line: bytes) -> Iterator[str]:
             yield path
         finally:
             has_ended.set()
-
-
-@contextlib.contextmanager
-def _exported(variables: Mapping[str, str]) -> Iterator[None]:
-    before = {name: os.environ[name] for name in variables if name in os.environ}
-    os.environ.update(variables)
-    try:
-        yield
-    finally:
-        for name in variables:
-            del os.environ[name]
-        os.environ.update(before)

@@ -4,12 +4,12 @@ import contextlib
 import getpass
 import os
 import re
-import subprocess
 import sys
 import textwrap
 from pathlib import Path
 
 from etcd_component.cli import terminal
+from etcd_component.debug_log import children
 from etcd_component.model.errors import ReportedError
 
 _LAUNCHER = re.compile(
@@ -54,7 +54,7 @@ def _shares_input(process: int) -> bool:
 def _parent_and_command(process: int) -> tuple[int, str]:
     words = ["ps", "-ww", "-o", "ppid=", "-o", "args=", "-p", str(process)]
     try:
-        line = subprocess.run(words, capture_output=True, errors="replace", check=False).stdout
+        line = children.run(words, capture_output=True, errors="replace", check=False).stdout
         parent, command = line.strip().split(maxsplit=1)
         return int(parent), command
     except (OSError, ValueError):

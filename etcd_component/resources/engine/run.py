@@ -16,6 +16,7 @@ from types import FrameType
 
 import pulumi
 
+from etcd_component.debug_log import handlers
 from etcd_component.model import Cluster, Login, summary_mark
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.stack_name import NO_ORGANIZATION
@@ -80,6 +81,7 @@ class EngineRun:
     machines: dict[str, tuple[str, int]] = field(default_factory=dict)
     """The address and the SSH port for each step, by its name, for `error_hook`."""
     error_hook: pulumi.ErrorHook | None = None
+    log_hook: pulumi.ErrorHook | None = None
     omit_advice: Callable[[], None] = lambda: None
     """Withdraws the advice for Ctrl-C, because a failed step has its own."""
     warning_hook: pulumi.ResourceHook | None = None
@@ -149,6 +151,7 @@ def reading_state() -> Iterator[None]:
     if sdk.is_mocked() or __name__ in vars(pulumi.runtime.settings.get_monitor()):
         yield
         return
+    _start_log(warn=lambda _: None)  # `_current` warns.
     with ThreadPoolExecutor(1) as pool:
         state = pool.submit(copy_context().run, partial(_read, inline=is_inline()))
         yield
@@ -159,6 +162,7 @@ def _current(read: Callable[[], reading.Past]) -> EngineRun:
     # The connection to the engine lives exactly as long as the run.
     own: dict[str, EngineRun] = vars(pulumi.runtime.settings.get_monitor())
     if __name__ not in own:
+        _start_log(display.warn)
         sdk_check.require_interfaces()
         project = Path(pulumi.get_root_directory() or ".")
         invoked = invocation(project, _full_stack_name() if is_inline() else "")
@@ -216,6 +220,11 @@ def stack_name() -> str:
 
 def _full_stack_name() -> str:
     return f"{pulumi.get_organization()}/{pulumi.get_project()}/{pulumi.get_stack()}"
+
+
+def _start_log(warn: Callable[[str], None]) -> None:
+    variables = handlers.FILE_VARIABLE, handlers.RELAY_VARIABLE
+    handlers.write_to(handlers.file_writers(*variables, warn=warn))
 
 
 def _read(*, inline: bool) -> reading.Past:

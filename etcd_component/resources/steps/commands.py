@@ -16,7 +16,7 @@ from etcd_component.advice.text import render
 from etcd_component.model import Node
 from etcd_component.remote_agent.command_line import as_root, command_line, no_proof, proves
 from etcd_component.resources import sdk
-from etcd_component.resources.engine import placeholders, rerun_triggers, run, transport
+from etcd_component.resources.engine import placeholders, rerun_triggers, run, step_log, transport
 from etcd_component.resources.engine.rerun_triggers import RerunTriggers, Scripts
 from etcd_component.resources.engine.transport import Mark, Route, StepCommand
 from etcd_component.resources.messages import display, lost_connections, node_warnings
@@ -134,7 +134,7 @@ class Machine:
             kept = keeps, recorded
         run.current().commands.add(name)
         opts = opts.merge(lost_connections.explained(name, self.address, self.login.port))
-        opts = opts.merge(node_warnings.hooks())
+        opts = opts.merge(node_warnings.hooks()).merge(step_log.hooks())
         opts = self._in_turn(opts, will_run)
         logging: pulumi.Input[Any] = self.reruns.logging(name)
         if again is not None:
@@ -156,6 +156,7 @@ class Machine:
         )
         if not self.lost and create is not None and not pulumi.runtime.is_dry_run():
             node_warnings.follow_step(command)
+            step_log.follow(name, command.stdout, stdin)
             self._require_proof(
                 command, name, shown=isinstance(stdin, str), deferred=bool(deferred)
             )

@@ -6,6 +6,7 @@ TLS runs from here to etcd: the script sees neither the client's key nor a passw
 
 import socket
 import subprocess
+import threading
 from typing import Final
 
 from etcd_component.etcd_api.errors import Unreachable
@@ -47,6 +48,7 @@ def dial(node: SshClient, host: str, port: int, seconds: float) -> socket.socket
         local.close()
         client.end(process)
         raise
+    threading.Thread(target=process.wait, daemon=True).start()  # Reaps `ssh`, and logs its end.
     return local
 
 

@@ -8,6 +8,7 @@ PACKAGE = Path(__file__).parents[3] / "etcd_component"
 LAYERS = (
     ("advice", "model", "etcd_api", "manual"),
     ("shared",),
+    ("debug_log",),
     ("agent", "guest", "ssh", "render", "remote_agent"),
     ("monitoring", "inventory", "state"),
     ("plan",),

@@ -19,6 +19,7 @@ from etcd_component.cli import progress, terminal
 from etcd_component.cli.commands.backups.s3_access import OWN_CREDENTIALS, S3Access
 from etcd_component.cli.project import require_cluster
 from etcd_component.cli.stack import Stack, checked
+from etcd_component.debug_log import children
 from etcd_component.inventory.values.age_keys import from_passphrase
 from etcd_component.model import AgeKey, Cluster, Instance
 from etcd_component.model.errors import ReportedError
@@ -315,7 +316,7 @@ def _decrypt(
 ) -> None:
     if shutil.which("age") is None:
         raise ReportedError("`age` is missing on this machine; install the package age")
-    done = subprocess.run(
+    done = children.run(
         ["age", "--decrypt", "--identity", identity.expanduser() if identity else "-", stored],
         input=key.identity if key else None,
         stdout=target,

@@ -8,7 +8,6 @@ import json
 import os
 import re
 import shutil
-import subprocess
 import tempfile
 import zipfile
 from http.client import HTTPException
@@ -16,6 +15,7 @@ from pathlib import Path
 from urllib.request import urlopen
 
 from etcd_component.cli.terminal import say
+from etcd_component.debug_log import children
 from etcd_component.model.errors import ReportedError
 
 _MODULE, _RELEASE = "github.com/VictoriaMetrics/VictoriaMetrics", "v1.112.0"
@@ -55,7 +55,7 @@ def _download(work: str) -> bytes:
     if shutil.which("go"):
         words = ["go", "mod", "download", "-json", f"{_MODULE}@{_RELEASE}"]
         environment = os.environ | {"GONOSUMDB": _MODULE}
-        done = subprocess.run(words, cwd=work, env=environment, capture_output=True, check=False)
+        done = children.run(words, cwd=work, env=environment, capture_output=True, check=False)
         result = json.loads(done.stdout or "{}")
         if "Zip" not in result:
             raise ValueError(result.get("Error") or done.stderr.decode().strip())

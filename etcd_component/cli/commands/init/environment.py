@@ -6,6 +6,7 @@ import subprocess
 from pathlib import Path
 
 from etcd_component.cli import installation, terminal, virtualenv
+from etcd_component.debug_log import children
 from etcd_component.model.errors import ReportedError
 
 FOLDER = Path("venv")
@@ -46,7 +47,7 @@ def _create(*, uses_uv: bool) -> None:
 
 
 def _run(*words: str) -> None:
-    done = subprocess.run(
+    done = children.run(
         words, stdin=subprocess.DEVNULL, capture_output=True, errors="replace", check=False
     )
     if done.returncode:

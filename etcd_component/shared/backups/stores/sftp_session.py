@@ -12,6 +12,8 @@ import subprocess
 import weakref
 from typing import TYPE_CHECKING
 
+from etcd_component.etcd_api.call_log import logged
+
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
@@ -58,7 +60,8 @@ class SftpSession:
         process = self._process
         assert process
         try:
-            return _exchange(process, commands)
+            with logged("sftp"):
+                return _exchange(process, commands)
         except BaseException:
             self._process = None
             process.terminate()

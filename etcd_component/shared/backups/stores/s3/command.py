@@ -14,6 +14,7 @@ import subprocess
 import time
 from typing import TYPE_CHECKING
 
+from etcd_component.etcd_api.call_log import logged
 from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.backups.stores.s3 import temporary
 from etcd_component.shared.machine import scratch
@@ -58,6 +59,7 @@ def fetch(command: str, *, on_node: bool = True, seconds: float = 30) -> S3Crede
     raise StoreError(f"the credential process {argv[0]} {problem}{_SANDBOX if on_node else ''}")
 
 
+@logged("credential process")
 def _output(
     argv: Sequence[str], seconds: float, env: Mapping[str, str] | None, cwd: str | None
 ) -> bytes:

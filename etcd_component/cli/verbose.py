@@ -1,0 +1,72 @@
+"""The log of one command, on standard error for `-v` and in the file of ETCD_CLUSTER_LOG.
+
+Pulumi stores what a program prints. So the program appends its lines to a temporary file, which the
+command follows. Unlike a pipe, a file cannot block an update.
+"""
+
+import contextlib
+import os
+import tempfile
+import threading
+from collections.abc import Iterator
+from typing import Final
+
+from etcd_component.cli import terminal
+from etcd_component.cli.variables import exported
+from etcd_component.debug_log import handlers
+
+_POLL_SECONDS: Final = 0.05
+
+
+@contextlib.contextmanager
+def command_log(*, is_verbose: bool) -> Iterator[None]:
+    """Write the log of this process, and of the programs that it starts, during the block."""
+    with contextlib.ExitStack() as context:
+        writers = handlers.file_writers(handlers.FILE_VARIABLE, warn=_warn)
+        if handlers.FILE_VARIABLE in os.environ:
+            # The program may run in another directory, and need not repeat the warning.
+            path = handlers.path_in(handlers.FILE_VARIABLE) if writers else ""
+            context.enter_context(exported({handlers.FILE_VARIABLE: path}))
+        if is_verbose:
+            try:
+                writers.append(context.enter_context(_relay()))
+            except OSError as error:
+                _warn(f"-v omits the program's lines ({error.strerror}). Fix: set TMPDIR")
+                writers.append(terminal.say)
+        handlers.write_to(writers)
+        context.callback(handlers.write_to, ())
+        yield
+
+
+def _warn(text: str) -> None:
+    terminal.say(f"warning: {text}")
+
+
+@contextlib.contextmanager
+def _relay() -> Iterator[handlers.Writer]:
+    """Print the program's lines as they come; yield a writer that keeps ours in order with them."""
+    lock, ended, unfinished = threading.Lock(), threading.Event(), b""
+
+    def show(*own: str) -> None:
+        nonlocal unfinished
+        with lock, contextlib.suppress(OSError):
+            *lines, unfinished = (unfinished + file.read()).split(b"\n")
+            if lines or own:
+                terminal.say(*(line.decode(errors="replace") for line in lines), *own)
+
+    def follow() -> None:
+        while not ended.wait(_POLL_SECONDS):
+            show()
+        show()
+
+    with (
+        tempfile.NamedTemporaryFile(prefix="etcd-log-", buffering=0) as file,
+        exported({handlers.RELAY_VARIABLE: file.name}),
+    ):
+        thread = threading.Thread(target=follow, daemon=True)
+        thread.start()
+        try:
+            yield show
+        finally:
+            ended.set()
+            thread.join()
