@@ -12,6 +12,7 @@ from etcd_component.cli import advised_commands, verbose
 from etcd_component.cli.arguments import UNREADABLE, parse
 from etcd_component.cli.project import selected_namesake, selected_stack
 from etcd_component.cli.terminal import say
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.etcd_api.call_log import logged
 from etcd_component.model.errors import InvalidInventory, ReportedError
 
@@ -87,4 +88,5 @@ def _worded(error: ReportedError, stack: str | None) -> str:
     try:
         return render(text, Stack(stack).terms)
     except ReportedError:
+        log_ignored()
         return text

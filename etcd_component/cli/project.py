@@ -3,12 +3,12 @@
 import json
 import os
 from collections.abc import Collection
-from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 import yaml
 
+from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.stack_name import StackName
 from etcd_component.ssh import paths
@@ -26,6 +26,7 @@ def settings() -> dict[str, Any]:
     try:
         return dict(yaml.safe_load(path.read_bytes())) if path else {}
     except (OSError, yaml.YAMLError, TypeError, ValueError):
+        log_ignored()
         return {}
 
 
@@ -48,6 +49,7 @@ def has_stack(stack: str) -> bool:
     try:
         return bool(backend.full_name(stack))
     except ReportedError:
+        log_ignored()
         return False
 
 
@@ -55,7 +57,7 @@ def backend_url() -> str:
     """Return the backend that Pulumi would use here; empty if none is set."""
     url = os.environ.get("PULUMI_BACKEND_URL") or (settings().get("backend") or {}).get("url")
     home = Path(os.environ.get("PULUMI_HOME") or "~/.pulumi").expanduser()
-    with suppress(OSError, ValueError):
+    with ignoring(OSError, ValueError):
         url = url or json.loads((home / "credentials.json").read_text()).get("current")
     return str(url or "")
 
@@ -68,7 +70,7 @@ def is_cloud(url: str) -> bool:
 def selected_namesake(stack: str) -> str:
     """Return the selected stack if only an organization, which `stack` omits, tells them apart."""
     if "/" not in stack and is_cloud(backend_url()):
-        with suppress(ReportedError):
+        with ignoring(ReportedError):
             if (selected := _shortest(backend.full_name(""))).endswith(f"/{stack}"):
                 return selected
     return ""
@@ -81,7 +83,7 @@ def _shortest(full_name: str) -> str:
         return full_name
     if not (parts.organization or is_cloud(backend_url())):
         return parts.name
-    with suppress(backend.PulumiError):
+    with ignoring(backend.PulumiError):
         if backend.full_name(parts.name) == full_name:
             return parts.name
     return f"{full_name.partition('/')[0]}/{parts.name}"

@@ -9,6 +9,7 @@ from typing import Any
 
 from etcd_component.advice.terms import Terms
 from etcd_component.cli import project
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.inventory import Configuration, load
 from etcd_component.inventory.stack_config import (
     KEYS,
@@ -89,6 +90,7 @@ class Stack:
         except UnknownFormat:
             raise
         except ReportedError:
+            log_ignored()
             return UNAVAILABLE  # A damaged state must not hide the backups.
 
     @property

@@ -8,6 +8,7 @@ from typing import Final
 
 from etcd_component.cli import project
 from etcd_component.debug_log import children
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.inventory import init_project
 from etcd_component.model.errors import ReportedError
 
@@ -25,6 +26,7 @@ def has(folder: Path, *packages: str) -> bool:
     try:
         return not children.run(words, cwd=folder, capture_output=True, check=False).returncode
     except OSError:
+        log_ignored()
         return False
 
 

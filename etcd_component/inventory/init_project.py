@@ -3,6 +3,7 @@
 import shlex
 from pathlib import Path
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.stack_name import StackName
 
 
@@ -31,4 +32,5 @@ def read(file: Path) -> str:
     try:
         return file.read_text("utf-8", "replace")
     except OSError:
+        log_ignored()
         return ""

@@ -15,6 +15,7 @@ from typing import Any, Final
 
 from etcd_component import ssh
 from etcd_component.advice.text import Text, parameter
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.inventory import init_project, values
 from etcd_component.inventory.reading import yaml_files
 from etcd_component.inventory.schema import value_types as types
@@ -389,6 +390,7 @@ def parse_value(key: str, text: str | None) -> Any | None:
     try:
         return json.loads(text) if key in OBJECTS else text
     except (ValueError, RecursionError):
+        log_ignored()
         return text  # The key's reader reports that it is not a mapping.
 
 
@@ -564,6 +566,7 @@ def _configuration(environ: Mapping[str, str]) -> dict[str, str]:
     try:
         return dict(json.loads(environ.get(_CONFIGURATION) or "{}"))
     except (ValueError, TypeError):
+        log_ignored()
         return {}
 
 

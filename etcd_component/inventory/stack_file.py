@@ -12,6 +12,7 @@ from typing import Any, Final
 
 import yaml
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.inventory.reading import yaml_nodes
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import (
@@ -112,6 +113,7 @@ def settings(stack: str, project: Path, file: Path | None = None) -> Mapping[str
     try:
         return {key: yaml_nodes.value_of(node, []) for key, node in nodes.items()}
     except yaml_nodes.Unreadable:
+        log_ignored()
         return {}
 
 
@@ -146,6 +148,7 @@ def _document(file: Path) -> Mapping[str, yaml.Node]:
         text = decode(file.read_bytes()) if file.is_file() else ""
         return _children(yaml_nodes.compose(text))
     except (OSError, UnicodeDecodeError, yaml.YAMLError, yaml_nodes.Unreadable):
+        log_ignored()
         return {}
 
 
@@ -156,6 +159,7 @@ def _children(node: yaml.Node | None) -> dict[str, yaml.Node]:
     try:
         return yaml_nodes.entries(node)
     except yaml_nodes.Unreadable:
+        log_ignored()
         return {}
 
 
@@ -212,6 +216,7 @@ def _reading(text: str) -> Hashable:
     try:
         return _parse_go_number(text) if re.match(r"[-+]?\.?[0-9]", text) else text
     except (ValueError, OverflowError):
+        log_ignored()
         return text
 
 
@@ -223,6 +228,7 @@ def _parse_go_number(text: str) -> float:
         try:
             return float(int(digits, 8))
         except ValueError:
+            log_ignored()
             return float(digits)
     if bare[:2] in {"0x", "0o", "0b"}:
         return float(int(digits, 0))

@@ -9,6 +9,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ReportedError
 from etcd_component.shared.protocol.facts import Facts
@@ -162,6 +163,7 @@ def _start_thread(target: Callable[..., None], *arguments: Any) -> threading.Thr
         try:
             target(*arguments)
         except RuntimeError:
+            log_ignored()
             # No thread can be started any more once the program ends.
             if threading.main_thread().is_alive():
                 raise

@@ -13,6 +13,7 @@ from typing import Any, BinaryIO, TypeVar
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import join
 from etcd_component.debug_log import children
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import Instance, Login
 from etcd_component.model.decoding import from_json
 from etcd_component.model.words import join_words
@@ -163,6 +164,7 @@ def first_answer(
         try:
             return ask(agent)
         except CallError as error:
+            log_ignored()
             errors.append(error)
     raise InspectionError(summary(errors, problem, advice))
 

@@ -25,6 +25,7 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.debug_log import children
+from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.login import Login
 from etcd_component.ssh import denials, launcher, paths, sharing, sudo_password
 from etcd_component.ssh.errors import InspectionError, NoLoginError, StalledError
@@ -423,6 +424,7 @@ def _cause(client: SshClient, seconds: float) -> str:
     try:
         log = process.communicate(timeout=seconds)[1].decode(errors="replace")
     except subprocess.TimeoutExpired:
+        log_ignored()
         end(process)
         return ""
     lines = [found[0] for found in _CAUSE.finditer(log)]
@@ -469,7 +471,7 @@ def other_user(log: str) -> str:
 def kill(process: subprocess.Popen[bytes]) -> None:
     """Kill an `ssh` process, with the one that it may have started for a bastion."""
     # It may have ended by itself. Until it is reaped, macOS answers EPERM then.
-    with contextlib.suppress(ProcessLookupError, PermissionError):
+    with ignoring(ProcessLookupError, PermissionError):
         os.killpg(process.pid, signal.SIGKILL)
 
 
@@ -478,6 +480,6 @@ def end(process: subprocess.Popen[bytes]) -> None:
     kill(process)
     # A shared connection holds the pipes until its machine answers, so they are not read.
     for pipe in filter(None, (process.stdin, process.stdout, process.stderr)):
-        with contextlib.suppress(OSError):
+        with ignoring(OSError):
             pipe.close()
     process.wait()

@@ -15,6 +15,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.login import Login
 from etcd_component.ssh import tools
 from etcd_component.ssh.errors import LoginError
@@ -107,6 +108,7 @@ def passwd_home() -> Path | None:
     try:
         return Path(pwd.getpwuid(os.getuid()).pw_dir)
     except KeyError:
+        log_ignored()
         return None
 
 
@@ -192,6 +194,7 @@ def _is_relevant(file: Path, directory: Path, depth: int = 0) -> bool:
     try:
         lines = file.read_text(encoding="utf-8", errors="replace").splitlines()
     except OSError:
+        log_ignored()
         return True
     for line in lines:
         key, _, rest = re.sub(r"[\s=]+", " ", line).strip().partition(" ")
@@ -202,6 +205,7 @@ def _is_relevant(file: Path, directory: Path, depth: int = 0) -> bool:
             try:
                 included = [path for pattern in patterns for path in Path("/").glob(pattern)]
             except (OSError, ValueError):
+                log_ignored()
                 return True  # `ssh` reports what is wrong with it.
             if any(_is_relevant(path, directory, depth + 1) for path in included):
                 return True

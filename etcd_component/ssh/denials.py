@@ -4,7 +4,6 @@ From 9.8 on, sshd blocks an address after about four quick refusals, and then re
 too (PerSourcePenalties). Another process always tries, because the key may have been added.
 """
 
-import contextlib
 import hashlib
 import json
 import os
@@ -12,6 +11,7 @@ import time
 from pathlib import Path
 from typing import Final
 
+from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.login import Login
 from etcd_component.ssh import failures, launcher
 from etcd_component.ssh.errors import InspectionError, NoLoginError
@@ -24,7 +24,7 @@ def note(login: Login, log: str) -> None:
     """Keep the log of a failed login, if that is a refusal."""
     # A first use must connect in any case, to learn the host key.
     if failures.is_denial(log) and not login.lacks_host_key:
-        with contextlib.suppress(OSError, InspectionError):
+        with ignoring(OSError, InspectionError):
             _file(login).write_text(json.dumps([_attempt(login), time.monotonic(), log]))
 
 
@@ -33,6 +33,7 @@ def raise_recent(login: Login) -> None:
     try:
         attempt, refused, log = json.loads(_file(login).read_text())
     except (OSError, ValueError, InspectionError):
+        log_ignored()
         return
     if attempt == _attempt(login) and 0 <= time.monotonic() - refused < SECONDS:
         raise NoLoginError(log)

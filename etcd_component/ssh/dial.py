@@ -4,7 +4,6 @@ Each answer is false or empty if the probe has found out nothing, and callers th
 That is always so for OpenSSH's transport: only `ssh` knows the way, and it limits its waits.
 """
 
-import contextlib
 import socket
 import struct
 import time
@@ -13,6 +12,7 @@ from dataclasses import dataclass
 from threading import Thread
 from typing import BinaryIO
 
+from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.login import Login
 from etcd_component.ssh import tools
 from etcd_component.ssh.errors import LoginError
@@ -36,6 +36,7 @@ def is_unreachable(login: Login, seconds: float) -> bool:
     try:
         socket.create_connection(login.first_hop, seconds).close()
     except OSError:
+        log_ignored()
         return True
     return False
 
@@ -72,6 +73,7 @@ def host_key_types(login: Login) -> frozenset[str]:
             with connected.makefile("rb") as stream:
                 return _offered(stream)
     except (OSError, struct.error):
+        log_ignored()
         return frozenset()
 
 
@@ -84,6 +86,7 @@ def host_keys(login: Login, key_type: str) -> set[str]:
     try:
         result = tools.run("ssh-keyscan", *options, login.host, seconds=2 * _SCAN_SECONDS)
     except LoginError:
+        log_ignored()
         return set()
     lines = (line.split() for line in result.stdout.splitlines() if not line.startswith("#"))
     return {f"{fields[1]} {fields[2]}" for fields in lines if len(fields) >= 3}  # noqa: PLR2004
@@ -99,7 +102,7 @@ class _Port:
     def check(self, deadline: float) -> None:
         """Set `silent`; other problems are not detected here."""
         with (
-            contextlib.suppress(OSError),
+            ignoring(OSError),
             socket.create_connection(self.hop, _CONNECT_SECONDS) as connected,
         ):
             self.silent = True
@@ -109,7 +112,7 @@ class _Port:
 def _sends_banner(connected: socket.socket, deadline: float) -> bool:
     """Whether the banner arrives in time; a closed connection counts as an answer, too."""
     # With a client banner, sshd logs a closed connection and no error.
-    with contextlib.suppress(OSError):
+    with ignoring(OSError):
         connected.sendall(_GREETING)
     received = b""
     while b"\nSSH-" not in b"\n" + received and len(received) < _MAX_BYTES:

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from etcd_component.advice.text import Text, either
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.login import AUTHORITY, Login
 from etcd_component.model.text import ascii_lines
 from etcd_component.ssh import dial, paths, tools
@@ -160,6 +161,7 @@ def _find(name: str, file: Path) -> str:
     try:
         content = file.read_bytes()
     except OSError:
+        log_ignored()
         content = b""
     if content.isascii() and b"\0" not in content:
         return tools.run("ssh-keygen", "-F", name, "-f", str(file)).stdout

@@ -1,11 +1,11 @@
 """The key files that `ssh` tries, and which of them an agent holds."""
 
-import contextlib
 import os
 import socket
 from collections.abc import Iterator
 from pathlib import Path
 
+from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.login import Login
 from etcd_component.ssh import config, key_format, paths, tools
 from etcd_component.ssh.config import AGENT_VARIABLE, HostConfig
@@ -44,14 +44,14 @@ def locked(login: Login, host_config: HostConfig) -> Path | None:
         return None
     agent = running_agent(host_config)
     encrypted = (file for file, text in texts.items() if key_format.is_encrypted(text))
-    with contextlib.suppress(LoginError):
+    with ignoring(LoginError):
         held = agent_keys(agent) if agent else ()
         return next((file for file in encrypted if fingerprint(file) not in held), None)
     return None
 
 
 def _read(file: Path) -> str:
-    with contextlib.suppress(OSError):
+    with ignoring(OSError):
         return file.read_text("ascii", "replace")
     return ""
 
@@ -63,6 +63,7 @@ def agent_answers(path: str) -> bool:
         try:
             agent.connect(path)
         except OSError:
+            log_ignored()
             return False
     return True
 

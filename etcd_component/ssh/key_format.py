@@ -5,6 +5,7 @@ import binascii
 import hashlib
 import re
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.login import AUTHORITY
 
 _MAGIC = b"openssh-key-v1\0"
@@ -46,6 +47,7 @@ def _header(text: str) -> tuple[bytes, bytes] | None:
     try:
         raw = base64.b64decode("".join(body[1].split())) if body else b""
     except binascii.Error:
+        log_ignored()
         return None
     if not raw.startswith(_MAGIC):
         return None

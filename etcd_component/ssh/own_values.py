@@ -3,6 +3,7 @@
 from dataclasses import replace
 from pathlib import Path
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.login import OWN_PORT, OWN_USER, Login
 from etcd_component.ssh import config, paths, route
 from etcd_component.ssh.errors import LoginError
@@ -20,6 +21,7 @@ def left_open(login: Login) -> Login:
         if login.bastion and _is_only_jump(login.bastion, own):
             bastion = None
     except LoginError:
+        log_ignored()
         return login
     is_own_user = login.user == (own.user or config.DEFAULT_USER)
     key = Path(login.key_file)

@@ -1,11 +1,12 @@
 """Configured paths: checks that never raise an error, and what relative ones start from."""
 
-import contextlib
 import os
 import re
 from pathlib import Path
 
 import yaml
+
+from etcd_component.debug_log.errors import ignoring
 
 
 def exists(path: Path) -> bool:
@@ -30,7 +31,7 @@ def program_directory() -> Path:
     if not (file := project_file()):
         return Path.cwd()
     # Pulumi reports a project file that is not valid.
-    with contextlib.suppress(OSError, yaml.YAMLError, TypeError, KeyError):
+    with ignoring(OSError, yaml.YAMLError, TypeError, KeyError):
         if re.search(rb'''(?m)^main\s*:|"main"''', content := file.read_bytes()):
             main = file.parent / yaml.safe_load(content)["main"]
             return Path(main if main.is_dir() else main.parent)

@@ -4,13 +4,13 @@ It is the stack's, else the state's, else one that the person trusts. The state 
 person, because a login must be the same for everyone who runs an update.
 """
 
-import contextlib
 import shlex
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 from etcd_component.advice.text import either
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.model.login import AUTHORITY, Login
 from etcd_component.ssh import handshake, host_keys
 from etcd_component.ssh.config import DEFAULT_PORT, HostConfig
@@ -100,7 +100,7 @@ class PersonalTrust:
         offer = replace(
             login, host_key=first, other_host_keys=tuple(candidates[1:]), principal=self._principal
         )
-        with contextlib.suppress(InspectionError):
+        with ignoring(InspectionError):
             if seen := handshake.verified(offer):
                 return self._text_of(seen, login, candidates)
         return ""

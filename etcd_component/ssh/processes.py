@@ -3,10 +3,10 @@
 import os
 import subprocess
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import suppress
 from pathlib import Path
 
 from etcd_component.debug_log.children import run
+from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.pulumi_command_line import PulumiCommandLine
 
 
@@ -21,7 +21,7 @@ def engine() -> int | None:
 
 def has_ended(pid: int) -> bool:
     """Return whether no process of this user has this ID."""
-    with suppress(ProcessLookupError, PermissionError):
+    with ignoring(ProcessLookupError, PermissionError):
         os.kill(pid, 0)
         return False
     return True
@@ -52,7 +52,7 @@ def children() -> Iterator[tuple[int, Sequence[str]]]:
     own, candidates = os.getpid(), [path.name for path in Path("/proc").glob("[0-9]*")]
     if not candidates:
         command = ["pgrep", "-P", str(own)]
-        with suppress(OSError, subprocess.CalledProcessError):
+        with ignoring(OSError, subprocess.CalledProcessError):
             candidates = run(command, capture_output=True, text=True, check=True).stdout.split()
     for pid in map(int, candidates):
         if (process := _process(pid)) and process[0] == own:
@@ -66,6 +66,7 @@ def _process(pid: int) -> tuple[int, Sequence[str]] | None:
         status = Path(f"/proc/{pid}/stat").read_text(errors="replace")
         return int(status.rpartition(")")[2].split()[1]), arguments
     except (OSError, ValueError, IndexError):
+        log_ignored()
         return _process_by_ps(pid)
 
 
@@ -77,4 +78,5 @@ def _process_by_ps(pid: int) -> tuple[int, Sequence[str]] | None:
         parent, *arguments = printed.split()
         return int(parent), arguments
     except (OSError, ValueError, subprocess.CalledProcessError):
+        log_ignored()
         return None

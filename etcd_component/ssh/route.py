@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.login import OWN_PORT, OWN_USER, Login
 from etcd_component.ssh import config
 from etcd_component.ssh.config import DEFAULT_PORT, DEFAULT_USER, HostConfig
@@ -49,4 +50,5 @@ def own_or_declared(login: Login) -> HostConfig:
     try:
         return config.own_config(login)
     except LoginError:  # The launcher reports an invalid configuration.
+        log_ignored()
         return HostConfig(login.host, login.host, login.port or DEFAULT_PORT, login.user)

@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import Final, TextIO
 
 from etcd_component.debug_log import children
+from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.login import Login
 from etcd_component.ssh import denials, failures, launcher, paths, processes, route
 from etcd_component.ssh.errors import InspectionError, NoLoginError
@@ -90,7 +91,7 @@ def log_in(login: Login, dial_seconds: int, seconds: float = LOGIN_SECONDS) -> P
 
 def identity(login: Login) -> int | None:
     """Return what tells the shared connection from its successor; None if there is none."""
-    with _file_of(login) as file, contextlib.suppress(OSError):
+    with _file_of(login) as file, ignoring(OSError):
         return os.stat(_read(file).socket).st_ino  # noqa: PTH116 - an empty Path would exist
     return None
 
@@ -153,7 +154,7 @@ def kept_open(path: Path) -> socket.socket:
 
 def _is_open(path: str) -> bool:
     if path:
-        with contextlib.suppress(OSError), kept_open(Path(path)):
+        with ignoring(OSError), kept_open(Path(path)):
             return True
     return False
 
@@ -175,7 +176,7 @@ def _run(login: Login, argv: Sequence[str], seconds: float) -> tuple[int, str, s
         try:
             printed, log = process.communicate(timeout=max(seconds, 0))
         except BaseException:
-            with contextlib.suppress(ProcessLookupError, PermissionError):
+            with ignoring(ProcessLookupError, PermissionError):
                 os.killpg(process.pid, signal.SIGKILL)
             raise
     return process.returncode, printed, log
@@ -210,6 +211,7 @@ def _read(file: TextIO) -> _Result:
     try:
         return _Result(**json.load(file))
     except (ValueError, TypeError):  # It is new, half written, or from another release.
+        log_ignored()
         return _Result()
 
 
@@ -230,7 +232,7 @@ def _remove_leftovers() -> None:
     own = launcher.own_directory()
     patterns = "*.lock", "*.denied", "run-*", "sudo-*"
     for path in (path for pattern in patterns for path in own.glob(pattern)):
-        with contextlib.suppress(OSError):  # Another run may have been quicker.
+        with ignoring(OSError):  # Another run may have been quicker.
             if path.lstat().st_mtime < time.time() - _LEFTOVER_SECONDS and not _is_in_use(path):
                 if path.is_dir():
                     shutil.rmtree(path)

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.login import Login
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import USE_OPENSSH, InspectionError, LoginError
@@ -48,6 +49,7 @@ def _accepted(login: Login) -> Login | None:
         with client.prepared(login) as ssh_client:
             status, _, log = client.run_command(ssh_client, "exit 0", b"", _SECONDS, verbose=True)
     except InspectionError:
+        log_ignored()
         return logins[0]
     if status == client.UNREACHABLE and _is_refusal(log):
         return None

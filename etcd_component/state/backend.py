@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from etcd_component.debug_log import children
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_types import is_foreign
 from etcd_component.state import formats
@@ -161,6 +162,7 @@ def _pulumi(
     except FileNotFoundError:
         raise ReportedError(NOT_INSTALLED) from None
     except subprocess.TimeoutExpired:
+        log_ignored()
         reason = f"timed out after {seconds:g} s"
     else:
         if process.returncode == 0:

@@ -11,6 +11,7 @@ from urllib.parse import urlsplit
 import yaml
 
 from etcd_component import model
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.etcd_keys import key_of
@@ -129,6 +130,7 @@ def _kind_in_0_2(outputs: Any, cluster: str, name: str, permission: model.Permis
     try:
         return revealed(outputs["clients"])[cluster][name]["kind"]
     except (KeyError, TypeError):
+        log_ignored()
         if permission.scope == "key":
             return "vip-manager"
         return "patroni" if permission.access == "readwrite" else "generic"

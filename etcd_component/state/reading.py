@@ -15,6 +15,7 @@ from typing import Any, Final
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend, formats, former_inputs
@@ -85,6 +86,7 @@ def _exported(stack: str) -> _Resources:
     try:
         state = export(stack, secrets=False)
     except (ReportedError, OSError):
+        log_ignored()
         return []
     return [each for each in state["deployment"].get("resources") or () if not each.get("delete")]
 

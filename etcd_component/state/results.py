@@ -3,10 +3,10 @@
 import json
 import re
 from collections.abc import Mapping
-from contextlib import suppress
 from itertools import dropwhile
 from typing import Any
 
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.remote_agent.command_line import proves
 from etcd_component.shared.protocol.result import VERSION, Result
 from etcd_component.state import release_0_2
@@ -31,7 +31,7 @@ def decode(stdout: str) -> Result | None:
     for part in filter(None, map(_LINE.fullmatch, lines)):
         text = part[2] + text
         if part[1] == str(VERSION):
-            with suppress(ValueError, TypeError, AttributeError):
+            with ignoring(ValueError, TypeError, AttributeError):
                 values = json.loads(text)
                 return Result(**{name: _typed(name, value) for name, value in values.items()})
     for first in filter(None, map(_FIRST_LINE.match, lines)):

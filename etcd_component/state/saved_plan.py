@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import resource_names, resource_types
 from etcd_component.state import steps
 
@@ -44,6 +45,7 @@ def read(file: Path | None) -> SavedPlan | None:
             if resource_types.PACKAGE in urn and (goal := planned.get("goal"))
         }
     except (OSError, ValueError, LookupError, TypeError, AttributeError):
+        log_ignored()
         return None
     return SavedPlan(changes)
 

@@ -2,10 +2,10 @@
 
 import ipaddress
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.model import Login, Node, resource_names, resource_types, stored_servers
 from etcd_component.model.login import Transport
 from etcd_component.ssh import DEFAULT_USER, launcher
@@ -150,7 +150,7 @@ def _machine_of(
 
 def _address_of_monitor(owner: str) -> str:
     address = resource_names.address_of_monitor(owner)
-    with suppress(ValueError):
+    with ignoring(ValueError):
         return str(ipaddress.ip_address(address))
     return address
 

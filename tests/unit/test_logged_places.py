@@ -15,7 +15,7 @@ ORDINARY = {
     *("KeyboardInterrupt", "SystemExit", "Empty", "BlockingIOError", "ProcessLookupError"),
     *("FileNotFoundError", "BrokenPipeError", "ExtensionNotFound", "InvalidValue"),
 }
-"""These exceptions are expected answers, and not failures."""
+"""Exceptions that are expected answers, and not failures."""
 ON_NODES = "agent/", "guest/"
 WITHOUT_LOG = (
     *ON_NODES,
@@ -23,7 +23,8 @@ WITHOUT_LOG = (
     *("model/", "manual/", "plan/", "preview/", "render/"),  # They only compute.
     *("inventory/checks/", "inventory/schema/", "inventory/values/"),
     *("debug_log/", "cli/verbose.py", "cli/terminal.py", "cli/progress.py"),  # They print the log.
-    *("cli/engine/", "resources/messages/"),
+    "cli/prompts/askpass.py",  # It polls with a timeout.
+    *("cli/engine/", "resources/messages/", "remote_agent/transcript.py"),
 )
 
 
@@ -59,6 +60,7 @@ def test_processes_start_only_where_they_are_logged():
     found = faults(process_starts, [path for path in sources() if not path.startswith(ON_NODES)])
     assert {each.partition(":")[0] for each in found} == {
         "debug_log/children.py",
+        "cli/engine/process.py",
         # The agent shares these two, so they use `call_log` directly.
         "shared/backups/stores/s3/command.py",
         "shared/backups/stores/sftp_session.py",

@@ -4,7 +4,6 @@ Members, logins and root's password are those of the state. The agent of this pa
 so the one on the nodes may be older. Each node checks the cluster, and waits for its own turn.
 """
 
-import contextlib
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -17,6 +16,7 @@ from etcd_component.cli import terminal
 from etcd_component.cli.commands import defrag_logins
 from etcd_component.cli.project import require_cluster
 from etcd_component.cli.stack import Stack
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.etcd_api.versions import defragments_unsafely
 from etcd_component.model.errors import ReportedError
 from etcd_component.remote_agent import calls
@@ -264,7 +264,7 @@ class _Sweep:
 
     def _try_to_disarm(self, member: DesiredMember) -> None:
         """Try to disarm, which stops no member, and suffices if only the one down was full."""
-        with contextlib.suppress(CallError):
+        with ignoring(CallError):
             self._show(self._call(member, "disarm", seconds=_TRY_SECONDS))
 
     def _call(self, member: DesiredMember, *words: str, seconds: float = 0) -> CallAnswer:

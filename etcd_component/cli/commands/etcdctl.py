@@ -1,6 +1,5 @@
 """The command `etcdctl`: certificate files and shell variables for etcdctl on this machine."""
 
-import contextlib
 import hashlib
 import os
 import stat
@@ -12,6 +11,7 @@ from typing import Any
 from etcd_component.cli import atomic_write, terminal
 from etcd_component.cli.commands import outputs
 from etcd_component.cli.project import require_cluster
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.model.errors import ReportedError
 from etcd_component.render.client_files import CA, CERTIFICATE, KEY, etcdctl_variables, shell_lines
 
@@ -69,7 +69,7 @@ def _base_directory() -> Path:
     After `su` or `sudo`, XDG_RUNTIME_DIR may be the directory of another user.
     """
     session = Path(os.environ.get("XDG_RUNTIME_DIR", ""))
-    with contextlib.suppress(OSError):
+    with ignoring(OSError):
         status = session.stat()
         if session.is_absolute() and status.st_uid == os.geteuid() and not status.st_mode & 0o022:
             return session

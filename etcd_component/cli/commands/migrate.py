@@ -3,12 +3,12 @@
 import hashlib
 import json
 from collections.abc import Mapping
-from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 from etcd_component.cli import atomic_write, terminal
 from etcd_component.cli.commands.recover import recover
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.model import deprecated, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.stack_name import StackName
@@ -17,7 +17,7 @@ from etcd_component.state import backend, formats, release_0_1
 
 def run(stack: str, *, new_outputs: bool) -> None:
     """Save the state and replace it, in one import. Raises ReportedError."""
-    with suppress(formats.UnknownFormat):  # Raised after it has made sure that no run is active.
+    with ignoring(formats.UnknownFormat):  # Raised after it has made sure that no run is active.
         recover(stack)
     encrypted = backend.export_state(stack, secrets=False, any_format=True)
     if any(map(formats.is_of_first, encrypted["deployment"].get("resources") or ())):

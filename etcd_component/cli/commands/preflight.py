@@ -6,13 +6,13 @@ Each runs `etcd-node preflight` of this package, which is sent along and not ins
 import shlex
 import time
 from collections.abc import Iterable, Iterator
-from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
 from etcd_component.advice.text import join, render
 from etcd_component.cli import terminal
 from etcd_component.cli.stack import Stack
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.inventory import Configuration
 from etcd_component.model import Instance, InvalidInventory, Login, releases
 from etcd_component.model.words import NEW_ADDRESS
@@ -103,7 +103,7 @@ def _sudo_warnings(stack: Stack, login: Login) -> list[str]:
         if sudo_password.is_usable(login):
             line = command_line.with_sudo(line, sudo=True)
             script = sudo_listing.SCRIPT_AS_ROOT.format(user=shlex.quote(own.user)).encode()
-        with suppress(InspectionError):
+        with ignoring(InspectionError):
             _, listing, _ = client.run_once(login, line, script, SECONDS)
             found = sudo_listing.warnings(own, listing)
             return [f"warning: {render(each, stack.terms)}." for each in found]
@@ -170,7 +170,7 @@ def _firewall_warnings(stack: Stack, plan: ClusterPlan, record: InstanceRecord) 
         return []
     agent = Agent(stack.login(record.login), record.cluster, record.name)
     peers = ",".join(f"{each.name}={each.instance.peer_url}" for each in plan.joining)
-    with suppress(CallError):
+    with ignoring(CallError):
         answer = agent.call("preflight", "--only-firewall", "--json", "--peers", peers)
         return list(answer.document["warnings"])
     return []

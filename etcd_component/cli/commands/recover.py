@@ -12,6 +12,7 @@ from typing import Any
 
 from etcd_component.cli import project
 from etcd_component.cli.terminal import say
+from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.stack_name import NO_ORGANIZATION
@@ -77,6 +78,7 @@ def _remove_stale_lock(file: Path, stack: str) -> None:
         pid, user, host = lock["pid"], lock["username"], lock["hostname"]
         taken = datetime.fromisoformat(lock["timestamp"]).astimezone()
     except (ValueError, KeyError):
+        log_ignored()
         file.unlink()
         say(f"A run on the stack {stack} was killed; removed its incomplete lock.")
         return
@@ -96,7 +98,7 @@ def _runs_since(pid: int, moment: float) -> bool:
     # Read before the uptime, so that a delay between the two makes the process older, not younger.
     now = time.time()
     try:
-        with contextlib.suppress(PermissionError):
+        with ignoring(PermissionError):
             os.kill(pid, 0)
         fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
         uptime = float(Path("/proc/uptime").read_text().split()[0])

@@ -14,6 +14,7 @@ from typing import Any
 from etcd_component.cli import terminal
 from etcd_component.cli.commands.recover import recover
 from etcd_component.cli.stack import Stack
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.inventory import Configuration
 from etcd_component.model import Node, resource_types
 from etcd_component.model.errors import ReportedError
@@ -186,6 +187,7 @@ def replace_failed(stack: str, failed: Collection[Login]) -> set[Login]:
     try:
         configuration = source.configuration()
     except ReportedError:
+        log_ignored()
         return set()  # A destroy needs no valid inventory.
     today = [node.login for node in configuration.nodes.values()] if configuration else []
     state = _recorded(source)

@@ -8,6 +8,7 @@ from dataclasses import replace
 
 from etcd_component.cli import advised_commands, progress, terminal
 from etcd_component.cli.project import selected_stack, unreadable_state_error
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
 from etcd_component.status.output.formats import as_json, as_text
@@ -61,4 +62,5 @@ def _is_selected(stack: str) -> bool:
     try:
         return selected_stack() == stack
     except ReportedError:
+        log_ignored()
         return False

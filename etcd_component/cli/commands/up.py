@@ -1,6 +1,5 @@
 """The commands `up` and `preview`: those of Pulumi, also after a run was killed."""
 
-import contextlib
 import json
 import os
 from collections.abc import Mapping, Sequence
@@ -11,6 +10,7 @@ from etcd_component.cli import advised_commands, secrets_provider, virtualenv
 from etcd_component.cli.commands.recover import recover
 from etcd_component.cli.engine.run import pulumi
 from etcd_component.cli.terminal import say
+from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.pulumi_command_line import PulumiCommandLine
 from etcd_component.state import backend
@@ -41,13 +41,13 @@ def up(stack: str, options: Sequence[str] = (), **flags: bool) -> int:
 
 
 def _exported(stack: str) -> Mapping[str, Any] | None:
-    with contextlib.suppress(ReportedError):
+    with ignoring(ReportedError):
         return backend.export_state(stack, secrets=False)
     return None
 
 
 def _record(state: Mapping[str, Any] | None) -> StackRecord | None:
-    with contextlib.suppress(ReportedError):
+    with ignoring(ReportedError):
         return from_export(state) if state else None
     return None
 
@@ -64,6 +64,7 @@ def _check_stack_file(stack: str, options: Sequence[str], state: Mapping[str, An
     try:
         size = length(backend.configuration(stack))
     except ReportedError:
+        log_ignored()
         return  # Pulumi reports it, or asks for the passphrase.
     if size > MAX_BYTES:
         raise ReportedError(

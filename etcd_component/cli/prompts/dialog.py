@@ -1,6 +1,5 @@
 """The questions of `init`, and whether there is a person to answer them."""
 
-import contextlib
 import getpass
 import os
 import re
@@ -10,6 +9,7 @@ from pathlib import Path
 
 from etcd_component.cli import terminal
 from etcd_component.debug_log import children
+from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.errors import ReportedError
 
 _LAUNCHER = re.compile(
@@ -32,7 +32,7 @@ def _is_in_script() -> bool:
     expect no question, and go on with `pulumi stack init`, which fails if the stack exists.
     """
     # An interactive shell gives each command a process group of its own, in the foreground.
-    with contextlib.suppress(OSError):
+    with ignoring(OSError):
         if os.tcgetpgrp(0) != os.getpgrp():
             return True
     process, parent = os.getpid(), os.getppid()
@@ -48,6 +48,7 @@ def _shares_input(process: int) -> bool:
     try:
         return os.path.samestat(Path(f"/proc/{process}/fd/0").stat(), os.fstat(0))
     except OSError:
+        log_ignored()
         return True
 
 
@@ -58,6 +59,7 @@ def _parent_and_command(process: int) -> tuple[int, str]:
         parent, command = line.strip().split(maxsplit=1)
         return int(parent), command
     except (OSError, ValueError):
+        log_ignored()
         return 0, ""
 
 

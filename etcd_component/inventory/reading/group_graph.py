@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.inventory.reading import host_ranges, variables
 from etcd_component.inventory.reading.variables import SECTIONS, Vars, reserved_in
 from etcd_component.inventory.values import Located, kind
@@ -240,6 +241,7 @@ class Graph:
         try:
             return int(located.value)
         except (TypeError, ValueError, OverflowError):
+            log_ignored()
             fix = "write one, such as 10"
             self._diagnostics.error(located.location, "it is not a whole number", fix)
             return 1

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.inventory.reading import yaml_files
 from etcd_component.model.errors import InvalidInventory
 
@@ -51,4 +52,5 @@ def _text(file: Path) -> str:
     try:
         return yaml_files.read_text(file, errors="replace") if file.is_file() else ""
     except (InvalidInventory, OSError):
+        log_ignored()
         return ""

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, get_args
 
 from etcd_component.advice.text import Text
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.inventory import stack_config
 from etcd_component.inventory.building import defrag
 from etcd_component.inventory.schema import backup_fields, former_variables, parameters
@@ -151,6 +152,7 @@ def agree(name: str, first: Any, second: Any) -> bool:
         parameter = PARAMETERS[name]
         return bool(parameters.read(parameter, first) == parameters.read(parameter, second))
     except (KeyError, InvalidValue):
+        log_ignored()
         return False
 
 

@@ -9,11 +9,11 @@ counts against no limit; nor does one of another host or group, unless it has a 
 import os
 import re
 from collections.abc import Collection, Iterator
-from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
+from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.inventory.reading import limits, variables, yaml_files
 from etcd_component.inventory.reading.limits import MAX_DEPTH, MAX_FILES, MAX_FOLDER_BYTES, Budget
 from etcd_component.inventory.schema import former_variables, parameters
@@ -75,6 +75,7 @@ class VarsFolders:
         except FileNotFoundError:
             pass
         except NotADirectoryError:
+            log_ignored()
             self._diagnostics.warn(f"{directory} is not read: it is not a directory")
         except OSError as error:
             problem = f"it cannot be read ({error.strerror})"
@@ -212,7 +213,7 @@ class VarsFolders:
         self.warn_of_unread(used)
         # `warn_of_others` has named the folders of the project's directory.
         for directory in sorted({*self._others} - {Path.cwd()}):
-            with suppress(InvalidInventory):
+            with ignoring(InvalidInventory):
                 self._report_other(directory, used)
         similar = {(folder, name.lower()) for folder, name in used}
         for (folder, name), files in self._entries.items():
@@ -271,6 +272,7 @@ def _names_in(path: str) -> list[str]:
     try:
         content = yaml_files.read_text(Path(path), errors="replace")
     except InvalidInventory:
+        log_ignored()
         return []
     return sorted(variables.NAMES.intersection(_KEY.findall(content)))
 

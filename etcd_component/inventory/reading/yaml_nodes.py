@@ -4,7 +4,6 @@ Scalars are read as in YAML 1.2 and by Pulumi: only `true` and `false` are boole
 these two read differently, such as `010`, stay text. Keys are always text.
 """
 
-import contextlib
 import itertools
 import re
 from collections.abc import Callable, Iterable, Sequence
@@ -12,6 +11,7 @@ from typing import Any, Final, NamedTuple
 
 import yaml
 
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.inventory.reading import limits
 from etcd_component.inventory.reading.limits import MAX_DEPTH, TEXT_PER_VALUE, Budget
 from etcd_component.inventory.values import Foreign, Uncut, Verbatim
@@ -66,7 +66,7 @@ def compose(
     budget = budget or Budget()
     if yaml.__with_libyaml__:
         # libyaml is twenty times as fast, but has worse messages and accepts less.
-        with contextlib.suppress(yaml.YAMLError, UnicodeError):
+        with ignoring(yaml.YAMLError, UnicodeError):
             return _Composer(budget, is_foreign).document(yaml.CSafeLoader(content))
     parser = yaml.SafeLoader(content)
     if yaml.__with_libyaml__:

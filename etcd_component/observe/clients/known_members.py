@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from concurrent.futures import Future
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import Node
 from etcd_component.observe.clients import scopes
 from etcd_component.plan.observations import PatroniView
@@ -54,6 +55,7 @@ def _ask(plan: ClusterPlan, members: Mapping[str, Node | None]) -> dict[str, End
         try:
             return agent.call("endpoint").decoded(Endpoint)
         except CallError:
+            log_ignored()
             return None
 
     answers = zip(members, for_each(answer, [*members]), strict=True)

@@ -3,9 +3,9 @@
 import time
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
-from contextlib import suppress
 from dataclasses import replace
 
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.model import Client, Login
 from etcd_component.model.errors import ReportedError
@@ -133,7 +133,7 @@ def _working_bundle(plan: ClusterPlan, client: Client) -> ClientBundle | None:
 
 def _is_rejected(plan: ClusterPlan, user: str, password: str) -> bool:
     """False if etcd does not answer, because a server tries each login before it stores it."""
-    with suppress(ApiError, ReportedError):
+    with ignoring(ApiError, ReportedError):
         if cluster := desired.formed(plan.previous):
             with ScopeReader(cluster, _logins(plan)) as reader:
                 return not reader.accepts(user, password)

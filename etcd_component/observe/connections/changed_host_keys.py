@@ -3,6 +3,7 @@
 from collections.abc import Collection, Iterable
 from dataclasses import replace
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.observe.connections import logins
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import Login, probe
@@ -36,4 +37,5 @@ def _current_key(hop: Login) -> str | None:
     try:
         return probe.offered_key(hop, hop.host_key.split()[0])
     except InspectionError:
+        log_ignored()
         return None

@@ -3,6 +3,7 @@
 from collections.abc import Collection
 from dataclasses import replace
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.observe.connections import logins
 from etcd_component.observe.nodes import machines
 from etcd_component.plan.observations import HostingMachine
@@ -51,4 +52,5 @@ def _may_boot(machine: HostingMachine, failed: Failure) -> bool:
         script = f"test {RUNS_CLOUD_INIT}".encode()
         return client.run_once(login, "sh -s", script, logins.SECONDS)[0] != 1
     except InspectionError:
+        log_ignored()
         return True

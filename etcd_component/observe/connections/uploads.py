@@ -4,13 +4,13 @@ Pulumi's plugin uploads by SFTP, and its errors name neither the cause nor a fix
 transport, a command writes the file into root's home.
 """
 
-import contextlib
 import json
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
+from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model import resource_names
 from etcd_component.observe.connections import logins
 from etcd_component.plan.observations import UploadTrial
@@ -81,7 +81,7 @@ def _lacks_agent(machine: MachineRecord) -> bool:
 
 
 def _size(file: str) -> int:
-    with contextlib.suppress(OSError):
+    with ignoring(OSError):
         return Path(file).stat().st_size
     return 0
 
@@ -92,6 +92,7 @@ def trial(upload: Upload) -> UploadTrial:
         with client.prepared(upload.login, dial_seconds=_DIAL_SECONDS) as node:
             return _trial(node, upload)
     except InspectionError:
+        log_ignored()
         return UploadTrial()
 
 

@@ -2,6 +2,7 @@
 
 import socket
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import Instance
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.adoption.adoption import is_in_the_way
@@ -36,9 +37,10 @@ def _may_run(instance: Instance) -> bool:
                 (instance.node.address, instance.client_port), _CONNECT_SECONDS
             ).close()
         except ConnectionRefusedError:
+            log_ignored()
             return False
         except OSError:
-            pass  # A firewall may hide the port.
+            log_ignored()  # A firewall may hide the port.
         else:
             return True
     return not dial.is_unreachable(login, _CONNECT_SECONDS)

@@ -1,5 +1,6 @@
 """The clocks of the nodes, which must confirm that a CA is out of date."""
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import Login
 from etcd_component.observe.connections import logins
 from etcd_component.plan.types import StackPlan
@@ -26,4 +27,5 @@ def _time_on(login: Login) -> int:
         _, printed, _ = client.run_once(login, "sh -s", b"date '+etcd-time: %s'\n", logins.SECONDS)
         return int(labelled(printed, "etcd-time"))
     except (InspectionError, ValueError):
+        log_ignored()
         return 0

@@ -3,6 +3,7 @@
 import shlex
 from pathlib import Path
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import Instance, Monitor
 from etcd_component.remote_agent.command_line import with_sudo
 from etcd_component.shared.machine import monitor_paths
@@ -30,6 +31,7 @@ def former_address(previous: StackRecord, monitor: Monitor, directory: Path) -> 
     try:
         answer = probe.attempt(login, command, f"cat {monitor_paths.OWNER}\n", directory)
     except InspectionError:
+        log_ignored()
         return ""
     owner = previous.monitor.owner
     return former if owner in answer.output.split() else ""

@@ -1,9 +1,9 @@
 """Finds the machines that are down, so that an update can go on without them."""
 
-import contextlib
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
+from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model import Cluster, Instance
 from etcd_component.plan import operations
 from etcd_component.plan.machines import unreachable
@@ -78,6 +78,7 @@ def _is_up(instance: Instance) -> bool:
     try:
         reason = nodes.login_failure(instance.node.login)
     except InspectionError:
+        log_ignored()
         return False
     return not reason or sudoers.is_of_password(reason)
 
@@ -85,7 +86,7 @@ def _is_up(instance: Instance) -> bool:
 def _members(owner: str, instances: Sequence[Instance]) -> list[ObservedMember]:
     """All members, as the first of these instances that runs sees them; none if none does."""
     for instance in instances:
-        with contextlib.suppress(CallError):
+        with ignoring(CallError):
             answer = Agent.of(instance, owner).call("space", stdin=_NO_LOGIN)
             return [decode_member(each) for each in answer.document["space"]]
     return []

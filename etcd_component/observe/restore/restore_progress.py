@@ -7,6 +7,7 @@ from collections.abc import Collection
 from dataclasses import replace
 from pathlib import Path
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import Cluster, Instance
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.io.parallel import for_each
@@ -49,6 +50,7 @@ def _facts(instance: Instance, directory: Path) -> Facts | None:
     try:
         node = client.prepare(instance.node.login, directory / f"{instance.name}-facts")
     except InspectionError:
+        log_ignored()
         return None
     facts = nodes.inspect(instance.cluster, instance.data_dir, node)
     return facts if isinstance(facts, Facts) else None

@@ -4,6 +4,7 @@ import json
 from dataclasses import replace
 from pathlib import Path
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import Cluster, Instance, Restore
 from etcd_component.observe.restore.restore_source import FoundBackup
 from etcd_component.plan.types import ClusterPlan
@@ -47,4 +48,5 @@ def _ask(
         answer = Agent.of(instance).call("restore-scopes", *options, stdin=json.dumps(known))
         return [*map(str, answer.document["scopes"])]
     except CallError:
+        log_ignored()
         return []

@@ -5,10 +5,10 @@ next update asks etcd and the servers what they have.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Protocol
 
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.model import Client
 from etcd_component.plan.delivery import verification
 from etcd_component.plan.delivery.types import CredentialRotation, CredentialRotations, DeliveryPlan
@@ -216,7 +216,7 @@ class Procedure:
         self.errors.append(str(error))
         for user in users:
             former = self._in_etcd.pop(user, "")
-            with suppress(InspectionError):
+            with ignoring(InspectionError):
                 is_outdated = self.site.access.outdated(self._declared([user]))
                 self._in_etcd[user] = former if is_outdated else self.goal.passwords[user]
 

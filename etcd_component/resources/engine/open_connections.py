@@ -7,6 +7,7 @@ from collections.abc import Callable
 from concurrent.futures import Future
 from typing import Final
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.ssh import Login, sharing
 from etcd_component.ssh.errors import InspectionError
 
@@ -50,6 +51,7 @@ def _hold(login: Login, tried: Future[None], has_ended: Callable[[], bool]) -> N
         sharing.drop_if_dead(login, _DIAL_SECONDS)
         client = sharing.kept_open(sharing.log_in(login, _DIAL_SECONDS))
     except (OSError, InspectionError):
+        log_ignored()
         return
     finally:
         tried.set_result(None)
@@ -64,6 +66,8 @@ def _is_connected(client: socket.socket) -> bool:
     try:
         return bool(client.recv(4096))
     except TimeoutError:
+        log_ignored()
         return True
     except OSError:
+        log_ignored()
         return False

@@ -7,7 +7,7 @@ import tempfile
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from contextvars import ContextVar, copy_context
 from dataclasses import dataclass, field
 from functools import partial
@@ -17,6 +17,7 @@ from types import FrameType
 import pulumi
 
 from etcd_component.debug_log import handlers
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.model import Cluster, Login, summary_mark
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.stack_name import NO_ORGANIZATION
@@ -235,7 +236,7 @@ def _read(*, inline: bool) -> reading.Past:
     except (pulumi.RunError, reading.IncompleteAnswerError) as error:
         # The engine's function is internal, so a later Pulumi may lack it, or answer otherwise.
         if not inline:
-            with suppress(ReportedError, OSError):
+            with ignoring(ReportedError, OSError):
                 return reading.read_export(stack)
         if isinstance(error, pulumi.RunError):
             raise

@@ -10,7 +10,7 @@ from typing import Any
 import pulumi
 
 from etcd_component.debug_log import handlers
-from etcd_component.remote_agent import command_line, transcript
+from etcd_component.remote_agent import transcript
 from etcd_component.resources.engine import rerun_triggers, run
 
 _LOG = logging.getLogger(__name__)
@@ -29,7 +29,7 @@ def follow(name: str, stdout: pulumi.Output[str], stdin: pulumi.Input[str] | Non
 
     def log(known: list[Any]) -> None:
         output = known[0] or ""
-        if command_line.proves(output) and rerun_triggers.is_new_output(name, output):
+        if output and rerun_triggers.is_new_output(name, output):
             _log_lines(name, output, known[1])
 
     if _is_wanted():

@@ -156,7 +156,8 @@ class Machine:
         )
         if not self.lost and create is not None and not pulumi.runtime.is_dry_run():
             node_warnings.follow_step(command)
-            step_log.follow(name, command.stdout, stdin)
+            proven = command.stdout.apply(lambda text: text if proves(text or "") else "")
+            step_log.follow(name, proven, stdin)
             self._require_proof(
                 command, name, shown=isinstance(stdin, str), deferred=bool(deferred)
             )

@@ -4,13 +4,13 @@ import asyncio
 import logging
 import warnings
 from collections.abc import Callable, Mapping
-from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
 import pulumi
 from pulumi.runtime import MockCallArgs, MockResourceArgs, Mocks
 
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.model import resource_types
 from etcd_component.resources.engine.run import one_run
 from etcd_component.resources.testing import mock_outputs
@@ -58,7 +58,7 @@ class EtcdMocks(Mocks):
         if not args.typ.startswith(resource_types.COMMAND_PLUGIN):
             is_preview = pulumi.runtime.is_dry_run()
             # `others` may have answered with a key that cannot sign.
-            with suppress(ValueError):
+            with ignoring(ValueError):
                 outputs |= mock_outputs.of_resource(args.typ, args.inputs, is_preview=is_preview)
         if self._others:
             id_, theirs = self._others.new_resource(args)
@@ -120,7 +120,7 @@ class EtcdMocks(Mocks):
 def _ensure_event_loop() -> None:
     """Give this thread an event loop. It has none from Python 3.14 on, or after `asyncio.run`."""
     # Python 3.12 and 3.13 still create one, but with a warning.
-    with suppress(RuntimeError), warnings.catch_warnings(action="ignore"):
+    with ignoring(RuntimeError), warnings.catch_warnings(action="ignore"):
         if not asyncio.get_event_loop().is_closed():
             return
     asyncio.set_event_loop(asyncio.new_event_loop())

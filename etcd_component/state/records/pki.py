@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.rbac import LoginMethod
 from etcd_component.state.records.former_files import FormerFiles
 
@@ -40,6 +41,7 @@ class CertificateRecord:
             extensions = x509.load_pem_x509_csr(self.request.encode()).extensions
             names = extensions.get_extension_for_class(x509.SubjectAlternativeName).value
         except (ValueError, x509.ExtensionNotFound):
+            log_ignored()
             return set()
         return {str(name.value) for name in names}
 

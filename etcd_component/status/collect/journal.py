@@ -8,6 +8,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Final
 
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.model import Login
 from etcd_component.remote_agent.command_line import as_root, command_line
 from etcd_component.shared.io.output import JOURNAL_TAG
@@ -47,7 +48,7 @@ class Follower:
             self._ready.wait(nodes.SECONDS)
 
     def _read(self, take: Callable[[str], None]) -> None:
-        with contextlib.suppress(OSError), self._socket.makefile("rb") as stream:
+        with ignoring(OSError), self._socket.makefile("rb") as stream:
             for line in (each.decode(errors="replace").rstrip() for each in stream):
                 if self._ready.is_set():
                     take(line)

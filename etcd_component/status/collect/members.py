@@ -8,11 +8,11 @@ import socket
 import ssl
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.etcd_api import connection
 from etcd_component.etcd_api.caller import Caller
 from etcd_component.etcd_api.connection import Connection
@@ -127,7 +127,7 @@ def query_member(
         healthy=health.get("health") in {"true", True},
         reason=str(health.get("reason") or ""),
     )
-    with suppress(UnexpectedAnswer):
+    with ignoring(UnexpectedAnswer):
         seen = seen.with_versions(parse_versions(version))
     return seen.with_metrics(metrics)
 
@@ -136,6 +136,7 @@ def _object(session: Connection, path: str, seconds: float) -> Mapping[str, Any]
     try:
         document = session.get_json(path, seconds)
     except UnexpectedAnswer:
+        log_ignored()
         return {}
     return document if isinstance(document, dict) else {}
 
@@ -180,7 +181,7 @@ def query_cluster(
 def log_in(session: Connection, passwords: Sequence[str]) -> str:
     """Return root's token; empty if authentication is disabled. Raises ApiError."""
     for password in passwords[:-1]:
-        with suppress(WrongPassword):
+        with ignoring(WrongPassword):
             return session.log_in({"name": "root", "password": password}, SECONDS)
     return session.log_in({"name": "root", "password": passwords[-1]}, SECONDS)
 

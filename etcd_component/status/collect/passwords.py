@@ -1,7 +1,6 @@
 """Which password etcd has for each user, which the state cannot tell during its rotation."""
 
-from contextlib import suppress
-
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.model.errors import ReportedError
 from etcd_component.state.records.cluster import ClusterRecord
@@ -16,7 +15,7 @@ def accepted(record: ClusterRecord) -> dict[str, str]:
     passwords = record.access.working_passwords
     possible = {user: record.access.possible_passwords(user) for user in passwords}
     doubtful = {user: each for user, each in possible.items() if len(each) > 1}
-    with suppress(ApiError, ReportedError):
+    with ignoring(ApiError, ReportedError):
         if doubtful and (cluster := desired.formed(record)):
             with scopes.ScopeReader(cluster, {}) as reader:
                 for user, candidates in doubtful.items():

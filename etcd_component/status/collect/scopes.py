@@ -10,6 +10,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.etcd_api import connection
 from etcd_component.etcd_api.caller import Caller
 from etcd_component.etcd_api.connection import Connection
@@ -77,6 +78,7 @@ class ScopeReader(contextlib.AbstractContextManager["ScopeReader"]):
         try:
             session.connection.log_in({"name": user, "password": password}, members.SECONDS)
         except WrongPassword:
+            log_ignored()
             return False
         return True
 
@@ -88,7 +90,7 @@ class ScopeReader(contextlib.AbstractContextManager["ScopeReader"]):
 
     def alarms(self) -> set[str] | None:
         """Return the kinds of raised alarms after a reading; None if they cannot be read."""
-        with contextlib.suppress(ApiError):
+        with ignoring(ApiError):
             if self._session:
                 answer = self._session("maintenance/alarm", {"action": "GET"})
                 return {each.kind for each in parse_alarms(answer)}

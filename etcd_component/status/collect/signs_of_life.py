@@ -1,11 +1,11 @@
 """Evidence that a member runs although no SSH connection reaches its machine."""
 
-import contextlib
 import socket
 from collections.abc import Mapping
 from typing import Final
 from urllib.parse import urlsplit
 
+from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.etcd_api.errors import Unreachable
 from etcd_component.model import Login
 from etcd_component.shared.io.parallel import for_each
@@ -52,7 +52,7 @@ def first_to_reach(nodes: Mapping[str, Login], address: str, port: int) -> str:
 
 
 def _accepts(address: str, port: int) -> bool:
-    with contextlib.suppress(OSError), socket.create_connection((address, port), _SECONDS):
+    with ignoring(OSError), socket.create_connection((address, port), _SECONDS):
         return True
     return False
 
@@ -67,6 +67,7 @@ def obstacle(login: Login, address: str, port: int) -> str | None:
         with client.prepared(login, dial_seconds=_LOGIN_SECONDS) as node:
             relay.dial(node, address, port, _SECONDS).close()
     except (InspectionError, NoRelayError, OSError):
+        log_ignored()
         return None
     except Unreachable as error:
         return str(error)

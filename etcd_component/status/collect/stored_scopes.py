@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Any
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.decoding import from_json
 from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.shared.io.parallel import for_each
@@ -35,4 +36,5 @@ def _ask(cluster: str, place: tuple[Login, str]) -> dict[str, Any]:
     try:
         return Agent(login, cluster).call("stored-scopes", "--data", data_dir).document
     except CallError:
+        log_ignored()
         return {}

@@ -7,8 +7,7 @@ from pathlib import Path
 PACKAGE = Path(__file__).parents[3] / "etcd_component"
 LAYERS = (
     ("advice", "model", "etcd_api", "manual"),
-    ("shared",),
-    ("debug_log",),
+    ("shared", "debug_log"),
     ("agent", "guest", "ssh", "render", "remote_agent"),
     ("monitoring", "inventory", "state"),
     ("plan",),

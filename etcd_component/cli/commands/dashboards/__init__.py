@@ -20,6 +20,7 @@ from urllib.request import getproxies
 from etcd_component.cli import terminal
 from etcd_component.cli.commands.dashboards import vmui
 from etcd_component.cli.commands.dashboards.download import vmui_files
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.errors import ReportedError
 from etcd_component.ssh import Login, client, failures, forwarding, launcher_log, route
 from etcd_component.state import backend, clusters
@@ -99,6 +100,7 @@ def _await_answer(
         try:
             opener.open(f"{_local_url(monitor, port)}/health", timeout=SERVICE_SECONDS).close()
         except HTTPError:
+            log_ignored()
             return
         except (OSError, HTTPException) as error:
             reason = error.reason if isinstance(error, URLError) else error

@@ -1,7 +1,6 @@
 """The files of vmui. Debian builds VictoriaMetrics without it, so they come from its Go module."""
 
 import base64
-import contextlib
 import hashlib
 import io
 import json
@@ -16,6 +15,7 @@ from urllib.request import urlopen
 
 from etcd_component.cli.terminal import say
 from etcd_component.debug_log import children
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.model.errors import ReportedError
 
 _MODULE, _RELEASE = "github.com/VictoriaMetrics/VictoriaMetrics", "v1.112.0"
@@ -42,7 +42,7 @@ def vmui_files() -> str:
             if hashlib.sha256(sums.encode()).digest() != base64.b64decode(_SUM):
                 raise ValueError("the download has another checksum")
             module.extractall(work, [name for name in names if name.startswith(_FOLDER)])
-            with contextlib.suppress(OSError):  # Another run was faster.
+            with ignoring(OSError):  # Another run was faster.
                 Path(work, _FOLDER).rename(directory)
     except (OSError, ValueError, HTTPException, zipfile.BadZipFile) as error:
         fix = f"set GOPROXY to a mirror of Go modules, or copy {directory} from another machine"

@@ -9,6 +9,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, either, render
 from etcd_component.cli import terminal
 from etcd_component.cli.stack import checked
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ReportedError
@@ -35,6 +36,7 @@ def as_in_program(cluster: Cluster, program: Path) -> Cluster | None:
         relevant = (each for each in call.keywords if each.arg in _ARGUMENTS)
         given = {str(each.arg): ast.literal_eval(each.value) for each in relevant}
     except (OSError, SyntaxError, ValueError):
+        log_ignored()
         return None
     values = {
         name: checked(f"{program}: {name}", PARAMETERS[f"etcd_{name}"].type.read, value)

@@ -14,6 +14,7 @@ from typing import Any
 
 from etcd_component.cli import project, terminal
 from etcd_component.cli.prompts import dialog
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
 
@@ -143,4 +144,5 @@ def _of_login() -> str:
         home = Path(os.environ.get("PULUMI_HOME") or f"{pwd.getpwuid(os.getuid()).pw_dir}/.pulumi")
         return str(json.loads((home / "credentials.json").read_bytes())["current"])
     except (OSError, ValueError, KeyError, TypeError):
+        log_ignored()
         return ""
