@@ -81,14 +81,15 @@ def choose(
         is_used = in_use is not None and safe_files.is_same(directory, in_use)
         names = _names(directory, found, is_used=is_used)
         place = Placement(directory, names, _owner(request, survey, found, directory / names.key))
+        program = _other_program(place, survey)
         holder = (
-            _other_program(place, survey)
+            program
             or _other_client(request, place, siblings, is_used=is_used)
             or _other_tool(place, found)
         )
         if not holder:
             return place
-        if is_used and holder in {f"the {request.kind} client {name}" for name in siblings}:
+        if is_used and not program and _is_of_sibling(request, directory, siblings):
             break  # Two clients would take turns in one program.
     raise Refusal(
         f"{directory} has the files of {holder}. Fix: give this client another `directory` or other"
@@ -147,6 +148,13 @@ def _is_marked(request: DeliveryRequest, directory: Path) -> bool:
         names = (request.client, *request.former_names)
         return mark.get("cluster") == request.cluster and mark.get("client") in names
     return False
+
+
+def _is_of_sibling(request: DeliveryRequest, directory: Path, siblings: Collection[str]) -> bool:
+    """Return whether another client of this kind on this server has marked the directory."""
+    mark = json_object(safe_files.text(directory / file_set.MARKER))
+    is_sibling = mark.get("kind") == request.kind and mark.get("client") in siblings
+    return is_sibling and not _is_marked(request, directory)
 
 
 def _names(directory: Path, found: ProgramConfiguration | None, *, is_used: bool) -> TlsPaths:
