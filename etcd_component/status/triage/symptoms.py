@@ -10,7 +10,7 @@ from etcd_component.shared.operations.operations import Trouble
 from etcd_component.status.findings.members.no_answer import NO_ANSWER
 from etcd_component.status.results import ClusterView, Finding
 
-SEE_CAUSE = by_hand(Action.REFER, "see the cause above")
+SEE_CAUSE = by_hand(Action.REFER, "fix its cause first")
 
 
 def causes_first(view: ClusterView) -> Iterator[Finding]:
