@@ -5,6 +5,8 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Final
 
+from etcd_component.advice.text import Text
+
 OWN_USER: Final = ""
 OWN_PORT: Final = 0
 """With `Transport.OPENSSH`, these leave the user and the port to each person's configuration."""
@@ -18,7 +20,7 @@ seconds to open its SSH port, and one that does not answer delays a run by some 
 
 def host_and_port(host: str, port: int) -> str:
     """Return the words for an SSH server, without a port that is left to each person."""
-    return f"{host} port {port}" if port else host
+    return Text("{address} port {port}", address=host, port=port) if port else host
 
 
 class Transport(StrEnum):

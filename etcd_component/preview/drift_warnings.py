@@ -12,7 +12,7 @@ from etcd_component.shared.diagnosis.finding_type import Trait
 from etcd_component.status.findings.machines.local_clock import LOCAL_CLOCK
 from etcd_component.status.findings.members.health import NOT_HEALTHY
 from etcd_component.status.findings.members.no_answer import NOT_INSPECTED, SSH_LIMIT
-from etcd_component.status.output.repeats import hosts_of, without_repeats
+from etcd_component.status.output.repeats import without_repeats
 from etcd_component.status.results import Finding, Report
 
 _MAX_FINDINGS = 12
@@ -32,7 +32,7 @@ def warnings(report: Report, plan: ClusterPlan) -> Iterator[str]:
             for each in findings
             if each.type is not NOT_HEALTHY
         ]
-    if findings := [*without_repeats(findings, hosts_of(report))]:
+    if findings := [*without_repeats(findings)]:
         if all(finding.type is NOT_INSPECTED for finding in findings):
             verdict = "was not fully checked for drift"
             if not any(row.ssh_failure for row in report.rows):

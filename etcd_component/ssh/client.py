@@ -388,11 +388,13 @@ def _stalled(login: Login, seconds: float, *, has_sudo: bool, starts: int) -> Fa
             " slow, or went away",
             seconds=f"{seconds:g}",
         )
-    words = f"check the load and the disks of {login.host}"
+    words = Text("check the load and the disks of {address}", address=login.host)
     if has_sudo:
-        words = (
-            f"run `time sudo true` on {login.host}. If that is slow, check the machine's name"
-            " servers, its own name in /etc/hosts and any LDAP server; otherwise its load and disks"
+        words = Text(
+            "run `time sudo true` on {address}. If that is slow, check the machine's name"
+            " servers, its own name in /etc/hosts and any LDAP server; otherwise its load and"
+            " disks",
+            address=login.host,
         )
     return failure(problem, by_hand(Action.LOOK, words), Kind.SLOW)
 

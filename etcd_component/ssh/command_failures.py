@@ -3,9 +3,11 @@
 import re
 
 from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.text import Text
 from etcd_component.model.login import Login
 from etcd_component.shared.machine.python import INSTALL_PYTHON
 from etcd_component.ssh import client, failures, launcher_log, route, sudoers
+from etcd_component.ssh.equal_failures import quoted
 from etcd_component.ssh.failures import failure
 
 _COMMAND_NOT_FOUND = 127
@@ -21,18 +23,21 @@ def failure_reason(login: Login, status: int, stderr: str, stdout: str = "") -> 
     if status != client.UNREACHABLE:
         text = _own_error(stderr) or _last_words(status, stderr, stdout)
         refusal = sudoers.refusal(route.effective(login), stderr)
-        return refusal or _no_python(login, status, text) or failure(text)
+        return refusal or _no_python(login, status, text) or failure(quoted(text, login.host))
     if failed := failures.of_login(login, stderr):
         return failed
     ended = launcher_log.read(stderr)
     if ended.ends_at_last_hop if ended else login.bastion and "stdio forwarding failed" in stderr:
         hop = f"the bastion {login.bastion.host}" if login.bastion else "the last hop"
-        return (
-            f"{hop} answers, but cannot connect to {login.host} port {(ended or login).port},"
-            " or forbids that (AllowTcpForwarding, PermitOpen)"
+        return Text(
+            "{hop} answers, but cannot connect to {address} port {port},"
+            " or forbids that (AllowTcpForwarding, PermitOpen)",
+            hop=hop,
+            address=login.host,
+            port=(ended or login).port,
         )
     log = ended.before if ended and not ended.is_lost else stderr
-    return failures.with_hint(_last_words(status, log, stdout))
+    return failures.with_hint(quoted(_last_words(status, log, stdout), login.host))
 
 
 def _own_error(stderr: str) -> str:
@@ -53,9 +58,9 @@ def _last_words(status: int, stderr: str, stdout: str) -> str:
 def _no_python(login: Login, status: int, text: str) -> failures.Failure | None:
     """Return the failure if the shell has found no Python, or only one that is too old."""
     is_missing = "python3" in text and (status == _COMMAND_NOT_FOUND or "not found" in text)
-    if not (is_missing or INSTALL_PYTHON in text):
+    if not (is_missing or launcher_log.lacks_python(text)):
         return None
     return failure(
         "the node has no Python 3.9 or newer, which updates, backups and the fence need",
-        by_hand(Action.OTHER, f"on {login.host}, {INSTALL_PYTHON}"),
+        by_hand(Action.OTHER, Text("on {address}, ", address=login.host) + INSTALL_PYTHON),
     )

@@ -15,9 +15,11 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
+from etcd_component.advice.text import Text
 from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.login import Login
 from etcd_component.ssh import tools
+from etcd_component.ssh.equal_failures import quoted
 from etcd_component.ssh.errors import LoginError
 from etcd_component.ssh.paths import exists, is_file
 
@@ -101,6 +103,11 @@ class HostConfig:
     pkcs11_provider: str | None = None
     discards_host_keys: bool = False
     """Whether `ssh` stores no new host key, as with `UserKnownHostsFile /dev/null`."""
+
+    @property
+    def title(self) -> str:
+        """The name of this configuration in a message."""
+        return Text("the SSH configuration of {name}", name=self.name)
 
 
 def passwd_home() -> Path | None:
@@ -255,8 +262,12 @@ def _run_ssh_g(
         reason = next(reversed(result.stderr.strip().splitlines()), "no reason given")
         names = " and ".join(map(str, files))
         raise LoginError(
-            f"`ssh -G {host}` failed: {reason.strip()}",
-            f"correct {names} until `ssh -G {host}` prints the configuration of the host",
+            Text("`ssh -G {name}` failed: {why}", name=host, why=quoted(reason.strip(), host)),
+            Text(
+                "correct {names} until `ssh -G {name}` prints the configuration of the host",
+                names=names,
+                name=host,
+            ),
         )
     settings: dict[str, list[str]] = {}
     for line in result.stdout.splitlines():

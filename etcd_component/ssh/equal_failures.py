@@ -1,10 +1,14 @@
-"""One message for a failure that several machines share, such as a missing password for sudo."""
+"""One message for a failure that several machines share, such as a missing password for sudo.
+
+Two messages have the same cause if they were made from the same template, with the same values
+except the machine. So pass an address as a value of a `Text`; with an f-string they stay apart.
+"""
 
 import re
 from collections.abc import Iterable
-from itertools import zip_longest
 from typing import NamedTuple
 
+from etcd_component.advice.text import Part, Text, join
 from etcd_component.model.words import join_words
 
 
@@ -13,7 +17,7 @@ class MachineFailure(NamedTuple):
 
     name: str
     host: str
-    """The address by which `words` may name the machine."""
+    """The address that `words` may have among its values."""
     words: str
 
 
@@ -35,17 +39,17 @@ def merged(failures: Iterable[MachineFailure]) -> list[SharedFailure]:
     """Merge the failures that differ in nothing but the addresses of their machines."""
     groups: list[list[MachineFailure]] = []
     for each in dict.fromkeys(failures):
-        if group := next((group for group in groups if _are_equal(group[0], each)), None):
+        if group := next((group for group in groups if _have_one_cause(group[0], each)), None):
             group.append(each)
         else:
             groups.append([each])
     return [*map(_shared, groups)]
 
 
-def host_in(words: str, hosts: Iterable[str]) -> str:
-    """Return the host that the words name first; empty if they name none of these."""
-    found = _pattern(hosts).search(words)
-    return found[0] if found else ""
+def quoted(line: str, host: str) -> Text:
+    """Return another program's output or command line, with the host in it as a value."""
+    whole_host = rf"(?<![\w.-]){re.escape(host)}(?!\.?[\w-])"
+    return join(host, re.split(whole_host, line) if host else [line])
 
 
 def _shared(group: list[MachineFailure]) -> SharedFailure:
@@ -54,13 +58,22 @@ def _shared(group: list[MachineFailure]) -> SharedFailure:
     return SharedFailure([e.name for e in group], words, others and f" (likewise on {others})")
 
 
-def _are_equal(one: MachineFailure, other: MachineFailure) -> bool:
-    """After a refused password, the other machines quote the address of the one that refused it."""
-    either = _pattern([one.host, other.host])
-    pairs = zip_longest(either.split(one.words), either.split(other.words))
-    return all(a == b or (a, b) == (one.host, other.host) for a, b in pairs)
+def _have_one_cause(one: MachineFailure, other: MachineFailure) -> bool:
+    machines = [(one.host, other.host), (one.name, other.name)]
+
+    def are_alike(first: object, second: object) -> bool:
+        if first == second or (first, second) in machines:
+            return True
+        ours, theirs = _fields(first), _fields(second)
+        if not ours or ours.keys() != theirs.keys():
+            return False
+        return all(are_alike(ours[name], theirs[name]) for name in ours)
+
+    return are_alike(one.words, other.words)
 
 
-def _pattern(hosts: Iterable[str]) -> re.Pattern[str]:
-    choice = "|".join(re.escape(each) for each in hosts if each) or "(?!)"
-    return re.compile(rf"(?<![\w.-])({choice})(?!\.?[\w-])")
+def _fields(value: object) -> dict[str, object]:
+    """Return what a message or one of its parts was made from; nothing for a plain value."""
+    if isinstance(value, Text):
+        return {"": value.template, **value.values}
+    return vars(value) if isinstance(value, Part) else {}

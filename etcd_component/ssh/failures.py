@@ -7,10 +7,11 @@ from dataclasses import replace
 from enum import Enum, auto
 
 from etcd_component.advice.remedy import NO_REMEDY, Action, Command, Manual, Remedy, by_hand
-from etcd_component.advice.text import Text, either
+from etcd_component.advice.text import Text, either, join
 from etcd_component.model.login import AUTHORITY, Login, host_and_port
 from etcd_component.ssh import identities, launcher_log, paths, route
 from etcd_component.ssh.config import AGENT_VARIABLE
+from etcd_component.ssh.equal_failures import quoted
 from etcd_component.ssh.errors import USE_OPENSSH
 from etcd_component.ssh.key_format import fingerprint
 from etcd_component.ssh.launcher_log import GREETED, LauncherLog
@@ -116,16 +117,16 @@ def open_port(port: int) -> str:
 def with_hint(log: str) -> str:
     """Add to an error of `ssh` what else rejects connections than a machine that is down."""
     if UNRESOLVED in log:
-        return f"{log} ({CHECK_NAME})"
+        return log + f" ({CHECK_NAME})"
     if not _REJECTED.search(log):
         return log
-    return f"{log} (a stopped sshd or a firewall, such as `ufw limit`, can cause that)"
+    return log + " (a stopped sshd or a firewall, such as `ufw limit`, can cause that)"
 
 
 def of_login(login: Login, log: str) -> Failure | None:
     """Why `ssh` did not log in, from its log; None if the machine may be down."""
     if problem := launcher_log.own_error(log):
-        return failure(problem, _try_by_hand(login))
+        return failure(quoted(problem, login.host), _try_by_hand(login))
     if ended := launcher_log.read(log):
         return _of_launcher(login, ended)
     # Without a line of the launcher, OpenSSH's transport had started the command.
@@ -140,8 +141,8 @@ def _of_builtin(login: Login, log: str) -> Failure | None:
         return _changed_host_key(hop, hop.port, log, at_bastion=hop is not login)
     if denied := _DENIED.search(log):
         bastion = login.bastion if _CLOSED_TUNNEL.search(log) else None
-        said = denied[0].strip().rstrip(".")
-        problem = f"the bastion refuses the login: {said}" if bastion else said
+        said = quoted(denied[0].strip().rstrip("."), login.host)
+        problem = "the bastion refuses the login: " + said if bastion else said
         remedy = (_no_password if _ONLY_PASSWORDS.search(said) else _other_key)(bastion or login)
         failed = failure(problem, remedy, Kind.DENIED, at_bastion=bool(bastion))
         # Its log names only our copies of the keys.
@@ -170,9 +171,10 @@ def _no_answer(log: str) -> str:
 def _of_sshd(login: Login, log: str) -> Failure | None:
     """Return the failure if the log proves that an sshd has ended the connection."""
     if throttled := _THROTTLED.search(log):
-        words = (
+        words: str = Text(
             "wait a minute, or ten after many refused logins, and try again. If it stays so, look"
-            f" for `drop connection` in the log of sshd on {login.host}"
+            " for `drop connection` in the log of sshd on {address}",
+            address=login.host,
         ) + " or its bastion" * bool(login.bastion)
         problem = (
             f"sshd takes no connection from here for now ({throttled[1]}), as after refused logins"
@@ -183,11 +185,11 @@ def _of_sshd(login: Login, log: str) -> Failure | None:
         keyword = _ALGORITHM_KEYWORDS.get(offer[1], "Compression")
         words = f"allow one of them with `{keyword}` in ~/.ssh/config"
         remedy = by_hand(
-            Action.OTHER, words if login.uses_openssh else f"{words}, and " + USE_OPENSSH
+            Action.OTHER, words if login.uses_openssh else words + ", and " + USE_OPENSSH
         )
         return failure(f"`ssh` and sshd have no algorithm in common ({offer[0]})", remedy)
     if GREETED in log and (_CLOSED.search(log) or _BROKEN.search(log) or not login.uses_openssh):
-        words = f"look for the cause in the log of sshd on {login.host}"
+        words = Text("look for the cause in the log of sshd on {address}", address=login.host)
         problem = "sshd has denied the login, as with /run/nologin or an expired account"
         return failure(problem, by_hand(Action.LOOK, words))
     return None
@@ -210,24 +212,28 @@ def of_prohibition(hop: str, host: str, port: int) -> Failure:
         " DisableForwarding and PermitOpen there, and `restrict`, `no-port-forwarding` and"
         " `permitopen` in authorized_keys, can forbid it too"
     )
-    problem = f"{hop} forbids forwarding on the way to {host_and_port(host, port)}"
+    problem = Text(
+        "{hop} forbids forwarding on the way to {to}", hop=hop, to=host_and_port(host, port)
+    )
     return failure(problem, by_hand(Action.OTHER, words), at_bastion=True)
 
 
 def _no_password(hop: Login) -> Remedy:
     copy = shlex.join(["ssh-copy-id", *_destination(hop, hop.user, hop.port)])
-    words = (
-        f"passwords are not supported, so set `PubkeyAuthentication yes` for sshd on {hop.host},"
-        f" and run `{copy}`; if it asks for a second factor, exempt this login"
-        " (AuthenticationMethods)"
+    words = Text(
+        "passwords are not supported, so set `PubkeyAuthentication yes` for sshd on {address},"
+        " and run `{copy}`; if it asks for a second factor, exempt this login"
+        " (AuthenticationMethods)",
+        address=hop.host,
+        copy=quoted(copy, hop.host),
     )
     return by_hand(Action.OTHER, words)
 
 
 def of_silent_proxy(login: Login, said: str) -> Failure:
     """Return the failure of a proxy that has ended or hangs, and does not show why."""
-    problem = f"the proxy makes no connection to {login.host} " + (
-        f"({said})" if said else "and prints no reason"
+    problem = Text("the proxy makes no connection to {address} ", address=login.host) + (
+        "(" + quoted(said, login.host) + ")" if said else "and prints no reason"
     )
     remedy = _try_by_hand(login).otherwise(
         "only if the proxy works, the machine may be down (see `etcd-cluster help dead-machine`)"
@@ -248,7 +254,7 @@ def _of_launcher(login: Login, ended: LauncherLog) -> Failure | None:
     if _UNTRUSTED in ended.before:
         return _changed_host_key(login, ended.port, ended.before, at_bastion=False)
     if denied := _DENIED.search(ended.before):
-        said = denied[0].strip().rstrip(".")
+        said = quoted(denied[0].strip().rstrip("."), login.host)
         if _ONLY_PASSWORDS.search(said):
             effective = replace(login, user=ended.user, port=ended.port)
             return failure(said, _no_password(effective), Kind.DENIED)
@@ -273,12 +279,12 @@ def _with_unusable_key(denied: Failure, hops: Sequence[Login], log: str) -> Fail
 
 def _unusable_keys(hops: Sequence[Login], log: str) -> Iterator[tuple[str, str]]:
     for name, reason in _UNREADABLE_KEY.findall(log):
-        quoted = shlex.quote(name)
-        fix = f"correct that file until `ssh-keygen -yf {quoted}` prints its public key"
+        path = shlex.quote(name)
+        fix = f"correct that file until `ssh-keygen -yf {path}` prints its public key"
         if name.endswith(".pub"):  # It selects a key of the agent.
             fix = "`ssh-add` its private key"
         elif reason == "bad permissions":
-            fix = f"run `chmod 600 {quoted}`"
+            fix = f"run `chmod 600 {path}`"
         yield f"`ssh` cannot use {name} ({reason})", fix
     if unsigned := _NO_SIGNATURE.search(log):
         yield unsigned[0], "unlock your agent or security key, and confirm its request"
@@ -292,9 +298,13 @@ def _unusable_keys(hops: Sequence[Login], log: str) -> Iterator[tuple[str, str]]
         if file := identities.locked(hop, own):
             fix = f"run `ssh-add {shlex.quote(str(file))}`"
             if own.identity_agent not in {None, AGENT_VARIABLE}:
-                fix = f"add it to the IdentityAgent of {hop.host}, which is {own.identity_agent}"
+                fix = Text(
+                    "add it to the IdentityAgent of {address}, which is {agent}",
+                    address=hop.host,
+                    agent=own.identity_agent,
+                )
             elif not identities.running_agent(own):
-                fix = f'start an agent with `eval "$(ssh-agent)"`, and {fix}'
+                fix = 'start an agent with `eval "$(ssh-agent)"`, and ' + fix
             yield f"{file} has a passphrase, for which nothing can ask here", fix
         if hop.key_file and not paths.exists(identities.of_stack(hop)):
             fix = "put it there, or make your own key the IdentityFile in ~/.ssh/config"
@@ -323,14 +333,20 @@ def _of_hop(login: Login, ended: LauncherLog) -> Failure | None:
         remedy = _try_by_hand(login, "install it, or correct ProxyCommand in ~/.ssh/config")
     else:
         return None
-    problem = f"the proxy to {login.host} fails: {event} ({ended.words})"
+    problem = Text(
+        "the proxy to {address} fails: {event} ({said})",
+        address=login.host,
+        event=event,
+        said=quoted(ended.words, login.host),
+    )
     failed = failure(problem, remedy, kind, at_bastion=True)
     return _with_unusable_key(failed, route.hops(login), log) if kind is Kind.DENIED else failed
 
 
 def _try_by_hand(login: Login, first: str = "correct your SSH configuration or proxy") -> Remedy:
     line = shlex.join(["ssh", *_destination(login, login.user, login.port), "true"])
-    return by_hand(Action.LOOK, f"{first}, until `{line}` works without a prompt")
+    words = f"{first}, until `" + quoted(line, login.host) + "` works without a prompt"
+    return by_hand(Action.LOOK, words)
 
 
 def _destination(login: Login, user: str, port: int) -> list[str]:
@@ -343,14 +359,19 @@ def _destination(login: Login, user: str, port: int) -> list[str]:
 
 def _own_key(login: Login, ended: LauncherLog) -> Remedy:
     line = shlex.join(["ssh-copy-id", *_destination(login, ended.user, ended.port)])
-    words = (
-        f"add your key with `{line}`. If you use a certificate, check with `ssh-keygen -L` that it"
-        f" has not expired and names {ended.user}; if you use an agent, that `ssh-add -l` lists"
+    words = Text(
+        "add your key with `{copy}`. If you use a certificate, check with `ssh-keygen -L` that it"
+        " has not expired and names {user}; if you use an agent, that `ssh-add -l` lists"
         " the key among its first six. If the key is there, see sshd's log (PermitRootLogin,"
-        " AllowUsers)"
+        " AllowUsers)",
+        copy=quoted(line, login.host),
+        user=ended.user,
     )
     if not login.user and ended.user == "root":
-        words += f". To log in as another user, set `User` for {login.host} in ~/.ssh/config"
+        words += Text(
+            ". To log in as another user, set `User` for {address} in ~/.ssh/config",
+            address=login.host,
+        )
     return by_hand(Action.LOOK, words)
 
 
@@ -369,19 +390,20 @@ def _other_key(hop: Login) -> Remedy:
 
 
 def _changed_host_key(hop: Login, port: int, log: str, *, at_bastion: bool) -> Failure:
-    place = "the bastion " * at_bastion + host_and_port(hop.host, port)
+    place = join("", ["the bastion " * at_bastion, host_and_port(hop.host, port)])
     if hop.host_key and hop.host_key.startswith(AUTHORITY):
         invalid = _BAD_CERTIFICATE.search(log)
         authority = fingerprint(hop.host_key.removeprefix(AUTHORITY))
-        problem = f"{place} has no valid host certificate from the pinned CA {authority}"
-        words = (
+        problem = place + f" has no valid host certificate from the pinned CA {authority}"
+        words = Text(
             "check this machine's clock, and that the right machine has that address; then sign"
-            f" its host key with that CA for the name {hop.principal or hop.host}, and reload its"
-            " sshd. If the CA was replaced, see `etcd-cluster help openssh/pinned-host-keys`"
+            " its host key with that CA for the name {name}, and reload its"
+            " sshd. If the CA was replaced, see `etcd-cluster help openssh/pinned-host-keys`",
+            name=hop.principal or hop.host,
         )
         problem += f" ({invalid[0]})" if invalid else ""
         return failure(problem, by_hand(Action.LOOK, words), Kind.HOST_KEY, at_bastion=at_bastion)
-    problem = f"the host key of {place} has changed"
+    problem = "the host key of " + place + " has changed"
     offered = re.search(r"the (\w+) key sent by the remote host is\s+(SHA256:[\w+/]+)", log)
     if not (offered and hop.host_key):
         return failure(problem, kind=Kind.HOST_KEY, at_bastion=at_bastion)
@@ -399,9 +421,11 @@ def of_other_machine(login: Login, offered: str) -> Failure | None:
     if not owners or any((each.host, each.port) == (login.host, login.port) for each in owners):
         return None
     owner = owners[0]
-    problem = (
-        f"{host_and_port(login.host, login.port)} answers with the host key of {owner.name}, which"
-        f" was at {host_and_port(owner.host, owner.port)}"
+    problem = Text(
+        "{place} answers with the host key of {name}, which was at {former}",
+        place=host_and_port(login.host, login.port),
+        name=owner.name,
+        former=host_and_port(owner.host, owner.port),
     )
     words = Text(
         "give each machine its former address back (check DHCP, DNS and NAT), and accept no new"

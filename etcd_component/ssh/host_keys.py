@@ -11,10 +11,11 @@ from pathlib import Path
 
 from etcd_component.advice.text import Text, either
 from etcd_component.debug_log.errors import log_ignored
-from etcd_component.model.login import AUTHORITY, Login
+from etcd_component.model.login import AUTHORITY, Login, host_and_port
 from etcd_component.model.text import ascii_lines
 from etcd_component.ssh import dial, paths, tools
 from etcd_component.ssh.config import DEFAULT_PORT, DEFAULT_USER, HostConfig
+from etcd_component.ssh.equal_failures import quoted
 from etcd_component.ssh.errors import USE_OPENSSH, LoginError
 
 HOST_KEY_TYPES = (
@@ -59,12 +60,12 @@ def select(
     for key in (each for each in known if each.text not in revoked):
         if key.marker == AUTHORITY.strip() or key.key_type == RSA:
             what = "a certificate authority" if key.marker else "an RSA host key"
-            problem = f"{key.file} has only {what} for {_place(host_config)}"
-            raise LoginError(f"{problem}, which the built-in SSH client cannot use", USE_OPENSSH)
+            problem = f"{key.file} has only {what} for " + _place(host_config)
+            raise LoginError(problem + ", which the built-in SSH client cannot use", USE_OPENSSH)
     if host_config.other_trust and not known:
         raise LoginError(
-            f"the host key of {_place(host_config)} is not in {file}, and the built-in SSH client"
-            f" does not use {host_config.other_trust}",
+            _why_unusable(known, host_config, file)
+            + f", and the built-in SSH client does not use {host_config.other_trust}",
             USE_OPENSSH,
         )
     raise unknown(host_config, known, file, _scan_fix(host_config, file, bastion), init_command)
@@ -185,21 +186,27 @@ def _scan_fix(host_config: HostConfig, file: Path, bastion: HostConfig | None) -
     if bastion:
         user = bastion.user or DEFAULT_USER
         command = f"ssh -p {bastion.port} {shlex.quote(f'{user}@{bastion.host}')} {command}"
-    return either("", "set `host_key` (for a bastion `ssh.bastion_host_key`), or ") + (
-        f"run `{command} >> {shlex.quote(str(file))}` and compare the fingerprint with the output"
-        " of `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` (or `_ecdsa_`) on the machine"
+    return either("", "set `host_key` (for a bastion `ssh.bastion_host_key`), or ") + Text(
+        "run `{command} >> {file}` and compare the fingerprint with the output"
+        " of `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` (or `_ecdsa_`) on the machine",
+        command=quoted(command, host_config.host),
+        file=shlex.quote(str(file)),
     )
 
 
 def _place(host_config: HostConfig) -> str:
-    return f"{host_config.host_key_alias or host_config.host} port {host_config.port}"
+    return host_and_port(host_config.host_key_alias or host_config.host, host_config.port)
 
 
 def _why_unusable(known: Sequence[KnownKey], host_config: HostConfig, file: Path) -> str:
     host = _place(host_config)
     if any(key.marker == "@revoked" for key in known):
-        return f"{file} has only revoked host keys of {host}"
+        return f"{file} has only revoked host keys of " + host
     if known:
         key_types = ", ".join(sorted({key.key_type for key in known}))
-        return f"{file} has only host keys of type {key_types} for {host}, which is not supported"
-    return f"the host key of {host} is not in {file}"
+        return (
+            f"{file} has only host keys of type {key_types} for "
+            + host
+            + ", which is not supported"
+        )
+    return "the host key of " + host + f" is not in {file}"

@@ -124,7 +124,7 @@ def default_keys(
     if findings and host_config.identity_agent == "none":
         findings.append(
             (
-                f"the SSH configuration of {host_config.name} has `IdentityAgent none`",
+                host_config.title + " has `IdentityAgent none`",
                 "to use an agent, delete that line",
             )
         )
@@ -151,7 +151,7 @@ def _agent_of(host_config: HostConfig, agent_socket: str | None) -> str | None:
     if configured == "none" or not identities.agent_answers(str(configured)):
         return None
     raise LoginError(
-        f"the SSH configuration of {host_config.name} has the IdentityAgent {configured},"
+        host_config.title + f" has the IdentityAgent {configured},"
         f" but the built-in SSH client uses only that of {AGENT_VARIABLE}",
         USE_OPENSSH,
     )

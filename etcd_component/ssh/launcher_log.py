@@ -1,6 +1,6 @@
-"""The parts of what a failed launcher has printed. Pure.
+"""The reader of what the launchers of `ssh` and of the agent print when they fail. Pure.
 
-Released launchers stay in states, so this must go on reading their last lines.
+Released launchers stay in states and on nodes, so these formats must remain readable.
 """
 
 import re
@@ -26,6 +26,8 @@ _NOISE: Final = re.compile(
     r"| line \d+: (Unsupported|Deprecated) option"
 )
 _OF_PASSWORD: Final = re.compile(r"^etcd-sudo: (.*)\. Fix: (.*)", re.MULTILINE)
+_NO_PYTHON_STARTS: Final = ": this machine has no working Python"
+_INSTALL_PYTHON: Final = "install the package python3"
 _LONGEST_QUOTE: Final = 300
 
 
@@ -92,3 +94,13 @@ def password_error(log: str) -> tuple[str, str] | None:
     """Return the problem and its fix if sudo has asked, and has not got a right password."""
     found = _OF_PASSWORD.search(log)
     return (found[1], found[2]) if found else None
+
+
+def starts_no_python(log: str) -> bool:
+    """Return whether the installed agent has tried every Python, and could start none."""
+    return _NO_PYTHON_STARTS in log
+
+
+def lacks_python(log: str) -> bool:
+    """Return whether the agent or the guest, installed or sent along, asks for a newer Python."""
+    return _INSTALL_PYTHON in log

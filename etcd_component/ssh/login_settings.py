@@ -343,8 +343,7 @@ class LoginSettings:
 
 def _proxy_command_error(host_config: HostConfig) -> LoginError:
     return LoginError(
-        f"the SSH configuration of {host_config.name} has a ProxyCommand, which the built-in SSH"
-        " client cannot use",
+        host_config.title + " has a ProxyCommand, which the built-in SSH client cannot use",
         USE_OPENSSH,
     )
 
@@ -354,7 +353,11 @@ def _several_bastions_error(
 ) -> LoginError:
     names = " and ".join([*outer_bastions, bastion.name])
     return LoginError(
-        f"{host_config.name} is behind several bastions ({names}), but the built-in SSH client"
-        " supports only one",
+        Text(
+            "{name} is behind several bastions ({names}), but the built-in SSH client"
+            " supports only one",
+            name=host_config.name,
+            names=names,
+        ),
         USE_OPENSSH,
     )

@@ -9,11 +9,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from etcd_component.advice.text import either
+from etcd_component.advice.text import Text, either
 from etcd_component.debug_log.errors import ignoring
 from etcd_component.model.login import AUTHORITY, Login
 from etcd_component.ssh import handshake, host_keys
 from etcd_component.ssh.config import DEFAULT_PORT, HostConfig
+from etcd_component.ssh.equal_failures import quoted
 from etcd_component.ssh.errors import InspectionError, LoginError
 from etcd_component.ssh.history import History
 from etcd_component.ssh.host_keys import KnownKey
@@ -45,7 +46,12 @@ class PersonalTrust:
         key = (pin or "").removeprefix(AUTHORITY)
         if key in revoked and (login.host_key or not usable):
             raise LoginError(
-                f"{revoked[key]} has revoked the pinned key {fingerprint(key)} of {login.host}",
+                Text(
+                    "{file} has revoked the pinned key {key} of {address}",
+                    file=revoked[key],
+                    key=fingerprint(key),
+                    address=login.host,
+                ),
                 "give the machine another host key or certificate, and trust that instead",
             )
         if login.host_key:
@@ -125,10 +131,11 @@ class PersonalTrust:
         words += ["-o", login.bastion.as_proxy] if login.bastion else []
         words += ["-p", str(login.port)] if login.port else []
         words += ["-l", login.user] if login.user else []
-        return either("", "set `host_key` (for a bastion `ssh.bastion_host_key`), or ") + (
-            f"run `{shlex.join([*words, login.host, 'true'])}`, and accept the key if"
+        return either("", "set `host_key` (for a bastion `ssh.bastion_host_key`), or ") + Text(
+            "run `{command}`, and accept the key if"
             " `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` (or `_ecdsa_`, `_rsa_`) prints"
-            " the same fingerprint on the machine"
+            " the same fingerprint on the machine",
+            command=quoted(shlex.join([*words, login.host, "true"]), login.host),
         )
 
 

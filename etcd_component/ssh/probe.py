@@ -7,6 +7,7 @@ from pathlib import Path
 from etcd_component.advice.remedy import NO_REMEDY, Remedy
 from etcd_component.model.login import Login
 from etcd_component.ssh import client, failures, handshake, launcher_log, route, sudoers, trial
+from etcd_component.ssh.equal_failures import quoted
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Kind
 
@@ -112,8 +113,8 @@ def _run(login: Login, command: str, stdin: str, directory: Path) -> Answer:
             is_of_sudo=failed.kind is Kind.SUDO,
         )
     if (ended := launcher_log.read(log)) and ended.words:
-        return Answer(login, problem=ended.words)
+        return Answer(login, problem=quoted(ended.words, login.host))
     # Behind a bastion, the cause comes before the lines about the closed tunnel.
     lines = [line.strip() for line in (log or output).splitlines() if "UNKNOWN port" not in line]
-    said = "; ".join([*filter(None, lines)][-2:])
-    return Answer(login, problem=said[:300].rstrip(".") or f"the login ended with status {status}")
+    said = quoted("; ".join([*filter(None, lines)][-2:])[:300].rstrip("."), login.host)
+    return Answer(login, problem=said or f"the login ended with status {status}")

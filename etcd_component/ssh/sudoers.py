@@ -9,6 +9,7 @@ from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text, either, parameter
 from etcd_component.model.login import Login, SudoAttempt, Transport
 from etcd_component.ssh import launcher_log, sudo_password
+from etcd_component.ssh.equal_failures import quoted
 from etcd_component.ssh.failures import NOT_ROOT, RELOGIN, Failure, Kind, failure
 
 GIVE_PASSWORD = (
@@ -78,7 +79,7 @@ def refusal(login: Login, log: str) -> Failure | None:
     elif _OTHER_USER.search(log):
         return not_root(login)
     elif said := _own_error(log):
-        problem = f"{login.user} cannot become root ({said})"
+        problem = f"{login.user} cannot become root (" + quoted(said, login.host) + ")"
         if ASKS.search(log):
             problem = Coded("sudo-without-password", "{problem}", problem=problem)
         return failure(problem, _cure(login, said, log), Kind.SUDO)
@@ -99,16 +100,19 @@ def _cure(login: Login, said: str, log: str) -> Remedy:
     has_password = sudo_password.is_usable(login)
     if BAD_ACCOUNT.search(log):
         user = shlex.quote(login.user)
-        words = (
-            f"check that the account is not locked or expired: as root on {login.host}, run"
-            f" `faillock --user {user}` and `chage -l {user}`; {PASSWORD_HELP}"
+        words: str = Text(
+            "check that the account is not locked or expired: as root on {address}, run"
+            " `faillock --user {user}` and `chage -l {user}`; {help}",
+            address=login.host,
+            user=user,
+            help=PASSWORD_HELP,
         )
         return by_hand(Action.LOOK, words)
     if re.search(r"\btty\b", said, re.IGNORECASE):
         return by_hand(Action.OTHER, addition(login, defaults(login, "!requiretty"), rule(login)))
     if _OUT_OF_ORDER.search(log):
         check = "sudo true" if has_password else "sudo -n true"
-        words = f"as root on {login.host}, mend sudo until `{check}` works for {login.user}"
+        words = _as_root(login) + f", mend sudo until `{check}` works for {login.user}"
         return by_hand(Action.LOOK, words)
     words = addition(login, rule(login)) if has_password else _ways_to_root(login, log)
     return by_hand(Action.OTHER, words)
@@ -116,7 +120,8 @@ def _cure(login: Login, said: str, log: str) -> Remedy:
 
 def _of_password(login: Login, log: str) -> Failure | None:
     if error := launcher_log.password_error(log):
-        problem, fix = Coded("sudo-password-fails", "{problem}", problem=error[0]), error[1]
+        problem = Coded("sudo-password-fails", "{problem}", problem=quoted(error[0], login.host))
+        fix: str = quoted(error[1], login.host)
     elif login.sudo_attempt is SudoAttempt.NONE and ASKS.search(log):
         problem = Coded(
             "sudo-needs-relogin",
@@ -149,7 +154,7 @@ def _ways_to_root(login: Login, log: str) -> str:
     """Return the advice for a login without a password. sudo may have answered in any language."""
     way = GIVE_PASSWORD if login.uses_openssh else SWITCH_AND_GIVE_PASSWORD
     condition = "" if ASKS.search(log) else "if sudo asks for a password, "
-    return condition + way + f" ({PASSWORD_HELP}). Or {addition(login, rule(login))}"
+    return condition + way + f" ({PASSWORD_HELP}). Or " + addition(login, rule(login))
 
 
 def not_root(login: Login) -> Failure:
@@ -174,10 +179,14 @@ def rule(login: Login, tags: str = "") -> str:
 def addition(login: Login, *lines: str, first: str = "") -> str:
     """Return the advice to add lines. The last match counts, and sudoers ends with inclusions."""
     named = " and then ".join(f"the line `{line}`" for line in lines)
-    advice = f"as root on {login.host}, {first}run `visudo` and add {named} at the very end"
+    advice = _as_root(login) + f", {first}run `visudo` and add {named} at the very end"
     if sudo_password.is_usable(login) and "NOPASSWD:" in named:
-        return f"{advice}, without `NOPASSWD:` if sudo is to ask for the password"
+        return advice + ", without `NOPASSWD:` if sudo is to ask for the password"
     return advice
+
+
+def _as_root(login: Login) -> str:
+    return Text("as root on {address}", address=login.host)
 
 
 def _name(login: Login) -> str:

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from etcd_component.debug_log.errors import log_ignored
-from etcd_component.model.login import Login
+from etcd_component.model.login import Login, host_and_port
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import USE_OPENSSH, InspectionError, LoginError
 from etcd_component.ssh.keys import Key
@@ -21,7 +21,9 @@ def accepted_login(login: Login, keys: Sequence[Key]) -> Login:
     if accepted := _accepted(login):
         return accepted
     names = ", ".join(key.name for key in keys)
-    problem = f"{login.user}@{login.host} port {login.port} refuses every key: {names}"
+    problem = (
+        f"{login.user}@" + host_and_port(login.host, login.port) + f" refuses every key: {names}"
+    )
     if any(key.certificate for key in keys):
         problem += " (the built-in SSH client offers no certificate from a file)"
     raise LoginError(problem, _refusal_fix(keys))

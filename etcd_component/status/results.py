@@ -79,6 +79,8 @@ class Finding:
     """A cause counts as this trouble in the table, which rules on all other remedies."""
     is_held_back: bool = False
     """The table has replaced the remedy with one that must come first."""
+    host: str = ""
+    """The address of a machine whose login has failed, to name it when findings are merged."""
 
     @property
     def key(self) -> str:
@@ -191,6 +193,11 @@ class Row:
     def name(self) -> str:
         """Return the name of the member."""
         return self.observed.name
+
+    @property
+    def ssh_host(self) -> str:
+        """Return the address of the login on its node; empty if it has none."""
+        return self.declared.login.host if self.declared and self.declared.login else ""
 
     def repairable(self, type_: FindingType, message: str, diff: tuple[str, ...] = ()) -> Finding:
         """Return a finding about this member that `etcd_repair` fixes."""

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Any
 
+from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import join, render
 from etcd_component.cli import terminal
 from etcd_component.cli.stack import Stack
@@ -29,7 +30,7 @@ from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.render.services import preflight_flags
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import DEFAULT_USER, client, route, sudo_listing, sudo_password
-from etcd_component.ssh.equal_failures import MachineFailure, merged
+from etcd_component.ssh.equal_failures import MachineFailure, merged, quoted
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.failures import Failure
 from etcd_component.state.records.instance import InstanceRecord
@@ -54,8 +55,15 @@ def run(stack: str, **flags: Any) -> int:
     members = [(plan, each) for plan in map(_inspected, update.clusters) for each in plan.present]
     monitor = declared.monitor.node.address if declared.monitor else ""
     results = for_each(lambda each: _check_with_uploads(source, *each, monitor), members)
-    machines = {f"{e.name} ({e.instance.node.address})": e.instance.node.login for _, e in members}
-    _show(source, machines.items(), results)
+    machines = [
+        (
+            f"{each.name} ({each.instance.node.address})",
+            each.instance.node.login,
+            plan.cluster.terms,
+        )
+        for plan, each in members
+    ]
+    _show(machines, results)
     for plan in update.clusters:
         for record in _replaced(plan):
             if warnings := _firewall_warnings(source, plan, record):
@@ -66,19 +74,19 @@ def run(stack: str, **flags: Any) -> int:
     return 0 if all(passed for passed, _ in results) else 1
 
 
-def _show(
-    stack: Stack, machines: Iterable[tuple[str, Login]], results: list[tuple[bool, str]]
-) -> None:
+def _show(machines: Iterable[tuple[str, Login, Terms]], results: list[tuple[bool, str]]) -> None:
     """Print the result of each machine under its title, and equal failures once."""
     checked = [*zip(machines, results, strict=True)]
-    failed = (MachineFailure(title, at.host, text) for (title, at), (ok, text) in checked if not ok)
+    failed = (
+        MachineFailure(title, at.host, text) for (title, at, _), (ok, text) in checked if not ok
+    )
     by_first = {each.names[0]: each for each in merged(failed)}
-    for (title, _), (has_passed, text) in checked:
-        words = render(text, stack.terms)
+    for (title, _, terms), (has_passed, text) in checked:
+        words = render(text, terms)
         if has_passed:
-            terminal.show(f"{title}: {words}")
+            terminal.show(f"{title}: " + words)
         elif shared := by_first.get(title):
-            terminal.show(f"{shared.place}: {words}{shared.likewise}")
+            terminal.show(f"{shared.place}: " + words + shared.likewise)
 
 
 def _check_monitor(stack: Stack, configuration: Configuration | None) -> None:
@@ -90,12 +98,12 @@ def _check_monitor(stack: Stack, configuration: Configuration | None) -> None:
         recorded = (each for each in stack.previous.monitor.claimed.values() if not each.lost)
         found = [stack.login(each.claimed_with) for each in recorded if each.claimed_with]
     for login in found:
-        problem = render(logins.problem(login), stack.terms)
-        for warning in [f"warning: {problem}"] if problem else _sudo_warnings(stack, login):
-            terminal.show(f"monitor ({login.host}): {warning}")
+        problem = logins.problem(login)
+        for warning in ["warning: " + problem] if problem else _sudo_warnings(login):
+            terminal.show(f"monitor ({login.host}): " + render(warning, stack.terms))
 
 
-def _sudo_warnings(stack: Stack, login: Login) -> list[str]:
+def _sudo_warnings(login: Login) -> list[str]:
     """Return the warnings about a login's settings in sudoers; none if it cannot list them."""
     own = route.effective(login)
     if login.sudo and own.user != DEFAULT_USER:
@@ -106,7 +114,7 @@ def _sudo_warnings(stack: Stack, login: Login) -> list[str]:
         with ignoring(InspectionError):
             _, listing, _ = client.run_once(login, line, script, SECONDS)
             found = sudo_listing.warnings(own, listing)
-            return [f"warning: {render(each, stack.terms)}." for each in found]
+            return ["warning: " + each + "." for each in found]
     return []
 
 
@@ -116,17 +124,17 @@ def _check_servers(stack: Stack, configuration: Configuration | None) -> None:
         servers = configuration.servers
     else:
         servers = [replace(each, login=stack.login(each.login)) for each in stack.previous.servers]
-    results = for_each(lambda each: _server_result(stack, each.login), servers)
-    _show(stack, [(f"server {each.address}", each.login) for each in servers], results)
+    results = for_each(lambda each: _server_result(each.login), servers)
+    _show([(f"server {each.address}", each.login, stack.terms) for each in servers], results)
 
 
-def _server_result(stack: Stack, login: Login) -> tuple[bool, str]:
+def _server_result(login: Login) -> tuple[bool, str]:
     login = sudo_password.on_server(login)
     if login.lacks_host_key:  # It is trusted on first use, and gets none of the stack's secrets.
         login = replace(login, obstacle=())
     if problem := _server_problem(login):
         return False, "warning: an update would deliver no files: " + problem
-    return True, "\n  ".join(["login and Python work", *_sudo_warnings(stack, login)])
+    return True, join("\n  ", ["login and Python work", *_sudo_warnings(login)])
 
 
 def _server_problem(login: Login) -> str:
@@ -182,9 +190,9 @@ def _check_with_uploads(
     """Return whether the node has passed, and one or several lines about it."""
     upload = uploads.planned(plan, member)
     problems = connections.of_upload(uploads.trial(upload))
-    faults = [f"{render(str(each), plan.cluster.terms)}." for each in problems]
+    faults = [str(each) + "." for each in problems]
     if faults and upload.size:
-        return False, "\n  - ".join(["preflight failed:", *faults])
+        return False, join("\n  - ", ["preflight failed:", *faults])
     has_passed, message = _check(stack, plan, member, monitor)
     return has_passed, join("\n  warning: ", [message, *faults])
 
@@ -201,16 +209,16 @@ def _check(stack: Stack, plan: ClusterPlan, member: MemberPlan, monitor: str) ->
     if member.begins_move:
         arguments += ["--moved-from", previous.instances[instance.name].address]
     elif instance.name in previous.members:
-        advice = f"; {render(NEW_ADDRESS, cluster.terms)}"
+        advice = "; " + NEW_ADDRESS
     try:
         result = agent.call("preflight", *arguments, "--json").document
     except CallError as error:
-        return False, render(_without_result(error, advice), cluster.terms)
-    lines = *result["warnings"], *_sudo_warnings(stack, agent.login)
-    warnings = "".join(f"\n  {line}" for line in lines)
+        return False, _without_result(error, advice)
+    lines = *result["warnings"], *_sudo_warnings(agent.login)
+    warnings = join("\n  ", ["", *lines])
     if result["passed"]:
-        return True, f"preflight passed ({result['details']}){warnings}"
-    return False, f"preflight failed:{result['details']}{warnings}"
+        return True, f"preflight passed ({result['details']})" + warnings
+    return False, "preflight failed:" + quoted(result["details"], agent.login.host) + warnings
 
 
 def _without_result(error: CallError, if_unreachable: str) -> str:

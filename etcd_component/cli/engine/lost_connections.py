@@ -8,6 +8,7 @@ from etcd_component.model import resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.remote_agent import transcript
 from etcd_component.ssh import DEFAULT_PORT
+from etcd_component.ssh.equal_failures import MachineFailure, merged
 from etcd_component.ssh.plugin_errors import explanation
 from etcd_component.state import backend
 from etcd_component.state.decoding.stack import from_export
@@ -20,13 +21,13 @@ def explained(errors: Mapping[str, str], stack: str) -> list[str]:
     # Other errors are not worth reading the state.
     if not any(explanation("", "", DEFAULT_PORT, each, lambda _: "") for each in errors.values()):
         return []
-    previous, by_cause = _record(stack), dict[str, str]()
+    previous, failures = _record(stack), []
     sign_of_life = cache(partial(signs_of_life.of_machine, previous))
     for step, error in errors.items():
         subject = f"The step for {transcript.subject(step)}"
         text = explanation(subject, *_machine(previous, step), error, sign_of_life)
-        by_cause.setdefault(text.removeprefix(subject), text)
-    return [*by_cause.values()]
+        failures.append(MachineFailure(subject, "", text))
+    return [each.words for each in merged(failures)]
 
 
 def _record(stack: str) -> StackRecord:

@@ -2,10 +2,11 @@
 
 from collections.abc import Iterable
 
+from etcd_component.advice.text import join
 from etcd_component.inventory.building.builder import InstanceBuilder
 from etcd_component.model.errors import Diagnostics
 from etcd_component.model.words import join_words
-from etcd_component.ssh.equal_failures import MachineFailure, host_in, merged
+from etcd_component.ssh.equal_failures import MachineFailure, merged
 
 
 def report(
@@ -15,10 +16,10 @@ def report(
     failures, errors = [], {}
     for builder, pairs in findings:
         address = builder.instance.node.address
-        hosts = address, (builder.login_options or {}).get("host", address)
+        host = (builder.login_options or {}).get("host", address)
         for problem, fix in pairs:
-            words = f"{problem}; {fix}"
-            failures.append(MachineFailure(address, host_in(words, hosts), words))
+            words: str = join("; ", [problem, fix])
+            failures.append(MachineFailure(address, host, words))
             errors[address, words] = builder.location, problem, fix
     for shared in merged(failures):
         first, *others = shared.names

@@ -10,7 +10,7 @@ from enum import Enum, Flag, auto
 from etcd_component.advice.clients import KUBERNETES, PATRONI, VIP_MANAGER
 from etcd_component.advice.database_servers import AFTER_LEADER
 from etcd_component.advice.remedy import Action, Remedy, by_hand
-from etcd_component.advice.text import join
+from etcd_component.advice.text import Text, join
 from etcd_component.model import Client
 from etcd_component.model.words import join_words
 from etcd_component.plan.delivery.types import CredentialRotation, CredentialRotations, DeliveryPlan
@@ -18,7 +18,7 @@ from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol import delivery
 from etcd_component.shared.protocol.delivery import ClientProgram, DeliveryReport, FoundSettings
-from etcd_component.ssh.equal_failures import MachineFailure, merged
+from etcd_component.ssh.equal_failures import MachineFailure, merged, quoted
 from etcd_component.ssh.failures import Failure, Kind
 
 Reports = Mapping[str, DeliveryReport]
@@ -182,15 +182,19 @@ def own_programs(reports: Iterable[DeliveryReport]) -> list[ClientProgram]:
 def of_failed_visit(address: str, error: str) -> ServerObstacle:
     """Call a server silent only if no other cause is known, such as its host key or sudo."""
     if isinstance(error, Failure) and error.kind is not Kind.UNCLEAR:
-        return _obstacle(address, Reason.NO_ANSWER, f"{address}: " + error.problem, error.remedy)
+        return _obstacle(
+            address, Reason.NO_ANSWER, join(": ", [address, error.problem]), error.remedy
+        )
     fix = "bring it back, or delete it from `hosts` if it is gone"
-    return _obstacle(address, Reason.NO_ANSWER, f"{address} does not answer ({error})", fix)
+    text = Text("{address} does not answer ({error})", address=address, error=error)
+    return _obstacle(address, Reason.NO_ANSWER, text, fix)
 
 
 def merged_lines(lines: Iterable[tuple[str, str]]) -> list[str]:
     """Return the lines about servers, which come with their addresses, and equal ones once."""
-    shared = merged(MachineFailure(address, address, line) for address, line in lines)
-    return [each.words + each.likewise for each in shared]
+    given = {MachineFailure(at, at, quoted(line, at)): line for at, line in lines}
+    with_parts = {each.words: line for each, line in given.items()}
+    return [with_parts[each.words] + each.likewise for each in merged(given)]
 
 
 def member_title(member: Server) -> str:
@@ -234,11 +238,11 @@ def _of_server(
                 prefix = program.prefix if client.kind == PATRONI else ""
                 yield _obstacle(address, *found, prefix)
     elif report.error:
-        yield _obstacle(address, Reason.UNDELIVERABLE, f"{address}: {report.error}")
+        yield _obstacle(address, Reason.UNDELIVERABLE, join(": ", [address, report.error]))
     # Any Patroni that runs unseen is found by its key, but another program leaves no trace.
     elif client.kind != PATRONI or report.settings.certificate:
         if lacks := _lacks(report.settings, successor):
-            yield _obstacle(address, Reason.OUTDATED, f"{address} {lacks}")
+            yield _obstacle(address, Reason.OUTDATED, join(" ", [address, lacks]))
         elif client.kind != PATRONI and (error := report.settings.login_error):
             yield _obstacle(address, *_failed_login(address, error))
 
@@ -248,17 +252,17 @@ def _of_program(
 ) -> tuple[Reason, str, str] | None:
     """Return the first reason that applies, with its text and its fix."""
     name = _PROGRAMS.get(client.kind, program.unit or client.name)
-    who = f"{name} on {address}" if program.is_running else f"the stopped {name} on {address}"
+    who = join(" on ", [name if program.is_running else f"the stopped {name}", address])
     settings, lacks = program.settings, _lacks(program.settings, successor)
     has_other_paths = client.kind == PATRONI and program.is_running and program.needs_restart
     if lacks and (problem := program.problem or error):
         reason = Reason.OVERRIDDEN if program.overrides else Reason.UNDELIVERABLE
-        return reason, f"{who} {lacks}: " + problem, ""
+        return reason, who + f" {lacks}: " + problem, ""
     if has_other_paths:
-        text = f"{who} was started with other paths of its certificates"
+        text = who + " was started with other paths of its certificates"
         return Reason.NEEDS_RESTART, text, _restart(client, program)
     if lacks:
-        return Reason.OUTDATED, f"{who} {lacks}", ""
+        return Reason.OUTDATED, who + f" {lacks}", ""
     if settings.login_error or (program.is_running and not settings.login_works):
         return _failed_login(who, settings.login_error or program.problem or error)
     return _of_process(client, who, program, error, successor) if program.is_running else None
@@ -271,14 +275,14 @@ def _of_process(
     cause = f" ({error})" if error else ""
     if client.kind == PATRONI:
         if Successor.LOGIN in successor and not program.has_loaded_login:
-            return Reason.NOT_RELOADED, f"{who} was not seen to reload its new login{cause}", ""
+            return Reason.NOT_RELOADED, who + f" was not seen to reload its new login{cause}", ""
         return None
     rereads = client.kind == KUBERNETES and successor == Successor.CERTIFICATE
     if not program.needs_restart or rereads:
         return None
     is_automatic = client.delivery and client.delivery.restart
     fix = f"turn `restart` on for {client.name}, or {_restart(client, program)}"
-    text = f"{who} has not restarted with its new files{cause}"
+    text = who + f" has not restarted with its new files{cause}"
     return Reason.NEEDS_RESTART, text, "" if is_automatic else fix
 
 
@@ -291,9 +295,10 @@ def _lacks(settings: FoundSettings, successor: Successor) -> str:
 
 def _failed_login(who: str, error: str) -> tuple[Reason, str, str]:
     if not error:
-        return Reason.LOGIN_FAILS, f"no login was tried for {who}", ""
+        return Reason.LOGIN_FAILS, Text("no login was tried for {who}", who=who), ""
     fix = "make sure that it can read its files and reach the members"
-    return Reason.LOGIN_FAILS, f"a login with the settings of {who} fails (" + error + ")", fix
+    text = Text("a login with the settings of {who} fails ({error})", who=who, error=error)
+    return Reason.LOGIN_FAILS, text, fix
 
 
 def _restart(client: Client, program: ClientProgram) -> str:

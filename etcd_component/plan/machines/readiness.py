@@ -113,7 +113,7 @@ def _first_uses(before: Login, after: Login, *, is_preview: bool) -> Iterator[Pr
     for old, new in ((before, after), (before.bastion, after.bastion)):
         if old and new and new.host_key and not old.host_key:
             key = f"{new.host_key.split()[0]} {key_format.fingerprint(new.host_key)}"
-            place = f"first use of {host_and_port(new.host, new.port)}"
+            place = "first use of " + host_and_port(new.host, new.port)
             text = Coded(
                 "host-key-first-use", "its host key is {key}; {outcome}", key=key, outcome=outcome
             )

@@ -31,7 +31,7 @@ def lines(report: ClientsReport, layout: TextLayout) -> Iterator[str]:
         yield ""
         yield from table.lines([_COLUMNS, *(_cells(row, report) for row in report.rows)])
     alike: dict[str, list[Finding]] = {}
-    for finding in without_repeats(report.findings, [row.address for row in report.rows]):
+    for finding in without_repeats(report.findings):
         alike.setdefault(finding.problem, []).append(finding)
     yield from [""] * bool(alike)
     for first, *others in alike.values():

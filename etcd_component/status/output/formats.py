@@ -22,7 +22,7 @@ from etcd_component.status.findings.operations.restores import TWO_CLUSTERS
 from etcd_component.status.findings.operations.unfinished import UNFINISHED
 from etcd_component.status.output import clients, fix_text, postgres, table, zones
 from etcd_component.status.output.layout import TextLayout
-from etcd_component.status.output.repeats import hosts_of, steps_without_repeats, without_repeats
+from etcd_component.status.output.repeats import steps_without_repeats, without_repeats
 from etcd_component.status.results import ExitStatus, Finding, PostgresReport, Report, Row
 from etcd_component.status.triage import fix
 
@@ -114,7 +114,7 @@ def _cluster_lines(report: Report, layout: TextLayout, table_width: int) -> Iter
     yield ""
     if not report.findings:
         yield "No drift."
-    for finding in without_repeats(report.findings, hosts_of(report), fix.steps_of(report)):
+    for finding in without_repeats(report.findings, fix.steps_of(report)):
         yield from layout.wrapped("- " if finding.note else "! ", finding.line)
         yield from (f"      {line}" for line in finding.diff)
 

@@ -12,6 +12,7 @@ from etcd_component.observe.nodes import machines
 from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.plan.observations import SilentPort
 from etcd_component.ssh import client, host_keys
+from etcd_component.ssh.equal_failures import quoted
 from etcd_component.ssh.probe import Answer
 from etcd_component.state.records.stack import UNAVAILABLE, StackRecord
 from tests.unit.helpers.codes import Code
@@ -93,7 +94,7 @@ def test_nodes_that_may_still_boot_get_one_warning(without_answers, read, contex
     (model,), _ = read(inventory(), context=replace(context, login_settings=settings))
     plan = preview_of(NEW, model)
     answers = {
-        each: Answer(each.node.login, problem=no_route(each.node.login))
+        each: Answer(each.node.login, problem=quoted(no_route(each.node.login), each.node.address))
         for each in machines.to_ask(plan)
     }
     (warning,) = without_answers(having_seen(plan, machines=answers))

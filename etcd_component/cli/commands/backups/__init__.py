@@ -63,7 +63,7 @@ def show(
         if isinstance(each, str):
             terminal.show(each)
         elif shared := by_first.get(each.name):
-            terminal.show(*shared.names, f"  {shared.words}{shared.likewise}")
+            terminal.show(*shared.names, "  " + shared.words + shared.likewise)
     return 1 if failures else 0
 
 
@@ -239,7 +239,7 @@ def _read(
             held = store.files()
     except (StoreError, InspectionError) as error:
         host = voter.node.login.host if voter else ""
-        return MachineFailure(where, host, f"{error}{access.advice(arguments)}")
+        return MachineFailure(where, host, str(error) + access.advice(arguments))
     return join("\n", (where, *table(listing(cluster.name, held), time.time())))
 
 

@@ -89,7 +89,8 @@ def server_findings(
     ]
     yield from drift
     for each in own:
-        yield Finding(_TYPES[each.reason], each.text, view.then_update(each.remedy), row.client)
+        remedy = view.then_update(each.remedy)
+        yield Finding(_TYPES[each.reason], each.text, remedy, row.client, host=row.address)
     if row.report.has_answered:
         is_explained = any(_TYPES[each.reason] is UNUSED for each in own)
         yield from () if is_explained else _other_settings(row, view)

@@ -83,7 +83,9 @@ def not_inspected(row: Row, ssh_error: str) -> Finding:
     elif not row.observed.was_queried:
         remedy = Remedy("if it is off, {start}", start=row.start_machine)
     problem = row.ssh_failure.problem if row.ssh_failure else ssh_error
-    return Finding(NOT_INSPECTED, "node not inspected: " + problem, remedy, row.name)
+    return Finding(
+        NOT_INSPECTED, "node not inspected: " + problem, remedy, row.name, host=row.ssh_host
+    )
 
 
 def limit_findings(view: ClusterView) -> Iterator[Finding]:
