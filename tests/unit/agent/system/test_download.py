@@ -442,7 +442,7 @@ def test_download_progress_is_printed(
 
     server.answer = slowly
     assert get() == CONTENT
-    assert "fetched 0.5 of 1.0 MB\n" in capsys.readouterr().out
+    assert "fetched 0.5 of 1.0 MB ...\n" in capsys.readouterr().out
 
 
 # ---- time limits
