@@ -209,11 +209,6 @@ RESTORE = Need(
     ),
     afterwards=(
         ClientStep(
-            PATRONI,
-            f"if you paused it, run `patronictl resume` {EACH_GROUP} once `patronictl list` shows"
-            " every member and the Leader; schedule any switchover again",
-        ),
-        ClientStep(
             VIP_MANAGER,
             "restart it on each database server if it is older than 5.0, or it may keep the"
             f" address on the former primary. Do that {AFTER_LEADER}",
@@ -224,6 +219,11 @@ RESTORE = Need(
             " caches are newer than the data",
         ),
         ClientStep(GENERIC, "they must log in again, read their keys again and start new watches"),
+        ClientStep(
+            PATRONI,
+            f"if you paused it, run `patronictl resume` {EACH_GROUP} once `patronictl list` shows"
+            " every member and the Leader; schedule any switchover again",
+        ),
     ),
     interrupts=True,
 )

@@ -53,6 +53,11 @@ class Message:
         problem = join("\n  ", (self.headline, *self.details))
         return join(self.separator, filter(None, (problem, self.remedy)))
 
+    @property
+    def is_task(self) -> bool:
+        """Whether the message consists of steps to take after the update."""
+        return self.afterwards == str(self)
+
     def rendered(self, render: Callable[[str], str]) -> Message:
         """Return a copy with `render` applied to each of its texts."""
         return replace(
@@ -78,6 +83,9 @@ class ShownMessages:
         for subject in shown.subjects:
             cause = shown.code, subject
             self._causes[cause] = max(shown.rank, self._causes.get(cause, shown.rank))
+
+    def __bool__(self) -> bool:
+        return bool(self._texts)
 
     def __contains__(self, new: Message) -> bool:
         """Return whether the message was shown, or its code for all of its subjects.

@@ -4,6 +4,7 @@ from dataclasses import KW_ONLY, dataclass
 from typing import Self
 
 from etcd_component.advice.codes import code_of
+from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import NO_REMEDY, Remedy
 from etcd_component.advice.text import join
 from etcd_component.model.errors import ConfigurationError
@@ -21,8 +22,8 @@ class Problem:
     remedy: Remedy = NO_REMEDY
     _: KW_ONLY
     is_warning: bool = False
-    is_minor: bool = False
-    """Every run has this warning, so the closing lines of an update do not repeat it."""
+    rank: Rank = Rank.WARNING
+    """The importance of a warning."""
     afterwards: str | None = None
     """A warning's replacement at the end of an update that went well; empty if that settles
     the warning, and None if all of it still holds."""
@@ -41,8 +42,21 @@ class Problem:
 
     def __str__(self) -> str:
         """Return the message, which keeps both its vocabularies."""
-        located = join(": ", filter(None, (self.place, self.text)))
-        return join(self.separator, filter(None, (located, self.remedy)))
+        return str(self.as_message())
+
+    def as_message(self) -> Message:
+        """Return the form of a warning for the screen.
+
+        It has no subjects, because a check may find several problems with one code in one place.
+        """
+        return Message(
+            join(": ", filter(None, (self.place, self.text))),
+            remedy=self.remedy,
+            code=self.code,
+            rank=self.rank,
+            separator=self.separator,
+            afterwards=self.afterwards,
+        )
 
     def as_error(self) -> ConfigurationError:
         """Return the public form of a refusal, whose `fix` is the text of the remedy."""

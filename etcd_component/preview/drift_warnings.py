@@ -1,10 +1,10 @@
 """The warnings of a preview about drift, and about an update that the nodes would refuse. Pure."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from etcd_component.advice.message import MEMBER_DOWN, Message, Rank
 from etcd_component.advice.remedy import NO_REMEDY
-from etcd_component.advice.text import Text, join
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.preview import split_brain
 from etcd_component.preview.gates import refusals
@@ -18,7 +18,7 @@ from etcd_component.status.results import Finding, Report
 _MAX_FINDINGS = 12
 
 
-def warnings(report: Report, plan: ClusterPlan) -> Iterator[str]:
+def warnings(report: Report, plan: ClusterPlan) -> Iterator[Message]:
     """One warning with all drift, if there is any, and one for each reason of a refusal.
 
     If no member is reachable from here, as behind a bastion, only findings about nodes count.
@@ -32,33 +32,42 @@ def warnings(report: Report, plan: ClusterPlan) -> Iterator[str]:
             for each in findings
             if each.type is not NOT_HEALTHY
         ]
-    if findings := [*without_repeats(findings)]:
-        if all(finding.type is NOT_INSPECTED for finding in findings):
-            verdict = "was not fully checked for drift"
-            if not any(row.ssh_failure for row in report.rows):
-                verdict += " (`etcd-cluster status` waits longer)"
-        elif plan.restore:
-            verdict = "has these problems before the restore"
-        elif report.sides or any(finding.trouble for finding in findings):
-            verdict = "is in trouble (`etcd-cluster status` shows how to fix it)"
-        else:
-            verdict = "has drifted (`etcd-cluster status` shows how to fix it)"
-        lines = [f"cluster {report.cluster.name} {verdict}:"]
-        for finding in findings[:_MAX_FINDINGS]:
-            lines += ["  " + finding.line, *(f"      {line}" for line in finding.diff)]
-        if len(findings) > _MAX_FINDINGS:
-            lines.append(f"  ... and {len(findings) - _MAX_FINDINGS} more")
-        yield join("\n", lines)
-    yield from _notes_on_updates(report)
+    if findings:
+        yield _drift(report, plan, findings)
+    yield from map(Message, _notes_on_updates(report))
+    place = f"cluster {report.cluster.name}: "
     for loss in split_brain.losses(report.sides, plan):
-        yield f"cluster {report.cluster.name}: {loss}"
+        yield Message(place + loss, code="split-brain-loss", rank=Rank.URGENT)
     if reached:
         for reason in refusals(report, plan):
-            yield Text(
-                "cluster {name}: the nodes would refuse this update: {reason}",
-                name=report.cluster.name,
-                reason=reason,
-            )
+            yield Message(place + "the nodes would refuse this update: " + reason, code="refusal")
+
+
+def _drift(report: Report, plan: ClusterPlan, findings: Sequence[Finding]) -> Message:
+    if all(finding.type is NOT_INSPECTED for finding in findings):
+        verdict = "was not fully checked for drift"
+        if not any(row.ssh_failure for row in report.rows):
+            verdict += " (`etcd-cluster status` waits longer)"
+    elif plan.restore:
+        verdict = "has these problems before the restore"
+    elif report.sides or any(finding.trouble for finding in findings):
+        verdict = "is in trouble (`etcd-cluster status` shows how to fix it)"
+    else:
+        verdict = "has drifted (`etcd-cluster status` shows how to fix it)"
+    distinct, lines = [*without_repeats(findings)], []
+    for finding in distinct[:_MAX_FINDINGS]:
+        lines += [finding.line, *(f"    {line}" for line in finding.diff)]
+    if len(distinct) > _MAX_FINDINGS:
+        lines.append(f"... and {len(distinct) - _MAX_FINDINGS} more")
+    # These members need no warning of their own, because a finding says what is wrong with them.
+    explained = {each.member for each in distinct[:_MAX_FINDINGS] if each.type is not NOT_INSPECTED}
+    down = [row.name for row in report.rows if row.name in explained and not row.observed.reached]
+    return Message(
+        f"cluster {report.cluster.name} " + verdict + ":",
+        tuple(lines),
+        code=MEMBER_DOWN if down else "drift",
+        subjects=tuple(down),
+    )
 
 
 def _notes_on_updates(report: Report) -> Iterator[str]:

@@ -103,7 +103,7 @@ def test_a_git_url_runs_the_project_that_init_writes(user, nodes):
     assert user("cat own.txt") == f"etcd-component @ git+file://localhost{source}@{commit}"
 
     assert "preflight passed" in user("etcd-cluster preflight")
-    assert "etcd-1" in user(user(UP).partition("type or paste:")[2])
+    assert "etcd-1" in user(user(UP).partition("type or paste:")[2].partition("warning: ")[0])
     advice = user("etcd-cluster destroy --yes", 1).partition("then:")[2]
     user("sed -i 's/etcd_safeguard: true/etcd_rm_pkg: true/' stacks/Pulumi.prod.yaml")
     user(advice.replace(" prod", " prod --yes --skip-preview"))

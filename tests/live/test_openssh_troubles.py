@@ -222,7 +222,7 @@ def test_a_warning_of_a_node_ends_an_update_that_delivers_to_a_client(proxied, p
     assert checked.status == 0
 
     shell(lab, FIRST, "touch /usr/local/sbin/etcdctl")
-    closing = stack.action("up", "--yes", "--skip-preview").partition("Warnings above:")[2]
+    closing = stack.action("up", "--yes", "--skip-preview").partition("\nResources: ")[2]
     assert "was not created by etcd-node and is kept" in " ".join(closing.split())
     assert "BEGIN CERTIFICATE" in shell(lab, FIRST + 1, "cat /etc/etcd-client/app/client.crt")
 

@@ -98,8 +98,8 @@ def test_a_warning_stays_once_and_only_when_its_step_ran(nodes, project, connect
 
     stack.edit(etcd_roles={"a": READ})
     text = at_the_end(stack, f"{CLI} up --yes --skip-preview")
-    above, closing = text.split("Warnings above:")
-    assert text.count("declare those that clients use") == 1
+    above, closing = text.split("\nResources: ")
+    assert closing.count("declare those that clients use") == 1
     assert (
         closing.count("unmanaged: user stranger") == closing.count("role b was removed from") == 1
     )

@@ -59,9 +59,8 @@ def test_a_stack_is_created_refused_and_destroyed_on_a_terminal(project):
     assert status == 0, text
     assert text.index("The paragraph.") < text.index("+ input.size: 1")
     assert "warning: take care. Much.\n\nUpdate the stack three? [y/N]" in text
-    assert text.endswith("The paragraph.\n\nwarning: take care (see above).\n")
+    assert text.endswith("The paragraph.\n\nwarning: take care. Much.\n")
     for once in (
-        "Much.",
         "printed",
         "+ input.size: 1",
         "[secret]",

@@ -15,7 +15,6 @@ from etcd_component.cli import advised_commands, terminal
 from etcd_component.cli.commands import relogin
 from etcd_component.cli.commands.recover import recover
 from etcd_component.cli.engine.run import pulumi
-from etcd_component.cli.engine.screen import reference
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.observe.clients import scopes
@@ -110,12 +109,12 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         if flags.get("skip_preview") and not flags.get("yes"):
             _confirm("Destroy it nevertheless?", "--yes")
     status = _destroy(stack, previous, uninstalls, failed, question, flags)
-    # A destroy that has failed may have stopped the members, too.
-    gone = _postgresql_warnings(primaries.after_destroy, readings)
-    if closing := [*map(reference, losses)] if status else gone:
-        terminal.paragraphs("", *closing, stream=sys.stderr)
     if status == 0:
         _say_what_is_left(previous, failed)
+    # A destroy that has failed may have stopped the members, too.
+    gone = _postgresql_warnings(primaries.after_destroy, readings)
+    if closing := losses if status else gone:
+        terminal.paragraphs("", *closing, stream=sys.stderr)
     return status
 
 
@@ -179,7 +178,7 @@ def _destroy(
     editing.skip_uninstalls(stack, [each.urn for each in uninstalls if each.owner in skipped])
     began = time.monotonic()
     try:
-        status = pulumi("destroy", stack, question=question, **flags)
+        status = pulumi("destroy", stack, question=question, on_success=None, **flags)
     finally:
         if skipped:
             editing.skip_uninstalls(stack, ())

@@ -34,10 +34,12 @@ def up(stack: str, options: Sequence[str] = (), **flags: bool) -> int:
     _prepare(stack)
     before = _exported(stack)
     _check_stack_file(stack, options, before)
-    status = pulumi("up", stack, *options, question="", **flags)
-    if status == 0 and (after := _record(_exported(stack))):
-        _say_how_to_connect(stack, _record(before), after)
-    return status
+
+    def say_what_is_new() -> None:
+        if after := _record(_exported(stack)):
+            _say_how_to_connect(stack, _record(before), after)
+
+    return pulumi("up", stack, *options, question="", on_success=say_what_is_new, **flags)
 
 
 def _exported(stack: str) -> Mapping[str, Any] | None:

@@ -7,8 +7,8 @@ import threading
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 
-from etcd_component.model import summary_mark
 from etcd_component.model.errors import ReportedError
+from etcd_component.model.message_protocol import Request
 from etcd_component.state import backend
 
 Reader = Callable[[str], None]
@@ -28,7 +28,7 @@ def in_terminal(words: Sequence[str], read_error: Reader | None = None) -> Pulum
 
 
 def with_events(
-    words: Sequence[str], read_event: Reader, read_error: Reader, *, update_follows: str = ""
+    words: Sequence[str], read_event: Reader, read_error: Reader, request: Request
 ) -> PulumiExit:
     """Run `pulumi`, and pass on each line of its events and errors. Raises ReportedError.
 
@@ -39,9 +39,7 @@ def with_events(
         "PULUMI_ENABLE_STREAMING_JSON_PREVIEW": "true",
         # It stands for `--yes`, which Pulumi refuses in the preview of a destroy.
         "PULUMI_SKIP_CONFIRMATIONS": "false",
-        summary_mark.VARIABLE: summary_mark.ALL_MARKS,
-        summary_mark.STEPS_VARIABLE: "1",
-        summary_mark.UPDATE_FOLLOWS: update_follows,
+        **request.environment(),
     }
     return _run(words, read_event, read_error, **variables)
 

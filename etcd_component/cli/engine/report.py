@@ -5,20 +5,19 @@ The events are those of `sdk/go/common/apitype/events.go` in Pulumi's source.
 
 import json
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Final
 
-from etcd_component.advice.message import Message
+from etcd_component.advice.message import Message, Rank, ShownMessages
 from etcd_component.cli import terminal
 from etcd_component.cli.engine import changes
 from etcd_component.cli.engine.changes import ResourceChange
 from etcd_component.cli.engine.messages import Messages
 from etcd_component.cli.engine.run_errors import RunErrors
 from etcd_component.cli.engine.running_step import is_our_step, subject_of
-from etcd_component.cli.engine.screen import Screen
 from etcd_component.cli.engine.step_display import StepDisplay
 from etcd_component.cli.progress import Progress
-from etcd_component.model import resource_names, resource_types
+from etcd_component.model import message_protocol, resource_names, resource_types
 from etcd_component.model.words import join_words
 
 _FAILED_COMMAND: Final = re.compile(r'(.*?): running "(?:[^"\\]|\\.)*":\s*(.*)', re.DOTALL)
@@ -33,15 +32,15 @@ class ProgressReport:
     def __init__(
         self,
         progress: Progress,
-        screen: Screen,
+        shown: ShownMessages,
         *,
         is_preview: bool,
         is_destroy: bool = False,
         stack: str = "",
     ) -> None:
-        """`screen` collects the messages of a preview, for the report of its update."""
+        """`shown` collects the messages of a preview, for the report of its update."""
         self._progress, self._is_preview, self._is_destroy = progress, is_preview, is_destroy
-        self._messages = Messages(screen, is_preview=is_preview)
+        self._messages = Messages(shown, is_preview=is_preview)
         self._changes: list[ResourceChange] = []
         self._steps, self._errors = StepDisplay(progress), RunErrors(stack)
         self._removed: list[str] = []
@@ -145,14 +144,20 @@ class ProgressReport:
             self._messages.before_step()
             self._progress.tell(text)
         else:
-            self._messages.add(text, is_warning=severity == "warning")
+            rank = Rank.WARNING if severity == "warning" else Rank.NOTE
+            self._messages.add(message_protocol.decode(text, rank))
 
     def _warn(self, of_nodes: Iterable[Message]) -> None:
         for each in of_nodes:
-            self._messages.add(str(each), is_warning=True)
+            self._messages.add(each)
 
-    def conclude(self, status: int, *, with_diff: bool) -> None:
-        """Print what has waited for the end, the most important last."""
+    def conclude(
+        self, status: int, *, with_diff: bool, on_success: Callable[[], None] | None = None
+    ) -> None:
+        """Print what has waited for the end, the most important last.
+
+        `on_success` adds to the outcome of an update, before its warnings and remaining tasks.
+        """
         self._steps.abandon_all()
         if self._is_preview and (action := self._messages.summary(has_succeeded=not status)):
             terminal.paragraphs(action, "")
@@ -166,10 +171,16 @@ class ProgressReport:
             for change in listed:
                 if not changes.is_ours(change.urn):
                     terminal.paragraphs(change.line(is_preview=True))
-        if parts := [part for part in self._closing(status) if part]:
-            terminal.paragraphs(("" if self._is_preview else "\n") + "\n\n".join(parts))
+        outcome = "\n\n".join(filter(None, self._outcome(status)))
+        if outcome:
+            terminal.paragraphs(("" if self._is_preview else "\n") + outcome)
+        if on_success and not (status or self._is_preview):
+            on_success()
+        closing = [self._messages.closing(has_succeeded=not status), *self._errors.lines(status)]
+        if text := "\n\n".join(filter(None, closing)):
+            terminal.paragraphs(("\n" if outcome or not self._is_preview else "") + text)
 
-    def _closing(self, status: int) -> Iterator[str]:
+    def _outcome(self, status: int) -> Iterator[str]:
         if not status:
             yield changes.counted(self._counts, is_preview=self._is_preview)
         if status and self._steps.restarted:
@@ -180,6 +191,3 @@ class ProgressReport:
             yield self._messages.summary(has_succeeded=not status)
             if self._is_destroy and not status:
                 yield f"Done. The stack {self._stack} and its configuration stay."
-        errors = [*self._errors.lines(status)]
-        yield from self._messages.closing("\n".join(errors), has_succeeded=not status)
-        yield from errors

@@ -3,18 +3,18 @@
 import contextlib
 import os
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Final
 
+from etcd_component.advice.message import ShownMessages
 from etcd_component.cli import progress, terminal
 from etcd_component.cli.engine import flag_advice, process
 from etcd_component.cli.engine.report import ProgressReport
-from etcd_component.cli.engine.screen import Screen
 from etcd_component.cli.prompts import dialog, passphrase
 from etcd_component.inventory import stack_file
-from etcd_component.model import summary_mark
 from etcd_component.model.errors import ReportedError
+from etcd_component.model.message_protocol import Request
 from etcd_component.model.pulumi_command_line import PulumiCommandLine
 from etcd_component.state import backend
 
@@ -37,11 +37,19 @@ _PREVIEWS: Final = {"up": ["preview"], "destroy": ["destroy", "--preview-only"]}
 _ACTIVITIES: Final = {"up": "Updating", "destroy": "Destroying"}
 
 
-def pulumi(command: str, stack: str, *options: str, question: str = "", **flags: bool) -> int:
+def pulumi(
+    command: str,
+    stack: str,
+    *options: str,
+    question: str = "",
+    on_success: Callable[[], None] | None = None,
+    **flags: bool,
+) -> int:
     """Run a command with `yes`, `skip_preview` or `diff`; return Pulumi's exit status.
 
     Pulumi keeps its own display if an option may concern it, or if it has a question that only it
-    can ask. Otherwise `question` replaces the usual confirmation. Raises ReportedError.
+    can ask. Otherwise `question` replaces the usual confirmation. `on_success` prints what the
+    caller has to add to the outcome. Raises ReportedError.
     """
     given = PulumiCommandLine.parse(["pulumi", *options], {}).flags
     # Our own options follow these, and must not be taken for a missing value.
@@ -50,7 +58,14 @@ def pulumi(command: str, stack: str, *options: str, question: str = "", **flags:
     names |= {name for name, _ in PulumiCommandLine.parse([], os.environ).flags} & _AS_VARIABLES
     with contextlib.ExitStack() as context:
         if is_complete and names <= _NEUTRAL[command] and _answer_in_advance(stack, context):
-            return _reported(command, stack, options, question, **flags)
+            return _reported(command, stack, options, question, on_success, **flags)
+    status = _with_pulumis_display(command, stack, options, **flags)
+    if on_success and not status:
+        on_success()
+    return status
+
+
+def _with_pulumis_display(command: str, stack: str, options: Sequence[str], **flags: bool) -> int:
     flags["diff"] = flags.get("diff") or command == "preview"
     chosen = [f"--{name.replace('_', '-')}" for name, is_set in flags.items() if is_set]
     words = [command, "--stack", stack, *chosen, *options]
@@ -97,28 +112,32 @@ def _basis(stack: str) -> object:
 
 
 def _reported(
-    command: str, stack: str, options: Sequence[str], question: str, **flags: bool
+    command: str,
+    stack: str,
+    options: Sequence[str],
+    question: str,
+    on_success: Callable[[], None] | None,
+    **flags: bool,
 ) -> int:
-    screen = Screen()
+    shown = ShownMessages()
     skips = os.environ.get("PULUMI_SKIP_CONFIRMATIONS", "").lower() in {"1", "true"}
     is_confirmed = flags.get("yes") or skips
-    follows = summary_mark.CONFIRMED if is_confirmed else "1"
 
     def run(*words: str, is_preview: bool) -> process.PulumiExit:
         activity = f"{'Previewing' if is_preview else _ACTIVITIES[command]} the stack {stack}"
         with progress.shown(activity, in_logs=True) as waiting:
             report = ProgressReport(
-                waiting, screen, is_preview=is_preview, is_destroy=command == "destroy", stack=stack
+                waiting, shown, is_preview=is_preview, is_destroy=command == "destroy", stack=stack
             )
             exited = process.with_events(
                 [*words, "--stack", stack],
                 report.read_event,
                 report.read_error,
-                update_follows=follows if is_preview and command == "up" else "",
+                Request(update_follows=is_preview and command == "up", is_confirmed=is_confirmed),
             )
         with contextlib.suppress(OSError):  # Nobody reads any more; the exit status counts.
             with_diff = bool(flags.get("diff") and (is_preview or flags.get("skip_preview")))
-            report.conclude(exited.status, with_diff=with_diff)
+            report.conclude(exited.status, with_diff=with_diff, on_success=on_success)
         return exited
 
     if command == "preview":

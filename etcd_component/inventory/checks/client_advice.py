@@ -3,12 +3,14 @@
 from collections.abc import Iterator
 from typing import Final
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.text import Text
 from etcd_component.inventory.values import shown
 from etcd_component.inventory.values.quantities import nanoseconds
 from etcd_component.model import Settings
 from etcd_component.model.words import join_words
 
+DEMOTION_ACCEPTED: Final = "demotion-accepted"
 _KUBERNETES_HISTORY: Final = 600 * 10**9
 """In nanoseconds. Every five minutes, an API server drops what is older than five minutes."""
 
@@ -17,7 +19,8 @@ def warnings(settings: Settings) -> Iterator[str]:
     """The warnings about the clients of one cluster."""
     yield from _of_open_prefixes(settings)
     if settings.accept_demotion:
-        yield Text(
+        yield Coded(
+            DEMOTION_ACCEPTED,
             "{etcd_accept_demotion} lets every update demote the primary of {scopes}. Delete it"
             " after the update that needs it",
             scopes=join_words(settings.accept_demotion),

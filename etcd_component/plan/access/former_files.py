@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy
 from etcd_component.model import Cluster, resource_names
 from etcd_component.model.expiry import described_end, expires_soon
@@ -95,7 +96,7 @@ def about_to_fail(stack: StackPlan) -> Iterator[Problem]:
                 ),
                 _remedy(ClientCommands.of(stack, plan), plan, names),
                 is_warning=True,
-                is_minor=is_minor,
+                rank=Rank.MINOR if is_minor else Rank.URGENT,
                 separator=". Fix: ",
             )
 

@@ -46,3 +46,11 @@ def revoked_at_once(plan: ClusterPlan) -> dict[str, str]:
     labels = (*(revocations.ended_labels[name] for name in revocations.ending), *revocations.added)
     serials = (serial for label in labels for serial in unprotected_serials(plan, label))
     return {serial: holders.get(serial, "") for serial in serials}
+
+
+def new_servers(plan: ClusterPlan, client: Client) -> list[str]:
+    """Return the addresses in a client's `hosts` that the last update did not have."""
+    previous = plan.previous.deliveries.get(client.name)
+    known = {each.address for each in previous.servers} if previous else set()
+    servers = client.delivery.servers if client.delivery else ()
+    return [each.address for each in servers if each.address not in known]

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from etcd_component.advice.clients import MAY_DEMOTE, PATRONI
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.model.words import join_words, some_of
@@ -107,7 +108,7 @@ def by_deletion(stack: StackPlan) -> Iterator[Problem]:
                 doubt=doubt,
             )
             check = by_hand(Action.DECIDE, "make sure that none does, or it loses its primary")
-            yield Problem(f"cluster {record.name}", text, check, is_warning=True)
+            yield Problem(f"cluster {record.name}", text, check, is_warning=True, rank=Rank.URGENT)
 
 
 def possible(stack: StackPlan) -> Iterator[Problem]:
@@ -165,7 +166,9 @@ def _is_declared(plan: ClusterPlan) -> bool:
 
 def _warning(plan: ClusterPlan, text: Coded, advice: str) -> Problem:
     remedy = by_hand(Action.DECIDE, advice + ".")
-    return Problem(plan.place, text, remedy, is_warning=True, separator=_NEXT_LINE)
+    return Problem(
+        plan.place, text, remedy, is_warning=True, rank=Rank.URGENT, separator=_NEXT_LINE
+    )
 
 
 def _is_rescue(plan: ClusterPlan) -> bool:

@@ -1,6 +1,6 @@
 """Values for what an update does to CAs, certificates, revocations and token keys."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from enum import Enum, auto
 
@@ -144,6 +144,16 @@ class Certificates:
     clients: Mapping[str, CertificatePlan]
     adopted: tuple[str, ...]
     """Before the update, these members still use the certificates from before their adoption."""
+
+    def by_holder(self, members: Iterable[str]) -> dict[str, CertificatePlan]:
+        """Return the existing ones of these members and of all clients, by a name for people."""
+        named = {
+            **{name: self.members[name] for name in members},
+            "etcd-cluster etcdctl": self.admin,
+            "monitoring": self.monitoring,
+            **{f"client {name}": each for name, each in self.clients.items()},
+        }
+        return {holder: each for holder, each in named.items() if each.exists}
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from etcd_component.advice import clients
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.etcd_api import minors, versions
@@ -101,7 +102,7 @@ def known_bugs(plan: ClusterPlan) -> Iterator[Problem]:
         text,
         by_hand(Action.OTHER, advice),
         is_warning=True,
-        is_minor=True,
+        rank=Rank.MINOR,
         separator=". ",
     )
 
@@ -128,7 +129,7 @@ def default_release(stack: StackPlan) -> Iterator[Problem]:
     )
     place = join_words(f"cluster {each.name}" for each in clusters)
     remedy = by_hand(Action.OTHER, advice)
-    yield Problem(place, text, remedy, is_warning=True, is_minor=True, separator=". ")
+    yield Problem(place, text, remedy, is_warning=True, rank=Rank.MINOR, separator=". ")
 
 
 def _reading_too_much(cluster: Cluster) -> Iterator[str]:

@@ -4,6 +4,7 @@ from collections.abc import Iterable, Iterator
 from itertools import combinations, product
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.inventory.arguments.assumptions import has_placeholder
@@ -33,7 +34,7 @@ def weak_layout(stack: StackPlan) -> Iterator[Problem]:
 
 def _warning(plan: ClusterPlan, text: Coded, advice: str, separator: str = "; ") -> Problem:
     remedy = by_hand(Action.OTHER, advice)
-    return Problem(plan.place, text, remedy, is_warning=True, is_minor=True, separator=separator)
+    return Problem(plan.place, text, remedy, is_warning=True, rank=Rank.MINOR, separator=separator)
 
 
 def _of_quorum(plan: ClusterPlan, zones: Zones) -> Iterator[Problem]:

@@ -66,13 +66,8 @@ def _named(authority: Authority) -> str:
 def _reissued(plan: ClusterPlan) -> Iterator[str]:
     """Yield a sentence for each reason why certificates are reissued."""
     certificates, settings = plan.pki.certificates, plan.cluster.settings
-    by_holder = {
-        **{each.name: certificates.members[each.name] for each in plan.present},
-        "etcd-cluster etcdctl": certificates.admin,
-        "monitoring": certificates.monitoring,
-        **{f"client {name}": each for name, each in certificates.clients.items()},
-    }
-    reasons = {holder: _reason(each, settings) for holder, each in by_holder.items() if each.exists}
+    by_holder = certificates.by_holder(each.name for each in plan.present)
+    reasons = {holder: _reason(each, settings) for holder, each in by_holder.items()}
     effect = "" if plan.pki.replaces_expired_ca else " (no restart)"
     for reason in dict.fromkeys(filter(None, reasons.values())):
         holders = [holder for holder in reasons if reasons[holder] == reason]

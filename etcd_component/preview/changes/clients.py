@@ -66,7 +66,9 @@ def notices(
             after = []
         if before or after:
             found[place] = _notice(plan, each, before, after, commands or ClientCommands())
-    return (found[place] for place in sorted(found))
+    # The screen of a restore ends with the resume, without which Patroni never fails over.
+    order = sorted(found, key=lambda place: (found[place].need is table.RESTORE, place))
+    return (found[place] for place in order)
 
 
 def _can_wait(plan: ClusterPlan, asked: ClientNeed) -> bool:
@@ -90,8 +92,6 @@ def _notice(
         later.append(f"  The update itself delivers the files of {join_words(delivered)}.")
     if need.changes_files and (copied := {*asked.clients} - {*delivered}):
         later += _file_commands(plan, copied, commands)
-    if need in table.USE_PATRONICTL and any(s.who == table.PATRONI for s in (*before, *after)):
-        later.append(f"  {PREPARE}.")
     if need in {table.LOST_ACCESS, table.RETURNING_LOGIN}:
         count = plan.cluster.settings.snapshot_count + 1
         later.append(Text("  That edit is {etcd_snapshot_count:{count}}.", count=count))
@@ -101,6 +101,8 @@ def _notice(
         edit=need.edit,
         users=f" ({join_words(asked.users)})" if asked.users else "",
     )
+    if need in table.USE_PATRONICTL and any(s.who == table.PATRONI for s in (*before, *after)):
+        head += f"\n  {PREPARE}."
     text = join("\n", [head, *_lines("Before the update", before), *later])
     return Notice(need, text, join("\n", [head, *later]) if after else "")
 

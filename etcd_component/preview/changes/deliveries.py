@@ -108,7 +108,7 @@ def _receiving(plan: ClusterPlan, client: Client) -> list[str]:
         or any(each.need.changes_files and client in each.delivered for each in plan.client_needs)
     )
     if not has_new_files and _keeps_place(plan, client):
-        return _new_servers(plan, client)
+        return coverage.new_servers(plan, client)
     unknown = [] if client.delivery.is_complete else ["any server that an Output adds"]
     return [*_addresses(client.delivery), *unknown]
 
@@ -119,11 +119,6 @@ def _keeps_place(plan: ClusterPlan, client: Client) -> bool:
         for each in (plan.previous.deliveries.get(client.name), client.delivery)
     )
     return former == wanted
-
-
-def _new_servers(plan: ClusterPlan, client: Client) -> list[str]:
-    known = _addresses(plan.previous.deliveries.get(client.name))
-    return [each for each in _addresses(client.delivery) if each not in known]
 
 
 def _left(plan: ClusterPlan, name: str, former: Delivery) -> list[str]:
@@ -142,7 +137,7 @@ def _activation(plan: ClusterPlan, client: Client, servers: Sequence[str]) -> It
         yield from _restart(client, f"there{twice}")
     elif _changes_login(plan, client):
         yield f"Patroni is reloaded there{twice}, replicas first, {_PENDING}"
-    elif new := _new_servers(plan, client) if _keeps_place(plan, client) else servers:
+    elif new := coverage.new_servers(plan, client) if _keeps_place(plan, client) else servers:
         where = "there" if new == servers else f"on {join_words(new)}"
         yield f"a Patroni that runs {where} with another login is reloaded, {_PENDING}"
 

@@ -25,7 +25,7 @@ _LOGIN: Final = re.compile(rf"((nodes|clients\..+\.hosts)\[\d+\]\.)?({LOGIN})\b"
 _CREDENTIAL: Final = re.compile(rf"{_LOGIN.pattern}|.*(password|passphrase|identity|_key|_cert)$")
 _CLIENT: Final = re.compile(r"clients\.[^[]+")
 _NO_CHANGES: Final = (
-    "this component was not changed. Fix: correct the errors above and run `pulumi up` for the"
+    "this component was not changed. Fix: correct the other errors and run `pulumi up` for the"
     " whole stack"
 )
 

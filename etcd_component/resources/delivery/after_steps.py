@@ -16,9 +16,10 @@ from typing import Any, cast
 
 import pulumi
 
+from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text, render
-from etcd_component.model import Delivery, summary_mark
+from etcd_component.model import Delivery
 from etcd_component.plan.delivery.types import CredentialRotations
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.resources import sdk
@@ -209,10 +210,12 @@ class Deliveries:
             if lines := [*closing_lines.achievements(procedure)]:
                 display.summary("\n".join(lines))
             for text in closing_lines.notes(procedure):
-                display.warn(text, summary_mark.MINOR)
+                display.warn(Message(text, rank=Rank.MINOR))
+            for task in closing_lines.next_steps(procedure, self._context.plan):
+                display.show(task)
         with self._warning_of_crash():
-            for text in closing_lines.warnings(procedure):
-                display.warn(render(text, self._context.cluster.terms))
+            for warning in closing_lines.warnings(procedure):
+                display.warn(warning.rendered(partial(render, terms=self._context.cluster.terms)))
 
     @contextmanager
     def _warning_of_crash(self) -> Iterator[None]:

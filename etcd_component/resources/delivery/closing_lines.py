@@ -6,13 +6,15 @@ from collections.abc import Collection, Iterator
 from dataclasses import replace
 
 from etcd_component.advice.clients import PATRONI
+from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import UP, Remedy
-from etcd_component.advice.text import join
 from etcd_component.model import Client
 from etcd_component.model.words import agreeing, join_words, sentence, some_of
 from etcd_component.plan.delivery import verification
+from etcd_component.plan.delivery.coverage import new_servers
 from etcd_component.plan.delivery.types import CredentialRotation
 from etcd_component.plan.patroni.instructions import accepting
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.delivery.deployer import ClientOnServer
 from etcd_component.resources.delivery.procedure import Procedure
 from etcd_component.shared.patroni.scope import ScopesReading
@@ -39,24 +41,44 @@ def achievements(done: Procedure) -> Iterator[str]:
             yield f"Client {client.name}: {'; '.join(parts)}."
 
 
-def warnings(done: Procedure) -> Iterator[str]:
+def next_steps(done: Procedure, plan: ClusterPlan) -> Iterator[Message]:
+    """Ask for the start of Patroni on the servers that have got their first files."""
+    for client in done.goal.plan.clients:
+        reports, new = done.deployer.reports_of(client.name), new_servers(plan, client)
+        written = _addresses(client, done.deployer.written)
+        idle = [each for each in written if each in new and _is_ready_to_start(reports[each])]
+        if client.kind == PATRONI and idle:
+            text = f"Client {client.name}: now start Patroni on {some_of(idle)}"
+            text += ". If PostgreSQL already has data, begin with the primary." if idle[1:] else "."
+            yield Message(text, code="start-patroni", rank=Rank.NOTE, afterwards=text)
+
+
+def _is_ready_to_start(report: DeliveryReport) -> bool:
+    """A Patroni that runs with another DCS has to be moved instead."""
+    return not (report.error or any(each.is_running or each.problem for each in report.programs))
+
+
+def warnings(done: Procedure) -> Iterator[Message]:
     """Yield what is left open: first the consequences, then each cause once, then what to do."""
     reading = done.site.read_scopes() if done.deployer.written or done.finished else ScopesReading()
     rotations = done.left.unfinished
     if stuck := [each for each in rotations if not done.obstacles.get(each.client)]:
         errors = f" ({'; '.join(dict.fromkeys(done.errors))})" if done.errors else ""
-        yield _paragraph(
+        yield _warning(
+            "rotation-unfinished",
             *(_open_rotation(done, each) for each in stuck),
             f"The change is not finished on all members{errors}",
-            Remedy("Run {up} again when all members answer", up=UP),
+            remedy=Remedy("Run {up} again when all members answer", up=UP),
         )
     yield from _of_servers(done, [each for each in rotations if each not in stuck], reading)
     for rotation in done.finished:
         if not rotation.successors and (what := _ended(done, rotation)):
-            yield (
+            yield Message(
                 f"client {rotation.client}: {what}. No server got new files, because no client with"
                 " `hosts` takes its place. A program that has used it needs new files and a reload"
-                " now, and a paused Patroni before its resume."
+                " now, and a paused Patroni before its resume.",
+                code="no-successor",
+                rank=Rank.URGENT,
             )
 
 
@@ -126,7 +148,7 @@ def _open_rotation(done: Procedure, rotation: CredentialRotation) -> str:
 
 def _of_servers(
     done: Procedure, waiting: list[CredentialRotation], reading: ScopesReading
-) -> Iterator[str]:
+) -> Iterator[Message]:
     """Yield one paragraph for all clients, because a server may have several of them."""
     heads = [_open_rotation(done, each) for each in waiting]
     obstacles = [each for rotation in waiting for each in done.obstacles[rotation.client]]
@@ -146,10 +168,15 @@ def _of_servers(
         heads.insert(0 if lost else len(heads), _behind(names, lost))  # A lockout comes first.
     if heads:
         lines = verification.merged_lines(causes)
-        yield _paragraph(*heads, *lines, _AGAIN + _to_lock_out(done, waiting, reading))
+        remedy = _AGAIN + _lockout_advice(done, waiting, reading)
+        warning = _warning("servers-behind", *heads, *lines, remedy=remedy)
+        has_lockout = any(lost for lost in behind)
+        yield replace(warning, rank=Rank.URGENT) if has_lockout else warning
 
 
-def _to_lock_out(done: Procedure, waiting: list[CredentialRotation], reading: ScopesReading) -> str:
+def _lockout_advice(
+    done: Procedure, waiting: list[CredentialRotation], reading: ScopesReading
+) -> str:
     obstacles = (o for each in waiting if each.kind == PATRONI for o in done.obstacles[each.client])
     names = {each.prefix: each.name for each in reading.scopes}
     if scopes := sorted({names.get(p, p) for each in obstacles for p in each.prefixes}):
@@ -202,5 +229,6 @@ def _without_proofs(report: DeliveryReport) -> DeliveryReport:
     return replace(report, programs=tuple(programs))
 
 
-def _paragraph(*lines: str) -> str:
-    return join(".\n  ", lines) + "."
+def _warning(code: str, *clauses: str, remedy: str) -> Message:
+    headline, *details = (each + "." for each in clauses)
+    return Message(headline, tuple(details), remedy + ".", code, separator="\n  ")

@@ -16,9 +16,10 @@ from types import FrameType
 
 import pulumi
 
+from etcd_component.advice.message import ShownMessages
 from etcd_component.debug_log import handlers
 from etcd_component.debug_log.errors import ignoring
-from etcd_component.model import Cluster, Login, summary_mark
+from etcd_component.model import Cluster, Login, message_protocol
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.stack_name import NO_ORGANIZATION
 from etcd_component.observe.pulumi_arguments import Invocation, invocation
@@ -86,8 +87,10 @@ class EngineRun:
     omit_advice: Callable[[], None] = lambda: None
     """Withdraws the advice for Ctrl-C, because a failed step has its own."""
     warning_hook: pulumi.ResourceHook | None = None
-    warned: set[str] = field(default_factory=set)
-    """The warnings of nodes that were shown."""
+    drift_shown: list[pulumi.Output[None]] = field(default_factory=list)
+    """For each review in a preview, an Output that resolves once it has shown the drift."""
+    warned: ShownMessages = field(default_factory=ShownMessages)
+    """The warnings about nodes that were shown."""
     follows_deletions: bool = False
     """Whether those of deletions will be."""
     file_hashes: dict[str, str] = field(default_factory=dict)
@@ -197,7 +200,7 @@ def can_hook() -> bool:
     shares its process with other runs, so it starts no server for hooks. After Ctrl-C a hook
     may fail too, so `etcd-cluster` does their work itself, from Pulumi's events.
     """
-    if os.environ.get(summary_mark.VARIABLE) == summary_mark.ALL_MARKS:
+    if message_protocol.runs_under_cli():
         return False
     if sdk.is_mocked() or pulumi.runtime.is_dry_run() or is_inline():
         return False
@@ -271,5 +274,5 @@ def _explain_interruption(run: EngineRun) -> None:
     is_program = not is_inline() and pulumi.runtime.get_root_resource() is not None
     is_update = run.invoked.line.is_update and not pulumi.runtime.is_dry_run()
     # `etcd-cluster up` gives its own advice.
-    if is_program and is_update and not os.environ.get(summary_mark.VARIABLE):
+    if is_program and is_update and not message_protocol.runs_under_cli():
         run.omit_advice = interruption.advise_if_stopped()

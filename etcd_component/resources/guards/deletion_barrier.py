@@ -33,7 +33,7 @@ def only_after(run: EngineRun, plan: ClusterPlan, steps: Sequence[pulumi.Resourc
         if unfinished and not run.failed and deletes():
             raise display.run_error(
                 f"the update of cluster {cluster.name} is not finished, so no member leaves and"
-                " nothing is deleted. Fix: correct the errors above and run `pulumi up` for the"
+                " nothing is deleted. Fix: correct the other errors and run `pulumi up` for the"
                 " whole stack"
             )
 

@@ -45,5 +45,5 @@ def require_none(failed: Sequence[str]) -> None:
     if failed:
         raise display.run_error(
             f"{failed[0]} did not succeed, so no member leaves and nothing is deleted. Fix: correct"
-            " the errors above and run `pulumi up` again"
+            " the other errors and run `pulumi up` again"
         )

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 
 import pulumi
 
-from etcd_component.model import summary_mark
+from etcd_component.advice.message import Message, Rank
 from etcd_component.plan.patroni.types import DepartureKind, Wait
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.engine import ordering, run
@@ -41,10 +41,8 @@ def wait_before(
 
 async def _sit_out(plan: ClusterPlan, wait: Wait) -> None:
     text = f"{plan.place}: {wait.text}.\n  {wait.advice}."
-    if not wait.seconds:
-        display.warn(text)
-        return
-    display.warn(text, summary_mark.MINOR)
+    # A wait ends the danger. Without one, Patroni may be left with no member that it knows.
+    display.warn(Message(text, rank=Rank.MINOR if wait.seconds else Rank.URGENT))
     for left in range(wait.seconds, 0, -_PROGRESS_SECONDS):
         display.progress(
             f"Waiting {left} s before {wait.subject}, until Patroni knows another member"

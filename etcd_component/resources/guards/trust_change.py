@@ -8,6 +8,7 @@ from collections.abc import Collection, Sequence
 
 import pulumi
 
+from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.text import render
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import ordering, run
@@ -64,7 +65,8 @@ class TrustGuard:
         except (outcomes.UnprovenError, InspectionError) as error:
             # Until the last member, Patroni has another one, and a later check may succeed.
             if len(unchanged) == 1:
-                display.warn(f"{plan.place}: {outcomes.unproven(name, error, plan)}")
+                text = f"{plan.place}: " + outcomes.unproven(name, error, plan)
+                display.warn(Message(text, rank=Rank.URGENT))
         except outcomes.StopError as stop:
             sdk.show_errors_once()
             is_shared = len(run.current().clusters) > 1

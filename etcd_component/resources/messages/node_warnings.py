@@ -4,7 +4,6 @@ The plugin shows a step's output only in its row, while it runs. The error of a 
 all of its output, so only the steps that succeed are treated here.
 """
 
-import os
 from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
@@ -14,7 +13,7 @@ from pathlib import Path
 
 import pulumi
 
-from etcd_component.model import Login, summary_mark
+from etcd_component.model import Login, message_protocol
 from etcd_component.remote_agent import transcript
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import rerun_triggers, run
@@ -29,9 +28,9 @@ from etcd_component.status.collect.journal import Follower
 def show(current: EngineRun, step: str, stdout: str) -> None:
     """Show the warnings in the output of a step of this update, each once."""
     for each in transcript.warnings(step, stdout.split("\n")):
-        if each.headline not in current.warned:
-            current.warned.add(each.headline)
-            display.warn(str(each))
+        if each not in current.warned:
+            current.warned.add(each)
+            display.warn(each)
 
 
 def hooks() -> pulumi.ResourceOptions:
@@ -87,7 +86,7 @@ def follow_deletions() -> None:
     if sdk.is_mocked() or pulumi.runtime.is_dry_run():
         return
     current = run.current()
-    if not (current.follows_deletions or os.environ.get(summary_mark.VARIABLE)):
+    if not (current.follows_deletions or message_protocol.runs_under_cli()):
         current.follows_deletions = True
         sdk.around_deletions(partial(_following, current))
 

@@ -14,6 +14,7 @@ from typing import Any
 import pulumi
 
 from etcd_component.advice import clients
+from etcd_component.advice.message import Rank
 from etcd_component.model import Cluster
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import sdk
@@ -66,7 +67,7 @@ def report(
 
         if is_package:
             text, is_warning = await asyncio.to_thread(compare)
-            display.summary(text, is_warning=is_warning)
+            display.summary(text, Rank.URGENT if is_warning else Rank.NOTE)
             return
         if not current.comparisons:
             sdk.around_deletions(partial(_comparing_afterwards, current))
@@ -100,7 +101,7 @@ def _comparing_afterwards(current: run.EngineRun) -> Iterator[None]:
         yield
     finally:
         for text, is_warning in sorted(for_each(lambda compare: compare(), current.comparisons)):
-            display.summary(text, is_warning=is_warning)
+            display.summary(text, Rank.URGENT if is_warning else Rank.NOTE)
 
 
 def _compare(before: ScopesReading, cluster: DesiredCluster, *, waits: bool) -> tuple[str, bool]:

@@ -15,11 +15,13 @@ from urllib.parse import urlsplit
 
 import pulumi
 
-from etcd_component.advice.text import Text, render
+from etcd_component.advice.message import MEMBER_DOWN, Message
+from etcd_component.advice.text import render
 from etcd_component.model import Cluster, Instance, Login
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import sdk
+from etcd_component.resources.engine import run
 from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.messages import display
 from etcd_component.ssh import route
@@ -42,19 +44,23 @@ def report(
     """
     if sdk.is_mocked():
         return
-    cluster = plan.cluster
+    cluster, current = plan.cluster, run.current()
     if pulumi.runtime.is_dry_run():
         cluster = before_update(plan.previous, cluster)
 
     @functools.cache
-    def unreachable() -> asyncio.Future[dict[str, str]]:
+    def unreachable() -> asyncio.Future[dict[str, Message]]:
         # Beside the event loop, which has other resources to register.
         return asyncio.get_running_loop().run_in_executor(None, silent, cluster)
 
     async def check(name: str, known: Sequence[str | None]) -> None:
         # The output of a join Command is known once the member has joined.
         if known[0] and (warning := (await unreachable()).get(name)):
-            display.warn(render(warning, cluster.terms))
+            # The check for drift knows the cause, so its warning is the better one.
+            await pulumi.Output.all(*current.drift_shown).future()
+            if not (current.drift_shown and warning in current.warned):
+                current.warned.add(warning)
+                display.warn(warning.rendered(lambda text: render(text, cluster.terms)))
 
     done = [] if pulumi.runtime.is_dry_run() else [resource.urn for resource in finished]
     for name, member in members.items():
@@ -78,7 +84,7 @@ def before_update(previous: ClusterRecord, cluster: Cluster) -> Cluster:
     return replace(cluster, instances=tuple(instances))
 
 
-def silent(cluster: Cluster) -> dict[str, str]:
+def silent(cluster: Cluster) -> dict[str, Message]:
     """A warning for each instance that does not answer, by name.
 
     If none answers, a firewall may block all client ports from here, so only refused connections
@@ -100,13 +106,12 @@ def silent(cluster: Cluster) -> dict[str, str]:
         problems = [each for each, answer in zip(suspects, answers, strict=True) if not answer]
         problems += zip(hidden, obstacles, strict=True)
     return {
-        instance.name: Text(
-            "{name} does not answer at {endpoint} ({problem}). `etcd-cluster status` shows why, and"
-            " what to do; {new_address}",
-            name=instance.name,
-            endpoint=instance.endpoint,
-            problem=problem,
-            new_address=NEW_ADDRESS,
+        instance.name: Message(
+            f"{instance.name} does not answer at {instance.endpoint} ({problem})",
+            remedy="`etcd-cluster status` shows why, and what to do; " + NEW_ADDRESS,
+            code=MEMBER_DOWN,
+            subjects=(instance.name,),
+            separator=". ",
         )
         for instance, problem in problems
         if problem

@@ -34,9 +34,10 @@ def report(
     finished = [rollout.urn for rollout in rollouts.values()]
 
     def summarise(known: Sequence[Any]) -> None:
-        if text := done(plan, known[0]):
+        is_whole = run.current().invoked.line.is_whole_update
+        if text := done(plan, known[0], is_whole=is_whole):
             # With `--target`, even an update that succeeds may skip the deletions.
-            over = done(plan, known[0], is_over=run.current().invoked.line.is_whole_update)
+            over = done(plan, known[0], is_over=is_whole, is_whole=is_whole)
             display.summary(render(text, cluster.terms), on_success=render(over, cluster.terms))
 
     async def warn_of_unfinished(_: object) -> Any:
@@ -48,7 +49,7 @@ def report(
         if unfinished:
             display.warn(
                 f"Not finished in cluster {cluster.name}: {', '.join(unfinished)}. Fix: correct the"
-                " errors above and run `pulumi up` again"
+                " errors and run `pulumi up` again"
             )
 
     pulumi.Output.all(outputs, *finished).apply(summarise)

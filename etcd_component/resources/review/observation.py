@@ -4,7 +4,6 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from functools import partial
 
-from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, releases
 from etcd_component.observe.clients import patroni, stored_logins
 from etcd_component.observe.connections import outdated_logins, uploads
@@ -15,7 +14,7 @@ from etcd_component.observe.nodes import last_sound_data
 from etcd_component.observe.nodes.unreachable import with_absent_marked, with_kept_preferences
 from etcd_component.observe.restore.restore_progress import with_progress
 from etcd_component.observe.restore.restore_scopes import with_scopes
-from etcd_component.observe.restore.restore_source import locate
+from etcd_component.observe.restore.restore_source import FoundBackup, locate
 from etcd_component.plan.build import replan
 from etcd_component.plan.delivery.login_verdicts import to_mend
 from etcd_component.plan.delivery.stored_logins import deferral
@@ -80,7 +79,9 @@ def adoptions(stack: StackPlan, warn: _Warn) -> StackPlan:
     return replace(_with_clusters(stack, clusters), observed=seen)
 
 
-def restores(stack: StackPlan, run: EngineRun, warn: _Warn) -> StackPlan:
+def restores(
+    stack: StackPlan, run: EngineRun, announce: Callable[[str, FoundBackup], None]
+) -> StackPlan:
     """Complete each pending restore with its progress and its backup. Raises InvalidInventory."""
     if not (_may_connect(stack) and any(plan.restore for plan in stack.clusters)):
         return stack
@@ -91,8 +92,7 @@ def restores(stack: StackPlan, run: EngineRun, warn: _Warn) -> StackPlan:
     stack = _with_clusters(stack, (cluster for cluster, _ in located))
     for cluster, backup in located:
         if backup:
-            text = Text("{etcd_restore} brings back {backup}", backup=backup)
-            warn(f"cluster {cluster.name}: " + text)
+            announce(cluster.name, backup)
     if stack.run.is_preview:
         backups = (backup for _, backup in located)
         stack = _with_clusters(stack, map(with_scopes, stack.clusters, backups))

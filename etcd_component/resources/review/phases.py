@@ -1,7 +1,6 @@
 """A review plans an update, asks the machines, runs the checks and shows what changes."""
 
 import asyncio
-import os
 from collections.abc import Callable, Iterator, Sequence, Set
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -12,7 +11,7 @@ from typing import Any, Protocol, Self
 import pulumi
 
 from etcd_component.inventory import Configuration
-from etcd_component.model import Cluster, summary_mark
+from etcd_component.model import Cluster, message_protocol
 from etcd_component.observe import edit
 from etcd_component.observe.clients import known_members, scopes
 from etcd_component.observe.clients.client_servers import PreviewLook
@@ -86,7 +85,7 @@ class UpdateReview:
         """Run the phases that wait until the reviewed `clusters` are registered."""
         finished = pulumi.Output.all(*(cluster.finished.urn for cluster in clusters))
         if self._drift:
-            finished.apply(partial(self._show_drift, self._drift))
+            self._run.drift_shown.append(finished.apply(partial(self._show_drift, self._drift)))
         if self._servers:
             finished.apply(partial(self._show_servers, self._servers))
         if not self._whole_stack and self._in_context(self._plan).run.undeclared:
@@ -121,7 +120,7 @@ class UpdateReview:
                 return observation.connections(plan)
             case CheckStage.OBSERVED:
                 plan = observation.adoptions(plan, self._report.warn)
-                plan = observation.restores(plan, self._run, self._report.warn_minor)
+                plan = observation.restores(plan, self._run, self._report.backup_to_restore)
                 return observation.other_etcd(plan)
             case CheckStage.STORED_LOGINS:
                 return observation.patroni_logins(plan)
@@ -139,8 +138,10 @@ class UpdateReview:
 
     def _leaves_servers_to_update(self) -> bool:
         """Tell whether no question and no change comes before the update's own visits."""
-        line, follows = self._run.invoked.line, os.environ.get(summary_mark.UPDATE_FOLLOWS)
-        is_confirmed = follows == summary_mark.CONFIRMED or line.is_confirmed_update
+        line, request = self._run.invoked.line, message_protocol.request()
+        is_confirmed = line.is_confirmed_update or bool(
+            request and request.update_follows and request.is_confirmed
+        )
         return is_confirmed and not (
             line.limits_changes
             or any(each.has_operation for each in self._plan.clusters)
@@ -162,7 +163,7 @@ class UpdateReview:
         if plan.clusters:
             self._report.summary(plan, self._drift)
             self._report.client_notices(plan)
-        self._report.warn_minor(*plan.configuration.warnings)
+        self._report.configuration(plan)
         self._check(CheckStage.ADVICE, plan)
 
     async def _show_drift(self, observer: DriftObserver, _: object) -> Any:

@@ -1,15 +1,19 @@
 """A review shows its refusals, its warnings, the summary and the drift through this module."""
 
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import pulumi
 
+from etcd_component.advice.codes import code_of
+from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.text import Text, join
-from etcd_component.model import Cluster, summary_mark
+from etcd_component.inventory.checks.client_advice import DEMOTION_ACCEPTED
+from etcd_component.model import Cluster, message_protocol
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.observe.clients.client_servers import Seen
 from etcd_component.observe.drift import DriftObserver
+from etcd_component.observe.restore.restore_source import FoundBackup
 from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.checks import CheckStage
 from etcd_component.plan.delivery.early_edits import Evidence
@@ -45,16 +49,32 @@ class Reporter:
     run: EngineRun
     words: Callable[[str], str] = str
 
+    def show(self, message: Message) -> None:
+        """Show a message in the reader's words."""
+        display.show(message.rendered(self.words))
+
     def warn(self, *messages: str | Problem) -> None:
         """Show each message as a warning."""
         for each in messages:
-            left = each.afterwards if isinstance(each, Problem) else None
-            display.warn(self.words(str(each)), afterwards=left and self.words(left))
+            self.show(each.as_message() if isinstance(each, Problem) else Message(each))
 
-    def warn_minor(self, *messages: str | Problem) -> None:
-        """Show warnings that announce a change, or that every run has until an edit ends them."""
+    def warn_minor(self, *messages: str) -> None:
+        """Show warnings that only announce a change."""
         for each in messages:
-            display.warn(self.words(str(each)), summary_mark.MINOR)
+            self.show(Message(each, rank=Rank.MINOR))
+
+    def configuration(self, plan: StackPlan) -> None:
+        """Show the warnings about the settings, which every run has until an edit ends them."""
+        for each in plan.configuration.warnings:
+            code = code_of(each)
+            rank = Rank.URGENT if code == DEMOTION_ACCEPTED else Rank.MINOR
+            self.show(Message(each, code=code, rank=rank))
+
+    def backup_to_restore(self, cluster: str, backup: FoundBackup) -> None:
+        """Name the backup of a restore. Its age grows, so the update words it differently."""
+        text = f"cluster {cluster}: " + Text("{etcd_restore} brings back {backup}", backup=backup)
+        subject = f"{cluster}/{backup.entry.name}"
+        self.show(Message(text, code="backup-to-restore", subjects=(subject,), rank=Rank.MINOR))
 
     def info(self, *messages: str) -> None:
         """Show each message that is not empty."""
@@ -66,10 +86,9 @@ class Reporter:
         if not plan.refusals:
             restored = {each.place for each in plan.clusters if each.restore}
             for each in plan.warnings:
-                if not each.is_minor:
+                # Advice to upgrade would distract from a restore.
+                if each.rank > Rank.MINOR or each.place not in restored:
                     self.warn(each)
-                elif each.place not in restored:  # Advice to upgrade would distract from a restore.
-                    self.warn_minor(each)
             return
         lines = self.words(join("\n", map(str, plan.refusals)))
         match stage:
@@ -87,22 +106,29 @@ class Reporter:
                 raise display.run_error(lines)
             case CheckStage.PRECONDITION | CheckStage.EDIT:
                 # A value without effect may be the cause.
-                self.warn_minor(*plan.configuration.warnings)
+                self.configuration(plan)
         raise InvalidInventory(each.as_error() for each in plan.refusals)
 
     def summary(self, plan: StackPlan, drift: DriftObserver | None) -> None:
         """Show which members leave, and in a preview all that changes."""
         clusters, occupants = plan.configuration.clusters, plan.observed.occupants
-        leaving = [
-            *removals.leaving(review_scope.concerned(plan), plan.clusters, occupants=occupants)
-        ]
+        reviewed = review_scope.concerned(plan)
+        leaving = [*removals.leaving(reviewed, plan.clusters, occupants=occupants)]
+        # A removal deletes data, so it is a warning. A preview has it within its summary.
+        removal = Message(
+            join(".\n  ", leaving), code="removal", subjects=(*reviewed.clusters,), rank=Rank.MINOR
+        )
         if not plan.run.is_preview:
-            self.warn_minor(*leaving)
+            if leaving:
+                self.show(removal)
             for each in plan.clusters:
                 self.warn(*(fence_warnings(each.restore) if each.restore else ()))
             return
-        # A removal deletes data, so it is a warning.
-        display.summary(self.words(self._changes(plan, leaving, drift)), is_warning=bool(leaving))
+        changes = self._changes(plan, leaving, drift)
+        if leaving:
+            self.show(replace(removal, headline=changes, is_summary=True))
+        else:
+            display.summary(self.words(changes))
         for text in mending(plan):
             display.summary(self.words(text))
         for cluster in clusters:
@@ -139,21 +165,19 @@ class Reporter:
         An update shows it before it begins: after a failure, the state may no longer reveal the
         edit to the next run. Pulumi repeats all messages at the end.
         """
+        request = message_protocol.request()
         for plan in stack.clusters:
             is_judged = demotions.is_judged(stack, plan)
             for notice in notices(
                 plan,
                 is_preview=stack.run.is_preview,
                 is_judged=is_judged,
-                update_follows=display.update_follows(),
+                update_follows=bool(request and request.update_follows),
                 seen=stack.observed.patroni.get(plan.cluster.name),
                 commands=ClientCommands.of(stack, plan),
             ):
-                text, left = self.words(notice.text), self.words(notice.afterwards)
-                if notice.need.interrupts:
-                    display.warn(text, summary_mark.URGENT, afterwards=left)
-                else:
-                    display.info(text, afterwards=left)
+                rank = Rank.URGENT if notice.need.interrupts else Rank.NOTE
+                self.show(Message(notice.text, rank=rank, afterwards=notice.afterwards))
             seen = stack.observed.patroni.get(plan.cluster.name)
             self.info(connection_resets(plan, seen, Evidence(stack, plan).proven_scopes()))
 
@@ -182,7 +206,9 @@ class Reporter:
             self.info("drift was not checked: " + failure)
 
     def _drift_of_members(self, plan: ClusterPlan, report: Report) -> None:
-        self.warn(*drift_warnings.warnings(report, already_done.remaining(plan, report)))
+        for each in drift_warnings.warnings(report, already_done.remaining(plan, report)):
+            self.run.warned.add(each)
+            self.show(each)
         self.info(already_done.remark(plan, report))
         if (line := self.run.invoked.line).is_whole_update:
             self.info(

@@ -12,16 +12,24 @@ _Results = Mapping[str, Result]
 """Each instance has its result of one step here, under its name."""
 
 
-def done(plan: ClusterPlan, outputs: Mapping[str, str | None], *, is_over: bool = False) -> str:
+def done(
+    plan: ClusterPlan,
+    outputs: Mapping[str, str | None],
+    *,
+    is_over: bool = False,
+    is_whole: bool = True,
+) -> str:
     """Return one paragraph about a cluster; empty if no member changes and nothing is removed.
 
     `outputs` are those of its Commands after the update, by logical name. Pulumi deletes after
-    the program has ended, and `is_over` chooses the words for the time after that.
+    the program has ended, and `is_over` chooses the words for the time after that. An update that
+    is not whole, as with `--target`, may have skipped the certificates.
     """
     previous, cluster = plan.previous, plan.cluster
     ran = run_results.read(previous, cluster, outputs)
     parts = [
         *_new_ca(plan, ran.rollouts),
+        *(_renewed(plan) if is_whole else ()),
         *_restored(plan, ran.restores),
         *_lost(plan, outputs),
         *_joined(plan, ran.joins, ran.rollouts),
@@ -63,6 +71,18 @@ def _new_ca(plan: ClusterPlan, rollouts: _Results) -> Iterator[str]:
     is_rolled_out = all(each.name in rollouts for each in plan.present)
     if is_rolled_out and plan.pki.replaces_expired_ca:
         yield "all members run with a valid CA"
+
+
+def _renewed(plan: ClusterPlan) -> Iterator[str]:
+    certificates = plan.pki.certificates
+    if plan.pki.trust.renewed:
+        yield "renewed the CA"
+    holders = certificates.by_holder(names_of(plan.present))
+    if renewed := [name for name, each in holders.items() if each.reissue]:
+        is_all = renewed == [*holders] and not certificates.adopted
+        yield "renewed " + (
+            "all certificates" if is_all else f"the certificates of {join_words(renewed)}"
+        )
 
 
 def _restored(plan: ClusterPlan, switches: Iterable[tuple[str, Result]]) -> Iterator[str]:

@@ -43,10 +43,8 @@ NO_MESSAGES = {
 }
 """Functions that only seem to read a message of ours, and what they do read."""
 ANY_WORDING = {
-    "cli/engine/screen.py:gist": "takes the first clause, to refer to a printed message",
     "agent/defrag/waiting.py:_repeat": "does not print the same line twice",
     "agent/etcd/membership.py:change": "does not print the same line twice",
-    "cli/engine/messages.py:add": "does not print the same warning twice",
     "preview/changes/certificates.py:_reissued": "does not print the same reason twice",
     "status/triage/situation.py:admitted": "does not print the same remedy twice",
     "model/errors.py:_without_secret": "hides a secret that the user has mistyped into a name",
@@ -54,7 +52,6 @@ ANY_WORDING = {
 }
 """Functions that filter what is printed, whatever its words are."""
 FORMATS = {
-    "cli/engine/messages.py:summary": "a mark of the program",
     "guest/texts.py:with_settings": "the first line of a delivered file",
     "remote_agent/transcript.py:warnings": "the annotation of an agent's warning",
     "ssh/launcher_log.py:lacks_python": "the error of installed agents",

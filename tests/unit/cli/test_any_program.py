@@ -227,9 +227,10 @@ def test_destroy_refuses_a_protected_cluster_and_reads_the_uninstalls_of_0_2(cap
 def test_up_passes_options_on_and_says_how_to_connect(state, capsys, monkeypatch, has_monitor):
     calls = []
 
-    def update(*words, **_):
+    def update(*words, on_success, **_):
         calls.append(words)
         state["deployment"]["resources"] = created
+        on_success()
         return 0
 
     monkeypatch.setattr(up, "pulumi", update)

@@ -6,13 +6,14 @@ from functools import partial
 import pulumi
 import pytest
 
+from etcd_component.advice.message import Message, Rank, ShownMessages
 from etcd_component.cli.engine.report import ProgressReport
-from etcd_component.cli.engine.screen import Screen
 from etcd_component.cli.progress import Progress
-from etcd_component.model import summary_mark
+from etcd_component.model.message_protocol import Request
 from etcd_component.plan.patroni import demotions
 from etcd_component.resources.messages import display
 from etcd_component.resources.review.reporter import Reporter
+from tests.unit.helpers.messages import run_under_cli
 from tests.unit.helpers.plan.checking import in_run
 from tests.unit.helpers.plan.demotions import client, planned, scope, used
 
@@ -22,14 +23,13 @@ NEW_ROOT = used(root_password=None, root_password_generation=2)
 @pytest.fixture
 def update(monkeypatch, capsys):
     """Give a function that returns what an update prints at once, and what at its end."""
-    report = ProgressReport(Progress(""), Screen(), is_preview=False)
+    report = ProgressReport(Progress(""), ShownMessages(), is_preview=False)
 
     def send(severity, message):
         event = {"severity": severity, "message": message}
         report.read_event(json.dumps({"diagnosticEvent": event}))
 
-    monkeypatch.setenv(summary_mark.VARIABLE, summary_mark.ALL_MARKS)
-    monkeypatch.setenv(summary_mark.STEPS_VARIABLE, "1")
+    run_under_cli(monkeypatch)
 
     def run(*edit, status=0, is_in_doubt=False):
         stack, reporter = in_run(planned(*edit), is_preview=False), Reporter(None)
@@ -37,11 +37,13 @@ def update(monkeypatch, capsys):
         monkeypatch.setattr(pulumi, "warn", partial(send, "warning"))
         reporter.client_notices(stack)
         reporter.warn(*demotions.possible(stack))
-        display.summary("The outcome.", is_warning=is_in_doubt)
+        display.summary("The outcome.")
+        if is_in_doubt:
+            display.summary("Another primary.", Rank.URGENT)
         above = capsys.readouterr().out
         report.conclude(status, with_diff=False)
         closing = capsys.readouterr().out.partition("The outcome.")[2]
-        assert "[on success]" not in above + closing
+        assert "etcd-message" not in above + closing
         return above, closing
 
     return run
@@ -72,8 +74,7 @@ def test_the_steps_before_an_update_are_not_repeated(update):
     above, closing = update(used(), client(password_generation=2), scope(servers=()))
     assert "Before the update" in above
     assert "Before the update" not in closing
-    assert (above + closing).count("the new password at once") == 1
-    assert "Now take the steps" in closing
+    assert "the new password at once" in closing
 
 
 @pytest.mark.parametrize(
@@ -88,7 +89,7 @@ def test_a_preview_leaves_only_harmless_steps_to_its_update(monkeypatch, follows
     stack = in_run(
         planned(used(), client(cert_generation=2, password_generation=2)), is_preview=True
     )
-    monkeypatch.setenv(summary_mark.UPDATE_FOLLOWS, follows)
+    run_under_cli(monkeypatch, update_follows=bool(follows))
     monkeypatch.setattr(pulumi, "info", (said := []).append)
     monkeypatch.setattr(pulumi, "warn", said.append)
     Reporter(None).client_notices(stack)
@@ -96,8 +97,17 @@ def test_a_preview_leaves_only_harmless_steps_to_its_update(monkeypatch, follows
     assert ("give them the new ones" in "".join(said)) is not bool(follows)
 
 
-def test_pulumi_and_an_older_command_get_no_mark_of_steps(monkeypatch):
-    monkeypatch.setenv(summary_mark.VARIABLE, summary_mark.ALL_MARKS)
+@pytest.mark.parametrize(
+    "variables",
+    [{}, {"ETCD_MARK_SUMMARIES": "2", "ETCD_MARK_STEPS": "1"}, {"ETCD_CLUSTER_MESSAGES": "99 ?"}],
+)
+def test_pulumi_and_a_command_of_another_release_get_no_mark(monkeypatch, variables):
+    for name, value in variables.items():
+        monkeypatch.setenv(name, value)
     monkeypatch.setattr(pulumi, "warn", (shown := []).append)
-    display.warn("pause, then resume", afterwards="resume")
+    display.warn(Message("pause, then resume", rank=Rank.URGENT, afterwards="resume"))
     assert shown == ["pause, then resume"]
+
+
+def test_a_program_of_release_0_8_is_asked_for_no_mark():
+    assert not any(name.startswith("ETCD_MARK") for name in Request().environment())

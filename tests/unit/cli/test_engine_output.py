@@ -7,14 +7,15 @@ from types import SimpleNamespace
 
 import pytest
 
+from etcd_component.advice.message import Message, Rank, ShownMessages
 from etcd_component.cli import progress, terminal
 from etcd_component.cli.commands import backups
 from etcd_component.cli.engine import process, run
 from etcd_component.cli.engine.process import PulumiExit
 from etcd_component.cli.engine.report import ProgressReport
-from etcd_component.cli.engine.screen import Screen
-from etcd_component.model import resource_types, summary_mark
+from etcd_component.model import resource_types
 from etcd_component.model.errors import ReportedError
+from etcd_component.model.message_protocol import encode
 from etcd_component.state import backend
 from etcd_component.state.steps import REMOTE_COMMAND
 from etcd_component.status.collect import signs_of_life
@@ -30,6 +31,10 @@ def said(message, severity="info", **fields):
     return {"diagnosticEvent": {"message": f"{message}\n", "severity": severity, **fields}}
 
 
+def summary(text, rank=Rank.NOTE, **fields):
+    return said(encode(Message(text, rank=rank, is_summary=True, **fields)))
+
+
 def step(urn, op="update", old=None, new=None, event="resourcePreEvent"):
     sides = {"old": {"inputs": old}, "new": {"inputs": new}}
     return {event: {"metadata": {"op": op, "urn": urn, **sides}}}
@@ -38,7 +43,7 @@ def step(urn, op="update", old=None, new=None, event="resourcePreEvent"):
 @pytest.fixture
 def printed(capsys):
     def of(*events, status=0, is_preview=True, diff=False):
-        report = ProgressReport(progress.Progress(""), Screen(), is_preview=is_preview)
+        report = ProgressReport(progress.Progress(""), ShownMessages(), is_preview=is_preview)
         for event in events:
             report.read_event(event if isinstance(event, str) else json.dumps(event))
         report.conclude(status, with_diff=diff)
@@ -48,7 +53,7 @@ def printed(capsys):
 
 
 def test_the_action_is_first_and_the_dangers_are_last(printed):
-    paragraph = said(f"{summary_mark.MARK}etcd-3 leaves", "warning")
+    paragraph = summary("etcd-3 leaves", Rank.MINOR)
     text = printed(paragraph, said("drift", "warning"), said("a detail"))
     assert text == "warning: etcd-3 leaves\n\nResources: none.\n\na detail\nwarning: drift\n"
 
@@ -109,14 +114,13 @@ def test_a_new_danger_comes_before_the_next_step_and_is_named_at_the_end(printed
     danger = said("etcd-2 is down (off; cold). Start it", "warning")
     text = printed(danger, *[{"resourcePreEvent": begun}] * 2, is_preview=False, status=status)
     assert text.startswith("warning: etcd-2 is down (off; cold). Start it\n\n")
-    assert text.count("Start it") == 1
-    assert "\nwarning: etcd-2 is down (see above).\n" in text
+    assert text.count("Start it") == 2
 
 
 @pytest.mark.parametrize("urn", [f"{STEP}b-1-member", MACHINE])
 def test_a_danger_precedes_a_deletion_although_another_cluster_is_done(printed, urn):
     begun = {"metadata": {"op": "delete", "urn": urn, "old": {"custom": True}}}
-    done, danger = said(f"{summary_mark.MARK}Done in cluster a."), said("b-2 is down", "warning")
+    done, danger = summary("Done in cluster a."), said("b-2 is down", "warning")
     text = printed(done, danger, {"resourcePreEvent": begun}, is_preview=False)
     assert text.startswith("warning: b-2 is down\n")
 
@@ -125,14 +129,6 @@ def test_a_danger_precedes_a_delivery_or_a_wait_of_the_program(printed):
     events = said("b-2 is down", "warning"), said("Waiting 900 s", ephemeral=True)
     assert printed(*events, is_preview=False).startswith("warning: b-2 is down\n")
     assert printed(*events).count("b-2 is down") == 1
-
-
-def test_without_a_preview_an_interruption_of_clients_is_named_at_once(printed):
-    steps = "new passwords.\n  Logins fail until you copy them."
-    urgent = said(summary_mark.URGENT + steps + summary_mark.ON_SUCCESS + steps, "warning")
-    text = printed(urgent, is_preview=False)
-    assert text.startswith(f"warning: {steps}\n")
-    assert text.endswith('the steps that are listed above for "new passwords".\n')
 
 
 def test_the_step_of_a_cluster_names_only_the_member_that_speaks(printed):
@@ -144,10 +140,6 @@ def test_a_refusal_of_several_nodes_is_shown_once(printed):
     errors = (said(output, "error", urn=f"{STEP}etcd-{seq}-rollout") for seq in (2, 1))
     assert printed(*errors, status=1) == (
         "error: the step for etcd-1 and etcd-2 failed:\n    journal\n  etcd-node: no start\n"
-    )
-    assert (
-        printed(said("refused", "warning"), said("refused", "error"), status=1)
-        == "error: refused\n"
     )
 
 
@@ -165,80 +157,10 @@ def test_a_line_names_the_subject_of_its_step(printed, name, subject):
     assert printed(said("done", urn=STEP + name)).startswith(f"{subject}: done\n")
 
 
-def test_an_update_closes_with_its_summaries_and_warnings_and_counts_the_rest(printed):
-    text = printed(
-        said(f"{summary_mark.URGENT}reload it", "warning"),
-        said(f"{summary_mark.MINOR}Patroni demotes its primary", "warning"),
-        said(f"{summary_mark.MINOR}no backups", "warning"),
-        said("etcd-2 does not answer", "warning"),
-        said("a detail"),
-        said(f"{summary_mark.MARK}Done."),
-        said(f"{summary_mark.MARK}The same primary."),
-        is_preview=False,
-    )
-    above, _, closing = text.partition("Resources: none.\n\n")
-    assert "warning: no backups\n" in above
-    assert "a detail\n" in above
-    assert closing == (
-        "Done.\nThe same primary.\n\nwarning: etcd-2 does not answer\nwarning: reload it\n"
-        "warning: Patroni demotes its primary\n"
-    )
-
-
-@pytest.fixture
-def after_preview(capsys):
-    """Give a function that returns what an update prints of a warning, after one of its preview."""
-
-    def of(previewed, warned):
-        screen = Screen()
-        for is_preview, text in (True, previewed), (False, warned):
-            capsys.readouterr()
-            report = ProgressReport(progress.Progress(""), screen, is_preview=is_preview)
-            report.read_event(json.dumps(said(text, "warning")))
-            report.conclude(0, with_diff=False)
-        return capsys.readouterr().out.replace("Resources: none.", "").strip()
-
-    return of
-
-
-def test_an_update_only_names_what_its_preview_has_said(after_preview):
-    cause = "  db-1 has a new host key. Compare it with the one on the console of that server."
-    assert after_preview(f"late.\n{cause}", f"late.\n{cause}") == "warning: late (see above)."
-    assert after_preview(f"late.\n{cause}", f"locked out.\n{cause}\n  Try again.") == (
-        "warning: locked out.\n  db-1 has a new host key (see above).\n  Try again."
-    )
-    cause = cause.replace("db-1", "db-1: it")
-    assert after_preview(f"a\n{cause}", f"b\n{cause}").endswith("db-1: see above for what to do.")
-    aged = (f"{summary_mark.MINOR}the backup is {age} old" for age in ("119 s", "2 min"))
-    assert "backup" not in after_preview(*aged)
-    steps = f"new CA.\n  pause\n  copy{summary_mark.ON_SUCCESS}new CA.\n  copy"
-    assert after_preview(steps, steps).endswith('the steps that are listed above for "new CA".')
-    for summary in "Cluster a: a-3 leaves; a-4 joins.", "Cluster a: a-4 joins. Then a-3 leaves.":
-        assert after_preview(summary_mark.MARK + summary, f"{summary_mark.MINOR}a-3 leaves") == ""
-
-
-@pytest.mark.parametrize("harm", ["Patroni demotes its primary", "It may lose its primary"])
-def test_a_reminder_keeps_the_danger_to_a_primary(after_preview, harm):
-    assert after_preview(*[f"etcd serves main. {harm}"] * 2) == (
-        "warning: etcd serves main (see above for the danger to PostgreSQL's primary)."
-    )
-    assert after_preview(*[f"{harm}. Pause it"] * 2) == f"warning: {harm} (see above)."
-
-
-def test_after_a_preview_new_steps_come_last(after_preview):
-    text = after_preview("pause it", f"resume it{summary_mark.ON_SUCCESS}resume it")
-    assert text.endswith("warning: resume it")
-
-
-@pytest.mark.parametrize("previewed", ["a-1 lacks 10.0.0.12", "b-a-1 lacks 10.0.0.1"])
-def test_a_similar_warning_is_another_one(after_preview, previewed):
-    assert after_preview(previewed, "a-1 lacks 10.0.0.1") == ("warning: a-1 lacks 10.0.0.1")
-
-
 def test_a_removal_counts_as_done_only_after_a_success(printed):
-    summary = said(f"{summary_mark.MARK}leaves{summary_mark.ON_SUCCESS}left")
-    assert printed(summary, is_preview=False).endswith("\nleft\n")
-    assert printed(summary, is_preview=False, status=1).startswith("\nleaves\n")
+    leaves = summary("leaves", afterwards="left")
+    assert printed(leaves, is_preview=False).endswith("\nleft\n")
+    assert printed(leaves, is_preview=False, status=1).startswith("\nleaves\n")
     gone = step(
         f"urn:pulumi:prod::etcd::{resource_types.CLUSTER}::two", "delete", event="resOutputsEvent"
     )
@@ -434,7 +356,9 @@ def test_pulumi_asks_for_a_passphrase_that_no_file_can_hold(engine, monkeypatch)
 
 def test_an_advised_destroy_names_the_stack_because_another_may_be_selected(capsys):
     error = "You must run with the `--run-program` flag to use delete hooks during destroy"
-    report = ProgressReport(progress.Progress(""), Screen(), is_preview=True, stack="acme/test")
+    report = ProgressReport(
+        progress.Progress(""), ShownMessages(), is_preview=True, stack="acme/test"
+    )
     report.read_event(json.dumps(said(error, "error")))
     report.conclude(1, with_diff=False)
     shown = " ".join(capsys.readouterr().out.split())

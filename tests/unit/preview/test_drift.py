@@ -56,7 +56,7 @@ def plain_certificates(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def drift_warnings(observation: Observation, step: dict = NO_RESTART) -> list[str]:
-    return list(warnings(analyze(observation), plan_with(**step)))
+    return [*map(str, warnings(analyze(observation), plan_with(**step)))]
 
 
 # --- drift
@@ -72,7 +72,7 @@ def test_the_preview_of_a_restore_advises_no_other_cure(observation: Observation
     start = by_hand(Action.OTHER, "start another machine")
     found = Finding(NOT_HEALTHY, "no leader", start), Finding(UNIT, "differs", start)
     plan = plan_of(state_after(recorded(cluster(3))), cluster(3, restore=Restore(1, file="a")))
-    (warning,) = warnings(dataclasses.replace(report, findings=found), plan)
+    (warning,) = map(str, warnings(dataclasses.replace(report, findings=found), plan))
     assert warning == "cluster etcd has these problems before the restore:\n  differs"
 
 
@@ -117,9 +117,17 @@ def test_a_long_list_of_findings_is_shortened(
     observation: Observation, count: int, last: str
 ) -> None:
     drift = tuple(Finding(UNIT, f"drift {number}") for number in range(1, count + 1))
-    (warning,) = warnings(dataclasses.replace(analyze(observation), findings=drift), plan_with())
+    (warning,) = map(
+        str, warnings(dataclasses.replace(analyze(observation), findings=drift), plan_with())
+    )
     assert warning.splitlines()[-1] == last
     assert len(warning.splitlines()) == 1 + count
+
+
+def test_the_drift_of_a_stopped_member_is_the_warning_that_it_is_down(observation):
+    stopped = with_facts(with_members_down(observation, 2), 2, unit="inactive")
+    (warning,) = warnings(analyze(with_facts(stopped, 3, is_enabled=False)), plan_with())
+    assert (warning.code, warning.subjects) == ("member-down", ("etcd-2",))
 
 
 # --- gates

@@ -12,7 +12,6 @@ from etcd_component.observe.connections import logins, refused_logins
 from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.plan.observations import OutdatedLogin
 from etcd_component.resources.engine.run import EngineRun
-from etcd_component.resources.messages import display
 from etcd_component.resources.review import observation, phases
 from etcd_component.ssh import client
 from etcd_component.state.last_update import parse
@@ -112,7 +111,7 @@ def test_a_deletion_that_would_fail_lets_a_recovery_run_first(
     run = EngineRun(previous, invoked=Mock(line=line))
     monkeypatch.setattr(phases.run, "current", lambda: run)
     monkeypatch.setattr(phases.sdk, "show_errors_once", Mock())
-    monkeypatch.setattr(display, "warn", warn := Mock())
+    monkeypatch.setattr("pulumi.warn", warn := Mock())
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: is_preview)
     outdated = OutdatedLogin(model.instances[0].node.login, ("etcd-1-backup",), "it is denied")
     update = phases.UpdateReview(Configuration((model,), ()))

@@ -43,7 +43,7 @@ def update(previous, monkeypatch):
     monkeypatch.setattr(sdk, "is_mocked", lambda: False)
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
     monkeypatch.setattr(phases.UpdateReview, "_observed_for", lambda _, _stage, plan: plan)
-    monkeypatch.setattr(display, "warn", lambda text, *_, **__: warnings.append(text))
+    monkeypatch.setattr(display, "show", lambda message: warnings.append(str(message)))
 
     def perform(answer):
         monkeypatch.setattr(nodes, "inspect", lambda *_: answer)

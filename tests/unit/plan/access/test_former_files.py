@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from etcd_component.advice.message import Rank
 from etcd_component.cli.commands import client as command
 from etcd_component.model import Delivery, resource_types
 from etcd_component.model.errors import ReportedError
@@ -75,10 +76,10 @@ def test_the_update_that_removes_the_last_endpoint_warns():
         " 10.10.10.11:2379, and this update removes the last of them. A program cannot start with"
         " those files, even if it goes on running"
     )
-    assert (warning.is_warning, warning.is_minor) == (True, False)
+    assert (warning.is_warning, warning.rank) == (True, Rank.URGENT)
     stranded = after((1, 2), (2, 3), (3, 4))
     assert "`etcd-cluster client-replaced prod tool`" in notes(stranded)["copy-stranded"]
-    assert [each.is_minor for each in warnings(stranded, members(3, 4))] == [True]
+    assert [each.rank for each in warnings(stranded, members(3, 4))] == [Rank.MINOR]
 
 
 def test_newer_files_may_lose_their_endpoints_before_the_oldest():

@@ -90,7 +90,7 @@ def preview(transport, inventory, state):
     with (
         _configured(transport, inventory),
         mock.patch.object(Reporter, "problems", problems),
-        mock.patch.object(display, "summary", lambda text, **_: summaries.append(text)),
+        mock.patch.object(display, "show", lambda e: e.is_summary and summaries.append(str(e))),
     ):
         record(program=review, preview=True, before=parse(state), now=time.time())
     return Preview(plans[-1], " ".join(summaries))

@@ -40,7 +40,7 @@ each_step = pytest.mark.parametrize("step", range(1, len(STEPS) + 1))
 
 
 def warned(done):
-    return "\n".join(closing_lines.warnings(done))
+    return "\n".join(map(str, closing_lines.warnings(done)))
 
 
 def killed(step, rotation, **edit):
@@ -140,7 +140,7 @@ def test_a_server_that_is_behind_keeps_what_it_has(rotation, edit, fault, is_pau
     setattr(world.machines[REPLICA], fault, True)
     done = world.update(rotation, **edit)
     assert (world.gaps, done.left.unfinished) == ([], (rotation,))
-    (warning,) = closing_lines.warnings(done)
+    (warning,) = map(str, closing_lines.warnings(done))
     assert "valid for now" in warning
     assert REPLICA in warning
     assert "pause" not in warning
@@ -401,3 +401,31 @@ def test_the_servers_keep_the_interim_user_if_etcd_has_not_set_the_password():
     world.set_passwords = mock.Mock(side_effect=InspectionError("etcd-1: no answer"))
     world.update(PASSWORD, password="new")
     assert world.changes == ["interim", *SWITCH]
+
+
+@pytest.mark.parametrize(
+    ("fields", "known", "is_asked"),
+    [
+        ({"is_running": False}, {}, True),
+        ({"is_running": False}, {"main": MAIN.delivery}, False),
+        ({"is_running": False, "problem": "it has another DCS"}, {}, False),
+        ({}, {}, False),
+    ],
+)
+def test_only_a_first_delivery_to_a_stopped_patroni_asks_for_its_start(fields, known, is_asked):
+    done = World().update(certificate="a2")
+    for place, report in done.deployer.reports.items():
+        programs = tuple(replace(each, **fields) for each in report.programs)
+        done.deployer.reports[place] = replace(report, programs=programs)
+    tasks = closing_lines.next_steps(done, mock.Mock(**{"previous.deliveries": known}))
+    assert (f"start Patroni on {PRIMARY} and {REPLICA}" in "".join(map(str, tasks))) is is_asked
+
+
+def test_a_lockout_is_more_urgent_than_a_server_that_is_only_behind():
+    def rank(**edit):
+        world = World()
+        world.machines[REPLICA].is_full = True
+        (warning,) = closing_lines.warnings(world.update(PASSWORD, password="new", **edit))
+        return warning.rank
+
+    assert rank(accepted=("main",)) > rank()

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.resources.engine.run import EngineRun
-from etcd_component.resources.messages import display, node_warnings
+from etcd_component.resources.messages import node_warnings
 from etcd_component.ssh import client
 from etcd_component.state.records.stack import Deletion, StackRecord
 from tests.unit.helpers.program.recording import node
@@ -17,7 +17,7 @@ OUTPUT = "warning: etcd-1: a\nno warning: b\nwarning: c\nwarning: c [etcd-node j
 @pytest.fixture
 def shown(monkeypatch):
     texts = []
-    monkeypatch.setattr(display, "warn", texts.append)
+    monkeypatch.setattr("pulumi.warn", texts.append)
     return texts
 
 

@@ -54,7 +54,7 @@ def test_timeouts_are_ignored_if_no_member_answers(answers: Answers) -> None:
 
 def test_a_refused_connection_is_always_reported(answers: Answers) -> None:
     answers({"10.10.10.10": REFUSES})
-    (warning,) = reachability.silent(cluster(1)).values()
+    (warning,) = map(str, reachability.silent(cluster(1)).values())
     assert warning.startswith("etcd-1 does not answer at 10.10.10.10:2379 (connection refused)")
     assert "`etcd-cluster status`" in warning
 

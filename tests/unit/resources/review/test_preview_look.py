@@ -4,10 +4,11 @@ from unittest.mock import Mock
 
 import pytest
 
-from etcd_component.model import User, summary_mark
+from etcd_component.model import User
 from etcd_component.resources.engine import run
 from etcd_component.resources.review import phases
 from etcd_component.state.last_update import parse
+from tests.unit.helpers.messages import run_under_cli
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster
 from tests.unit.helpers.state.half_done import exported
@@ -15,9 +16,11 @@ from tests.unit.helpers.state.half_done import exported
 
 @pytest.fixture
 def looks(monkeypatch):
-    def preview(model, follows=summary_mark.CONFIRMED):
+    def preview(model, follows="confirmed"):
         plan = stack_plan_of(parse(exported(cluster(3))), model)
-        monkeypatch.setenv(summary_mark.UPDATE_FOLLOWS, follows)
+        run_under_cli(
+            monkeypatch, update_follows=bool(follows), is_confirmed=follows == "confirmed"
+        )
         monkeypatch.setattr(run, "current", run.EngineRun)
         monkeypatch.setattr(phases, "DriftObserver", Mock())
         monkeypatch.setattr(phases, "PreviewLook", look := Mock())

@@ -104,3 +104,9 @@ def test_a_lost_member_is_reported_by_the_update_that_removes_it():
     model, removal = with_instance(cluster(3), 3, lost=True), ran("lost", 3)
     assert summary(removal, model=model) == "etcd-3 was removed as lost."
     assert summary({}, model=model) == summary(removal, removal, model) == ""
+
+
+def test_a_renewal_is_reported_unless_the_update_may_have_skipped_it():
+    plan = plan_of(state_after(recorded(cluster(3))), cluster(3, cert_generation=2))
+    assert done(plan, {}) == "Done in cluster etcd: renewed all certificates."
+    assert done(plan, {}, is_whole=False) == ""

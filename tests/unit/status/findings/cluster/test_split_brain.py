@@ -114,7 +114,7 @@ def test_a_side_without_a_quorum_is_kept_by_a_restore(well, forced):
     ],
 )
 def test_the_preview_predicts_refusals_and_losses(forced, changes, is_refused, loses):
-    text = "\n".join(warnings(analyze(forced), plan_with(**changes)))
+    text = "\n".join(map(str, warnings(analyze(forced), plan_with(**changes))))
     assert "the cluster is split into (etcd-1) and (etcd-2, etcd-3)" in text
     assert ("would refuse" in text, "gives up" in text) == (is_refused, loses)
 
@@ -136,7 +136,7 @@ def test_a_higher_quota_passes_in_a_split(forced, quota, is_refused):
     for seq in (1, 2, 3):
         forced = with_status(forced, seq, quota=2**31)
     step = plan_with(restarts=["etcd-1"], quota_bytes=quota)
-    assert ("would refuse" in "".join(warnings(analyze(forced), step))) == is_refused
+    assert ("would refuse" in "".join(map(str, warnings(analyze(forced), step)))) == is_refused
 
 
 @pytest.mark.parametrize(("stored", "expected"), [(3, []), (1, SIDES)])

@@ -191,6 +191,6 @@ def test_preview_predicts_no_refusal_of_a_restart_that_is_over(
         )
     monkeypatch.setattr(reporter, "display", display := Mock())
     reporter.Reporter(EngineRun()).drift(stack_plan_of(previous, RESTARTED), [analyze(observation)])
-    warnings = str(display.warn.call_args_list)
+    warnings = str(display.show.call_args_list)
     assert "cannot reach etcd-3 on port 2380" in warnings
     assert ("would refuse" in warnings) is is_refused
