@@ -6,12 +6,6 @@
 
 keyring=/usr/share/keyrings/debian-archive-keyring.gpg
 
-# The mirror that this machine's apt uses for Debian, or else Debian's own.
-mirror() {
-	apt-get indextargets --format "\$(REPO_URI) \$(RELEASE) \$(COMPONENT) \$(ORIGIN)" 'Created-By: Packages' 2>/dev/null |
-		awk '$3 == "main" && $2 !~ /-/ && ($4 == "Debian" || ($4 ~ /^\$/ && $1 ~ /\/debian/)) { print $1; exit }'
-}
-
 # apt WORD... : apt-get with lists of its own, so that it changes nothing of the machine's.
 apt() {
 	apt-get --quiet --option Dir::State="$unpacking/state" --option Dir::Cache="$unpacking/cache" \
@@ -34,8 +28,9 @@ begin_unpacking() {
 	trap 'exit 130' INT TERM HUP
 	mkdir -p "$unpacking/state/lists/partial" "$unpacking/cache/archives/partial"
 	: >"$unpacking/state/status"
-	_mirror=$(mirror)
-	echo "deb [signed-by=$keyring] ${_mirror:-http://deb.debian.org/debian} $2 main" >"$unpacking/sources.list"
+	find_python || fail "Python 3.11 or newer is needed to find the Debian mirror."
+	_mirror=$(cd "${root:?}" && "${python:?}" -c 'from dev.lab import mirrors; print(mirrors.archive())')
+	echo "deb [signed-by=$keyring] $_mirror $2 main" >"$unpacking/sources.list"
 	cd "$unpacking" || exit
 	apt update
 }

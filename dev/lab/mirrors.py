@@ -10,7 +10,7 @@ from dev.lab.errors import LabError
 from dev.lab.shell import attempt, run
 
 KEYRING = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
-_DEFAULT = f"[signed-by={KEYRING}] http://deb.debian.org/debian"
+_DEFAULT = "http://deb.debian.org/debian"
 # Any field may be empty: a flat source, such as kubectl's, has no release and no component.
 _FIELDS = "$(REPO_URI)\t$(RELEASE)\t$(COMPONENT)\t$(ORIGIN)"
 
@@ -20,8 +20,18 @@ def sources(suite: str) -> list[str]:
 
     The list is empty if the host uses no Debian mirror; mmdebstrap then takes Debian's own.
     """
+    return [f"deb {uri} {suite}{suffix} main" for suffix, uri in _by_suffix().items()]
+
+
+def archive() -> str:
+    """Return the host's mirror of Debian, or else Debian's own, for debian.sh. Raises LabError."""
+    return _by_suffix().get("", _DEFAULT)
+
+
+def _by_suffix() -> dict[str, str]:
+    """Return the mirrors by the suffix of their suites; none without that of the main archive."""
     listed = run(["apt-get", "indextargets", "--format", _FIELDS, "Created-By: Packages"])
-    lines: dict[str, str] = {}
+    found: dict[str, str] = {}
     for line in listed.splitlines():
         uri, release, component, origin = line.split("\t", 3)
         # apt knows the origin only after `apt-get update`; before, rely on the usual path.
@@ -29,10 +39,10 @@ def sources(suite: str) -> list[str]:
         if component != "main" or not is_debian:
             continue
         if release.endswith("-security"):
-            lines.setdefault("security", f"deb {uri} {suite}-security main")
+            found.setdefault("-security", uri)
         elif "-" not in release:
-            lines.setdefault("main", f"deb {uri} {suite} main")
-    return [*lines.values()] if "main" in lines else []
+            found.setdefault("", uri)
+    return found if "" in found else {}
 
 
 def proxies() -> list[str]:
@@ -43,7 +53,7 @@ def proxies() -> list[str]:
 
 def require_usable(suite: str) -> None:
     """Fetch and verify the signed index of a release, and no list of packages. Raises LabError."""
-    lines = sources(suite) or [f"deb {_DEFAULT} {suite} main"]
+    lines = sources(suite) or [f"deb [signed-by={KEYRING}] {_DEFAULT} {suite} main"]
     with tempfile.TemporaryDirectory(prefix="etcd-lab-mirror-") as directory:
         listed, settings = Path(directory, "sources.list"), Path(directory, "apt.conf")
         listed.write_text("\n".join(lines))

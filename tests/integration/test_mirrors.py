@@ -30,6 +30,7 @@ def debian(tmp_path, monkeypatch):
 
 def test_other_sources_than_debian_are_ignored(debian):
     assert mirrors.sources("trixie") == [f"deb {debian} trixie main"]
+    assert mirrors.archive() == debian
 
 
 @pytest.mark.parametrize(
