@@ -96,13 +96,15 @@ def load(
     needs_ca: bool = True,
     offline: bool = False,
     stack: str = "",
+    config_file: str = "",
 ) -> Configuration:
     """Load the configuration of a stack.
 
     `get` returns the value of a configuration key without its namespace, parsed and decrypted.
     `previous` is the last update: a cluster keeps its version unless `etcd_version` is set.
     Without `needs_ca`, any CA may have expired. `offline` is for mocks: no login is looked up.
-    `stack` is the name by which advice calls the stack of the current directory.
+    `stack` is the name by which advice calls the stack of the current directory, and
+    `config_file` the file that has its settings.
     Raises InvalidInventory with all configuration errors.
     """
     diagnostics = Diagnostics()
@@ -115,7 +117,7 @@ def load(
         offline=offline,
         stack=stack,
     )
-    groups = _parse(settings, diagnostics)
+    groups = _parse(settings, config_file, diagnostics)
     if settings.inventory_file:
         stack_secrets.warn_of_plain_text(groups, diagnostics)
     if settings.secrets:
@@ -164,7 +166,7 @@ def load_clusters(
 # --- parse
 
 
-def _parse(settings: StackSettings, diagnostics: Diagnostics) -> list[Group]:
+def _parse(settings: StackSettings, config_file: str, diagnostics: Diagnostics) -> list[Group]:
     """Read the clusters' groups in the inventory of a stack."""
     file = settings.inventory_file
     budget = Budget()
@@ -172,7 +174,9 @@ def _parse(settings: StackSettings, diagnostics: Diagnostics) -> list[Group]:
         vars_folders.warn_of_others(Path.cwd(), file, diagnostics)
     try:
         if not file:
-            return read_groups(settings.inventory or {}, "", diagnostics)
+            is_missing = config_file and not settings.inventory
+            source = f"{config_file}: etcd:inventory" if is_missing else ""
+            return read_groups(settings.inventory or {}, source, diagnostics)
         tree = read_file(file, budget)
         folders = None
         if settings.vars_folders:

@@ -40,7 +40,7 @@ def as_written(get: GetSetting, stack: str, project: Path, file: Path | None = N
     directory; `file` is that of `--config-file`. Without a readable stack file, which the engine
     reports, `get` is unchanged.
     """
-    nodes = _setting_nodes(file or _default_file(stack, project))
+    nodes = _setting_nodes(file or default_file(stack, project))
 
     def get_as_written(key: str) -> Any | None:
         value, node = get(key), nodes.get(key)
@@ -54,7 +54,7 @@ def warnings(stack: str, project: Path, file: Path | None = None) -> list[str]:
 
     They name the line only, since the scalar may be a password.
     """
-    file = file or _default_file(stack, project)
+    file = file or default_file(stack, project)
     found = [
         f"{file.name}: {key} is ignored, because it is not below `config:`. Indent it"
         for key in _document(file)
@@ -84,7 +84,7 @@ def empty_secrets(
     """
     return [
         f"{NAMESPACE}:{key} is empty, so it counts as unset. Set it again, or delete it"
-        for key, node in _setting_nodes(file or _default_file(stack, project)).items()
+        for key, node in _setting_nodes(file or default_file(stack, project)).items()
         if key in SECRET_SETTINGS and not _is_plain(node) and not get(key)
     ]
 
@@ -109,7 +109,7 @@ def settings(stack: str, project: Path, file: Path | None = None) -> Mapping[str
 
     Empty without a readable stack file, which the engine reports.
     """
-    nodes = _setting_nodes(file or _default_file(stack, project))
+    nodes = _setting_nodes(file or default_file(stack, project))
     try:
         return {key: yaml_nodes.value_of(node, []) for key, node in nodes.items()}
     except yaml_nodes.Unreadable:
@@ -119,7 +119,7 @@ def settings(stack: str, project: Path, file: Path | None = None) -> Mapping[str
 
 def top_level(stack: str, project: Path, file: Path | None = None) -> Mapping[str, str]:
     """Return the stack file's own keys, with the text of each scalar; none if it is unreadable."""
-    nodes = _document(file or _default_file(stack, project))
+    nodes = _document(file or default_file(stack, project))
     return {key: n.value if isinstance(n, yaml.ScalarNode) else "" for key, n in nodes.items()}
 
 
@@ -129,7 +129,7 @@ def _setting_nodes(file: Path) -> Mapping[str, yaml.Node]:
     return {key.removeprefix(f"{NAMESPACE}:"): node for key, node in _children(config).items()}
 
 
-def _default_file(stack: str, directory: Path) -> Path:
+def default_file(stack: str, directory: Path) -> Path:
     """Where Pulumi looks: beside the nearest project file, or in its `stackConfigDir`."""
     candidates = (
         folder / f"Pulumi.{suffix}"

@@ -113,15 +113,27 @@ def load(get: GetSetting, environ: Mapping[str, str]) -> inventory.Configuration
     if sdk.is_mocked():
         # Outside a program there is no monitor at all, and the result may be for a real update.
         return inventory.load(get, environ, offline=bool(pulumi.runtime.settings.get_monitor()))
-    return inventory.load(get, environ, previous=run.current().previous, stack=run.stack_name())
+    _, directory, file = _stack_file()
+    return inventory.load(
+        get,
+        environ,
+        previous=run.current().previous,
+        stack=run.stack_name(),
+        config_file=os.path.relpath(file, directory),
+    )
+
+
+def _stack_file() -> tuple[str, Path, Path]:
+    """Return the stack, the project's directory, and the file with the stack's settings."""
+    stack, directory = pulumi.get_stack(), Path(pulumi.get_root_directory() or ".").absolute()
+    return stack, directory, config_file(directory) or stack_file.default_file(stack, directory)
 
 
 def _settings() -> tuple[GetSetting, list[str]]:
     """Return the stack's settings as its file spells them, and the warnings about that file."""
     if sdk.is_mocked():
         return stack_setting, []
-    directory = Path(pulumi.get_root_directory() or ".").absolute()
-    file = pulumi.get_stack(), directory, config_file(directory)
+    file = _stack_file()
     get = stack_file.as_written(stack_setting, *file)
     return get, [
         *plaintext_warnings(stack_file.settings(*file)),

@@ -3,6 +3,7 @@
 import textwrap
 from collections.abc import Callable
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -11,6 +12,7 @@ import yaml
 from etcd_component import inventory
 from etcd_component.inventory.stack_file import as_written, empty_secrets, settings, warnings
 from etcd_component.model.errors import InvalidInventory
+from etcd_component.resources.components import program
 
 ENGINE: dict[str, Any] = {
     "010": 8,
@@ -219,3 +221,18 @@ def test_a_stack_file_in_utf_16_is_read(tmp_path):
 def test_a_secret_that_was_set_to_an_empty_text_gets_a_warning(tmp_path, written, value, count):
     (tmp_path / "Pulumi.prod.yaml").write_text(f"config:\n  etcd:etcd_root_password: {written}\n")
     assert len(empty_secrets({"etcd_root_password": value}.get, "prod", tmp_path)) == count
+
+
+@pytest.mark.parametrize("other_file", [None, "other.yaml"])
+def test_the_error_for_an_empty_stack_names_its_file(other_file, tmp_path, monkeypatch):
+    (tmp_path / "Pulumi.yaml").write_text("stackConfigDir: stacks\n")
+    monkeypatch.setattr(program.sdk, "is_mocked", lambda: False)
+    monkeypatch.setattr(program.pulumi, "get_root_directory", lambda: str(tmp_path))
+    monkeypatch.setattr(program.pulumi, "get_stack", lambda: "prod")
+    monkeypatch.setattr(program.run, "stack_name", lambda: "prod")
+    monkeypatch.setattr(program.run, "current", lambda: SimpleNamespace(previous=None))
+    monkeypatch.setattr(program, "config_file", lambda _: other_file and tmp_path / other_file)
+    with pytest.raises(InvalidInventory) as refused:
+        program.load({}.get, {})
+    (error,) = refused.value.errors
+    assert error.location == f"{other_file or 'stacks/Pulumi.prod.yaml'}: etcd:inventory"
