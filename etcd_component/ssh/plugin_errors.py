@@ -28,15 +28,15 @@ _DIALLED: Final = re.compile(r"dial tcp \[?(\S+?)\]?:(\d+): ")
 KILLED: Final = "signal: killed"
 """The error of a launcher that the plugin has ended, as it does at the first Ctrl-C."""
 _LAUNCHER_FAILED: Final = "exit status 255"
-_AGAIN: Final = "Then run `pulumi up` again, which repeats the step safely"
+_AGAIN: Final = Text("Then run {pulumi:up} again, which repeats the step safely")
 _MEND_PROXY: Final = "check the proxy, and that it reaches the sshd of that machine. " + _AGAIN
 _MAY_FORBID: Final = "Its bastion answers, but may forbid the way (AllowTcpForwarding, PermitOpen)"
-_PREVIEW: Final = "the host key or sudo stops the login; `pulumi preview` shows the fix"
+_PREVIEW: Final = Text("the host key or sudo stops the login; {pulumi:preview} shows the fix")
 _BUILTIN_FAILED: Final = "Process exited with status"
-_NOT_ENOUGH: Final = "If that is not enough, `pulumi preview` shows the fix"
-_NO_EXEC: Final = (
+_NOT_ENOUGH: Final = Text("If that is not enough, {pulumi:preview} shows the fix")
+_NO_EXEC: Final = Text(
     "it could not start a program, for which noexec in sudoers is one cause;"
-    " `etcd-cluster preflight` checks that, and shows the fix"
+    " {etcd-cluster:preflight} checks that, and shows the fix"
 )
 
 
@@ -53,7 +53,7 @@ def explanation(
     if own.endswith(KILLED):
         return Text(
             "{step} was interrupted, and counts as failed even if it has finished on its machine."
-            " Fix: run `pulumi up` again, which repeats the step safely",
+            " Fix: run {pulumi:up} again, which repeats the step safely",
             step=step,
         )
     cause = _cause(own, address, port, error, sign_of_life)

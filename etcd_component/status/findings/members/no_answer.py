@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.remedy import NO_REMEDY, Action, Manual, Remedy, by_hand
+from etcd_component.advice.text import in_both
 from etcd_component.model.words import join_words
 from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
 from etcd_component.ssh.failures import open_port
@@ -99,13 +100,15 @@ def _mend_login(row: Row, ssh_error: str) -> Remedy:
     if row.ssh_failure and row.ssh_failure.remedy:
         return row.ssh_failure.remedy
     if row.ssh_failure:
-        words = f"check the SSH login to {row.name}: {ssh_error}"
+        words = f"check the SSH login to {row.name}: " + in_both(
+            lambda each: each.rstrip("."), ssh_error
+        )
     else:
         words = (
             f"check the SSH login to {row.name} (see `etcd-cluster help openssh/ssh-logins`). Its"
             f" machine runs, so {open_port(row.ssh_port)}"
         )
-    return Remedy("", look=by_hand(Action.LOOK, words.removesuffix("."), row.name))
+    return Remedy("", look=by_hand(Action.LOOK, words, row.name))
 
 
 def _shows_life(row: Row) -> bool:
