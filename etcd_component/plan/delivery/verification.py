@@ -65,7 +65,7 @@ class ServerObstacle:
     """The scopes that may depend on it."""
 
     def __str__(self) -> str:
-        return self.text + "; " + self.remedy if self.remedy else self.text
+        return join("; ", filter(None, (self.text, self.remedy)))
 
 
 _PARTS = {
@@ -272,17 +272,17 @@ def _of_process(
     client: Client, who: str, program: ClientProgram, error: str, successor: Successor
 ) -> tuple[Reason, str, str] | None:
     """Patroni reads certificates and CAs for each connection, an API server only the former."""
-    cause = f" ({error})" if error else ""
+    cause = Text(" ({error})", error=error) if error else ""
     if client.kind == PATRONI:
         if Successor.LOGIN in successor and not program.has_loaded_login:
-            return Reason.NOT_RELOADED, who + f" was not seen to reload its new login{cause}", ""
+            return Reason.NOT_RELOADED, who + " was not seen to reload its new login" + cause, ""
         return None
     rereads = client.kind == KUBERNETES and successor == Successor.CERTIFICATE
     if not program.needs_restart or rereads:
         return None
     is_automatic = client.delivery and client.delivery.restart
     fix = f"turn `restart` on for {client.name}, or {_restart(client, program)}"
-    text = who + f" has not restarted with its new files{cause}"
+    text = who + " has not restarted with its new files" + cause
     return Reason.NEEDS_RESTART, text, "" if is_automatic else fix
 
 

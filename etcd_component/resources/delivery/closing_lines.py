@@ -1,6 +1,5 @@
 """What an update says of its delivery: what it has done, and which servers are behind."""
 
-import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator
 from dataclasses import replace
@@ -8,6 +7,7 @@ from dataclasses import replace
 from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import UP, Remedy
+from etcd_component.advice.text import Text, join
 from etcd_component.model import Client
 from etcd_component.model.words import agreeing, join_words, sentence, some_of
 from etcd_component.plan.delivery import verification
@@ -157,8 +157,8 @@ def _of_servers(
     behind: dict[str, list[str]] = defaultdict(list)
     for client in done.goal.plan.clients:
         faults = [*_faults(done, client, reading)]
-        for address, line, gist in faults:
-            if not any(re.search(gist, said) for _, said in causes):
+        for address, line, fault in faults:
+            if not any(at == address and fault in _values(said) for at, said in causes):
                 causes.append((address, line))
         ended = (each for each in done.finished if client.name in each.successors)
         lost = " or ".join(what for each in ended for what in _retired(done, each))
@@ -197,7 +197,7 @@ def _behind(clients: list[str], lost: str) -> str:
 def _faults(
     done: Procedure, client: Client, reading: ScopesReading
 ) -> Iterator[tuple[str, str, str]]:
-    """Yield the server and the line of each fault, and the pattern of a line that says the same."""
+    """Yield the server and the line of each fault, and the value that the line reports."""
     reports = done.deployer.reports_of(client.name)
     if not reports and done.lacks_password(client.name):
         return  # No server was asked, because etcd has not said which password it has.
@@ -206,14 +206,22 @@ def _faults(
     for each in verification.unverified(
         client, lenient, reading, ~verification.Successor(0), others=others
     ):
-        yield each.server, str(each), re.escape(each.text)
+        yield each.server, str(each), each.text
     for address, report in reports.items():
-        for fault in filter(None, (report.error, *(each.problem for each in report.programs))):
-            gist = rf"\b{re.escape(address)}[:), ].*{re.escape(fault)}"
-            yield address, f"{address}: " + fault, gist
+        if report.has_answered:
+            for fault in filter(None, (report.error, *(e.problem for e in report.programs))):
+                yield address, join(": ", [address, fault]), fault
     for address in _addresses(client, done.deployer.spared):
         line = f"the primary on {address} was not reloaded, because that failed on a replica"
-        yield address, line, re.escape(line)
+        yield address, line, line
+
+
+def _values(line: object) -> Iterator[object]:
+    """Yield a line and the values that it was made from, such as the error of a server."""
+    yield line
+    if isinstance(line, Text):
+        for value in line.values.values():
+            yield from _values(value)
 
 
 def _without_proofs(report: DeliveryReport) -> DeliveryReport:
