@@ -18,7 +18,7 @@ from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol import delivery
 from etcd_component.shared.protocol.delivery import ClientProgram, DeliveryReport, FoundSettings
-from etcd_component.ssh.equal_failures import MachineFailure, merged, quoted
+from etcd_component.ssh.equal_failures import MachineFailure, merged
 from etcd_component.ssh.failures import Failure, Kind
 
 Reports = Mapping[str, DeliveryReport]
@@ -192,9 +192,8 @@ def of_failed_visit(address: str, error: str) -> ServerObstacle:
 
 def merged_lines(lines: Iterable[tuple[str, str]]) -> list[str]:
     """Return the lines about servers, which come with their addresses, and equal ones once."""
-    given = {MachineFailure(at, at, quoted(line, at)): line for at, line in lines}
-    with_parts = {each.words: line for each, line in given.items()}
-    return [with_parts[each.words] + each.likewise for each in merged(given)]
+    shared = merged(MachineFailure(address, address, line) for address, line in lines)
+    return [each.words + each.likewise for each in shared]
 
 
 def member_title(member: Server) -> str:
