@@ -32,6 +32,8 @@ def raise_recent(login: Login) -> None:
     """Raise NoLoginError if this process has just been refused with the same login."""
     try:
         attempt, refused, log = json.loads(_file(login).read_text())
+    except FileNotFoundError:
+        return
     except (OSError, ValueError, InspectionError):
         log_ignored()
         return

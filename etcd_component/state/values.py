@@ -4,8 +4,6 @@ import json
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from etcd_component.debug_log.errors import log_ignored
-
 _SIGNATURE_KEY: Final = "4dabf18193072939515e22adb298388d"
 _SECRET_SIGNATURE: Final = "1b47061264138c4ac30d75fd1eb44270"  # noqa: S105 - of all secrets
 _ASSET_SIGNATURE: Final = "c44067f5952c0a294b673a41bacd8c17"
@@ -60,6 +58,5 @@ def json_object(text: str) -> Mapping[str, Any]:
     try:
         value = json.loads(text)
     except ValueError:
-        log_ignored()
         return {}
     return value if isinstance(value, dict) else {}

@@ -14,6 +14,7 @@ STARTS = re.compile(
 ORDINARY = {
     *("KeyboardInterrupt", "SystemExit", "Empty", "BlockingIOError", "ProcessLookupError"),
     *("FileNotFoundError", "BrokenPipeError", "ExtensionNotFound", "InvalidValue"),
+    "TimeoutError",  # It ends each round of a poll.
 }
 """Exceptions that are expected answers, and not failures."""
 ON_NODES = "agent/", "guest/"
@@ -21,7 +22,7 @@ WITHOUT_LOG = (
     *ON_NODES,
     *("advice/", "etcd_api/", "shared/"),  # They are packed into the agent.
     *("model/", "manual/", "plan/", "preview/", "render/"),  # They only compute.
-    *("inventory/checks/", "inventory/schema/", "inventory/values/"),
+    *("inventory/checks/", "inventory/schema/", "inventory/values/", "state/values.py"),
     *("debug_log/", "cli/verbose.py", "cli/terminal.py", "cli/progress.py"),  # They print the log.
     "cli/prompts/askpass.py",  # It polls with a timeout.
     *("cli/engine/", "resources/messages/", "remote_agent/transcript.py"),
@@ -60,7 +61,6 @@ def test_processes_start_only_where_they_are_logged():
     found = faults(process_starts, [path for path in sources() if not path.startswith(ON_NODES)])
     assert {each.partition(":")[0] for each in found} == {
         "debug_log/children.py",
-        "cli/engine/process.py",
         # The agent shares these two, so they use `call_log` directly.
         "shared/backups/stores/s3/command.py",
         "shared/backups/stores/sftp_session.py",

@@ -7,6 +7,7 @@ import threading
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 
+from etcd_component.debug_log import children, handlers
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.message_protocol import Request
 from etcd_component.state import backend
@@ -39,6 +40,7 @@ def with_events(
         "PULUMI_ENABLE_STREAMING_JSON_PREVIEW": "true",
         # It stands for `--yes`, which Pulumi refuses in the preview of a destroy.
         "PULUMI_SKIP_CONFIRMATIONS": "false",
+        handlers.STEPS_VARIABLE: "1",
         **request.environment(),
     }
     return _run(words, read_event, read_error, **variables)
@@ -63,7 +65,7 @@ def _start(
     direct = os.environ.get("no_proxy") or os.environ.get("NO_PROXY") or "localhost"
     variables["no_proxy"] = direct if direct == "*" else f"{direct},127.0.0.1"
     try:
-        return subprocess.Popen(
+        return children.start(
             ["pulumi", *words],
             env=os.environ | variables,
             stdout=output,

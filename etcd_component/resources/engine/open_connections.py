@@ -66,7 +66,6 @@ def _is_connected(client: socket.socket) -> bool:
     try:
         return bool(client.recv(4096))
     except TimeoutError:
-        log_ignored()
         return True
     except OSError:
         log_ignored()

@@ -50,7 +50,7 @@ async def _log_failure(failed: pulumi.ErrorHookArgs) -> bool:
     stdin = await pulumi.Output.from_input(inputs.get("stdin")).future()
     # The first line of the plugin's error quotes the command line, and the output follows it.
     _log_lines(failed.name, failed.errors[0].partition("\n")[2], stdin)
-    _LOG.debug("%s: failed", failed.name)
+    _LOG.debug("step %s: failed", failed.name)
     return False  # No retry.
 
 
@@ -61,4 +61,4 @@ def _log_lines(name: str, output: str, stdin: str | None) -> None:
     ]
     for line in transcript.for_people(output.split("\n")):
         if not any(each in line for each in sent):
-            _LOG.debug("%s: %s", name, line)
+            _LOG.debug("step %s: %s", name, line)

@@ -148,7 +148,7 @@ def test_a_failed_step_has_no_command_result_or_echoed_input(root_log):
     retries = loop.run_until_complete(step_log._log_failure(failed))
     loop.close()
     assert not retries
-    assert root_log.messages == ["etcd-1-member: no space", "etcd-1-member: failed"]
+    assert root_log.messages == ["step etcd-1-member: no space", "step etcd-1-member: failed"]
 
 
 def test_programs_in_another_directory_reach_file_and_terminal_with_whole_lines(
