@@ -155,8 +155,8 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(versions.unsupported_change),
         _each_cluster(lost_voters.no_quorum_to_remove),
     ],
-    CheckStage.STORED_LOGINS: [stored_logins.refusals],
-    CheckStage.MENDED: [stored_logins.refusals],
+    CheckStage.STORED_LOGINS: [stored_logins.refusals, learners.reached_by_primary],
+    CheckStage.MENDED: [stored_logins.refusals, learners.reached_by_primary],
     CheckStage.ADVICE: [
         _each_cluster(adopted_settings.authentication_is_off),
         _each_cluster(adopted_settings.expiring_certificates),

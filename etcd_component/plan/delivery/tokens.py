@@ -15,8 +15,20 @@ from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, Sta
 
 def may_end(stack: StackPlan, plan: ClusterPlan, down: Collection[str] = ()) -> bool:
     """Tell whether a serving voter stops, an adoption runs, or signed tokens become invalid."""
-    stopping = _disrupted(stack, plan) & serving(plan, down)
-    return bool(stopping or plan.adopting or _ends_signed_tokens(stack, plan))
+    voters = _disrupted(stack, plan) & serving(plan, down)
+    return bool(voters or plan.adopting or _ends_signed_tokens(stack, plan))
+
+
+def stopping(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -> list[str]:
+    """Return the serving voters that are certain to stop, except for a repair or a rejoin."""
+    kept = plan.members_to(MemberAction.KEEP)
+    names = {
+        *names_of(each for each in kept if each.restarts or each.repeats_rollout or each.is_moving),
+        *names_of(plan.members_to(MemberAction.ADOPT)),
+        *names_of(plan.leaving),
+        *replaced_members(stack),
+    }
+    return sorted(filter(stack.run.may_update, names & serving(plan, down)))
 
 
 def serving(plan: ClusterPlan, down: Collection[str]) -> frozenset[str]:

@@ -7,10 +7,25 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model.words import join_words
+from etcd_component.plan.delivery import login_verdicts, tokens
+from etcd_component.plan.delivery.login_verdicts import Verdict
 from etcd_component.plan.engine import replace_option
+from etcd_component.plan.observations import LoginsView
+from etcd_component.plan.patroni import demotions
+from etcd_component.plan.patroni.instructions import Instructions
+from etcd_component.plan.patroni.risk import Certain
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, MemberAction, StackPlan
 from etcd_component.shared.members.configuration import max_learners
+from etcd_component.shared.patroni.scope import Scope
+
+_SWITCH = Certain(
+    cause="a learner refuses the login of a Patroni that switches to it",
+    repair="check `patronictl list`. If Patroni is cut off, restart it",
+    safe_way="promote or remove each learner in an update of its own, or make it unreachable"
+    " from the database servers",
+)
+"""What follows once Patroni has switched to a learner."""
 
 
 def no_room_to_join(plan: ClusterPlan) -> Iterator[Problem]:
@@ -37,9 +52,50 @@ def no_room_to_return(stack: StackPlan) -> Iterator[Problem]:
             )
 
 
+def reached_by_primary(stack: StackPlan) -> Iterator[Problem]:
+    """Refuse to stop a voter while the server of a primary is seen to reach a lasting learner."""
+    for name, seen in stack.observed.logins.items():
+        plan = stack.cluster(name)
+        reached, voters = _reached(plan, seen), tokens.stopping(stack, plan, seen.down)
+        scopes = demotions.unprotected(plan, _SWITCH, [scope for scope, _ in reached])
+        if voters and scopes and not _must_go_on(stack, plan, seen):
+            learners = {each for scope, names in reached if scope in scopes for each in names}
+            text = Coded(
+                "voter-stops-beside-learner",
+                "this update stops {voters}, and Patroni may then demote its primary in {scopes}:"
+                " that server reaches {learners}, and {cause}",
+                voters=join_words(voters),
+                scopes=join_words(each.name for each in scopes),
+                learners=join_words(sorted(learners)),
+                cause=_SWITCH.cause,
+            )
+            ways = Instructions(stack, plan).ways_around(_SWITCH, scopes)
+            yield demotions.refused(plan, scopes, text, ways)
+
+
+def _reached(plan: ClusterPlan, seen: LoginsView) -> list[tuple[Scope, tuple[str, ...]]]:
+    """Return the scopes whose primary reaches learners, each with the names of those learners."""
+    return [
+        (each.scope, each.trial.login.reached_learners)
+        for verdict in Verdict
+        for each in login_verdicts.having(verdict, plan, seen)
+        if each.member.name == each.scope.leader
+        and each.trial
+        and each.trial.login.reached_learners
+    ]
+
+
+def _must_go_on(stack: StackPlan, plan: ClusterPlan, seen: LoginsView) -> bool:
+    """Tell whether the update ends an alarm, repairs a member, or promotes or removes a learner."""
+    promotes = any(each.is_promoted for each in plan.staying)
+    return bool(seen.is_cure or promotes or tokens.repairs(stack, plan, seen.down))
+
+
 def under_patroni(plan: ClusterPlan) -> Iterator[Problem]:
     """Warn of a lasting learner. Patroni finds it in the member list, and does not skip it."""
     learners = [each.name for each in plan.present if each.instance.learner]
+    if plan.restarting:  # Members leave after the restarts.
+        learners += [each.name for each in plan.leaving if plan.previous.of(each.name).is_learner]
     if learners and any(each.kind == PATRONI for each in plan.cluster.settings.clients):
         text = Coded(
             "learner-under-patroni",
@@ -47,8 +103,7 @@ def under_patroni(plan: ClusterPlan) -> Iterator[Problem]:
             " login, and the primary is then demoted",
             learners=join_words(learners),
         )
-        fix = "remove each learner, or make it unreachable from the database servers"
-        yield Problem(plan.place, text, by_hand(Action.DECIDE, fix), is_warning=True)
+        yield Problem(plan.place, text, by_hand(Action.DECIDE, _SWITCH.safe_way), is_warning=True)
 
 
 def _blocking(plan: ClusterPlan) -> list[str]:

@@ -70,7 +70,7 @@ def certain(stack: StackPlan) -> Iterator[Problem]:
     """Refuse to cut off a live scope, unless its demotion is accepted or a pause suffices."""
     for plan in stack.clusters:
         for risk, scopes in _risks(stack, plan).items():
-            if not (exposed := _exposed(plan, risk, scopes)):
+            if not (exposed := unprotected(plan, risk, scopes)):
                 continue
             if isinstance(risk, Certain):
                 if not risk.has_begun:
@@ -197,10 +197,11 @@ def _ends_hosted_login(risk: Risk) -> bool:
     return bool(risk.locked_out if isinstance(risk, Certain) else risk.unverified)
 
 
-def _exposed(plan: ClusterPlan, risk: Risk, scopes: Sequence[Scope]) -> list[Scope]:
+def unprotected(plan: ClusterPlan, risk: Risk, scopes: Sequence[Scope]) -> list[Scope]:
+    """Return the scopes for which neither a pause nor `etcd_accept_demotion` waives a refusal."""
     accepted = plan.cluster.settings.accept_demotion
-    unprotected = (each for each in scopes if _ends_hosted_login(risk) or not each.stays_paused)
-    return [each for each in unprotected if not is_accepted(each.prefix, accepted)]
+    exposed = (each for each in scopes if _ends_hosted_login(risk) or not each.stays_paused)
+    return [each for each in exposed if not is_accepted(each.prefix, accepted)]
 
 
 def _refusal(
@@ -216,7 +217,7 @@ def _refusal(
                 names=some_of(late, _MOST_NAMES),
             )
         )
-    return _refused(plan, scopes, _certainly(risk, scopes), lines)
+    return refused(plan, scopes, _certainly(risk, scopes), lines)
 
 
 def _too_early(plan: ClusterPlan, risk: Possible, scopes: Sequence[Scope]) -> Problem:
@@ -231,12 +232,13 @@ def _too_early(plan: ClusterPlan, risk: Possible, scopes: Sequence[Scope]) -> Pr
         demotes=_demotes(scopes),
         condition=risk.condition,
     )
-    return _refused(plan, scopes, text, lines)
+    return refused(plan, scopes, text, lines)
 
 
-def _refused(
+def refused(
     plan: ClusterPlan, scopes: Sequence[Scope], text: Coded, ways: Sequence[str]
 ) -> Problem:
+    """Return a refusal that names `ways` around the demotion, and how to accept it."""
     accept = accepting((each.name for each in scopes), plan.cluster.settings.accept_demotion)
     last = Coded("accept-demotion", "To accept the demotion, set {setting}", setting=accept)
     in_pause = ["A pause only defers the harm to the resume"] * any(s.stays_paused for s in scopes)

@@ -58,6 +58,8 @@ class DeliveryRequest:
     """The `member_key` of each Patroni whose stored login is to be tried at `endpoints`."""
     local_members: tuple[str, ...] = ()
     """Those of them that advertise the address of this server."""
+    learners: dict[str, str] = field(default_factory=dict)
+    """The client URLs, by name, of the learners that each of `members` tries to reach."""
 
 
 @dataclass(frozen=True)
@@ -73,6 +75,8 @@ class StoredLogin:
     """Whether the login, its certificate or its key is at fault, and not the way to etcd."""
     renamed_to: str = ""
     """The key that its files give it, if their namespace, scope or name changed after its start."""
+    reached_learners: tuple[str, ...] = ()
+    """The request's `learners` that Patroni can discover, and that have answered this server."""
 
 
 @dataclass(frozen=True)

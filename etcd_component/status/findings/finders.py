@@ -28,7 +28,11 @@ from etcd_component.status.findings.operations.unfinished import (
     unfinished_findings,
 )
 from etcd_component.status.findings.operations.unformed import bootstrap_findings, login_findings
-from etcd_component.status.findings.postgres.compatibility import release_findings, time_findings
+from etcd_component.status.findings.postgres.compatibility import (
+    learner_findings,
+    release_findings,
+    time_findings,
+)
 from etcd_component.status.findings.postgres.etcd_faults import alarm_findings, fault_findings
 from etcd_component.status.findings.postgres.leaders import leader_findings
 from etcd_component.status.findings.postgres.missing_keys import reading_findings, unused_findings
@@ -102,7 +106,13 @@ FINDERS: Mapping[FinderStage, tuple[Callable[..., Iterable[Finding]], ...]] = {
     FinderStage.UNFINISHED: (unfinished_findings,),
     FinderStage.SPLIT_BRAIN: (split_findings,),
     FinderStage.POSTGRES: (reading_findings, alarm_findings),
-    FinderStage.SCOPE: (rejection_findings, release_findings, leader_findings, time_findings),
+    FinderStage.SCOPE: (
+        rejection_findings,
+        release_findings,
+        leader_findings,
+        time_findings,
+        learner_findings,
+    ),
     FinderStage.SCOPE_IN_FAULT: (fault_findings,),
     FinderStage.UNUSED_PREFIX: (rejection_findings, unused_findings),
     FinderStage.COPIES: (copy_findings,),

@@ -1,4 +1,4 @@
-"""Findings on scopes whose release of Patroni or whose times do not suit this etcd."""
+"""Findings on scopes whose Patroni does not suit the version, times or learners of this etcd."""
 
 from collections.abc import Iterator
 
@@ -24,7 +24,7 @@ FRAGILE = FindingType(
     Section.POSTGRES,
     "A note: a member's"
     " [release of Patroni](../clients/patroni.md#supported-versions-of-patroni) may demote its"
-    " primary when etcd's leader stalls.",
+    " primary when etcd's leader stalls, or Patroni may switch to a learner when a voter stops.",
 )
 SHORT_TIMES = FindingType(
     "patroni-times",
@@ -64,6 +64,18 @@ def release_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
             " three seconds, also in failsafe mode"
         )
         yield Finding(FRAGILE, problem, update, scope.name, note=True)
+
+
+def learner_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
+    """Note a lasting learner. The status does not know whether Patroni's servers reach it."""
+    learners = [each.name for each in view.etcd.cluster.members if each.learner]
+    if learners and scope.servers:
+        problem = (
+            f"if Patroni can reach a learner ({some_of(learners)}), it may switch to that learner"
+            " when a voter stops, fail to log in, and demote its primary"
+        )
+        fix = "promote or remove each learner, or keep it unreachable from the database servers"
+        yield Finding(FRAGILE, problem, by_hand(Action.DECIDE, fix), scope.name, note=True)
 
 
 def time_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:

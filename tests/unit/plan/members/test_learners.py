@@ -69,3 +69,10 @@ def test_a_learner_under_patroni_gets_a_warning(clients, learner):
     own = [str(each) for each in found if each == Code("learner-under-patroni")]
     assert len(own) == bool(clients and learner)
     assert all("a learner (etcd-4), which refuses its login" in each for each in own)
+
+
+@pytest.mark.parametrize("changes", [{}, {"election_timeout": 2000}])
+def test_a_learner_that_leaves_gets_the_warning_if_voters_restart_before(changes):
+    stack = stack_plan_of(parse(exported(WITH_LEARNER)), cluster(3, clients=(MAIN,), **changes))
+    found = checked(stack, CheckStage.ADVICE).warnings
+    assert (Code("learner-under-patroni") in found) is bool(changes)
