@@ -190,6 +190,12 @@ class Site:
 
     def up(self, fault: Fault | None = None) -> Outcome:
         """`pulumi up` during a fault. Cleans up after a killed run, as `make up` does."""
+        outcome = self._up_once(fault)
+        if self.on_call and self.on_call.resolve_deferral(self.stack, outcome):
+            return self._up_once(None)
+        return outcome
+
+    def _up_once(self, fault: Fault | None) -> Outcome:
         if self.on_call:
             self.on_call.before_update(self.stack)
         outcome = (

@@ -29,6 +29,8 @@ class Advice:
     deliver_first: bool = False
     """An update without the edit must reach all servers first."""
     update_again: bool = False
+    is_deferred: bool = False
+    """The update fails after its repairs, because Patroni may be unable to log in again."""
 
     @classmethod
     def read(cls, output: str) -> Self:
@@ -49,4 +51,5 @@ class Advice:
             correct_file=says("back into its `etcd3` section"),
             deliver_first=says(f"take back this edit.*?{UPDATE}"),
             update_again=says(f"run {UPDATE} (again|until)"),
+            is_deferred=says("this update fails after"),
         )

@@ -90,6 +90,13 @@ class OnCall:
             self._advice.append(advice)
             self._is_behind, self.database.is_overwritten = advice.update_again, False
 
+    def resolve_deferral(self, stack: Stack, outcome: Outcome) -> bool:
+        """Follow the advice of a deferred update. Return whether another update can finish it."""
+        advice = Advice.read(outcome.text)
+        if not (outcome.status and advice.is_deferred):
+            return False
+        return self._follow(stack, advice, is_refused=False) or advice.update_again
+
     def finish(self) -> None:
         """Take the steps that are left. Raises AssertionError unless PostgreSQL then recovers."""
         database = self.database

@@ -197,3 +197,22 @@ def test_the_file_of_a_walk_keeps_its_set_up_and_its_acts(tmp_path):
     assert (config["sshTransport"], config["sshUser"]) == ("openssh", "admin")
     client = config["inventory"]["etcd"]["vars"]["etcd_clients"]["pg-main"]
     assert client["hosts"] == ["10.10.9.21", "10.10.9.22"]
+
+
+@pytest.mark.parametrize(
+    ("text", "statuses"),
+    [
+        ("this update fails after a repair. Put them back into its `etcd3` section", [1, 0]),
+        ("this update fails after a new certificate. Run `pulumi up` again", [1, 0]),
+        ("this update fails after a repair. Run `pulumi up` again", [1, 1]),
+        ("this update fails after a repair", [1]),
+        ("a step has failed. Run `pulumi up` again", [1]),
+    ],
+)
+def test_a_deferred_update_is_repeated_once_if_its_advice_can_be_followed(on_call, text, statuses):
+    on_call.database.write_file = mock.Mock()
+    site = mock.Mock(on_call=on_call)
+    site._up_once.side_effect = [Outcome(each, text) for each in statuses]
+    assert Site.up(site).status == statuses[-1]
+    assert site._up_once.call_count == len(statuses)
+    assert on_call.database.write_file.called is ("etcd3" in text)
