@@ -156,7 +156,11 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(lost_voters.no_quorum_to_remove),
     ],
     CheckStage.STORED_LOGINS: [stored_logins.refusals, learners.reached_by_primary],
-    CheckStage.MENDED: [stored_logins.refusals, learners.reached_by_primary],
+    CheckStage.MENDED: [
+        stored_logins.refusals,
+        learners.reached_by_primary,
+        deletions.last_sound_data,
+    ],
     CheckStage.ADVICE: [
         _each_cluster(adopted_settings.authentication_is_off),
         _each_cluster(adopted_settings.expiring_certificates),

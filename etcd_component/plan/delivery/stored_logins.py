@@ -22,12 +22,18 @@ from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 
 _NEXT_LINE = ".\n  "
+_WITHOUT_PLAN = "To do only the steps that end no token first, update without `--plan`"
 
 
 def refusals(stack: StackPlan) -> Iterator[Problem]:
-    """Refuse to end the token of an unsafe Patroni."""
+    """Refuse to end the token of an unsafe Patroni.
+
+    A deferral changes the dependencies of steps, so the engine would stop it under a saved plan.
+    """
     for plan, seen in _observed(stack):
-        if login_verdicts.of_update(stack, plan, seen) is UpdateVerdict.REFUSE:
+        verdict = login_verdicts.of_update(stack, plan, seen)
+        is_refused = verdict is UpdateVerdict.REFUSE
+        if is_refused or (verdict is UpdateVerdict.DEFER and stack.run.saved_plan):
             text = Coded(
                 "stored-login-unsafe",
                 "this update makes Patroni in {scopes} log in again, and it demotes its primary if"
@@ -35,7 +41,8 @@ def refusals(stack: StackPlan) -> Iterator[Problem]:
                 scopes=_scopes(login_verdicts.blocking(plan, seen)),
             )
             repairs = tokens.repairs(stack, plan, seen.down)
-            yield Problem(plan.place, text, _ways_out(plan, seen, *_repair_alone(plan, repairs)))
+            first = _repair_alone(plan, repairs) if is_refused else [_WITHOUT_PLAN]
+            yield Problem(plan.place, text, _ways_out(plan, seen, *first))
 
 
 def deferral(stack: StackPlan, plan: ClusterPlan) -> Deferral | None:

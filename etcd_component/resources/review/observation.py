@@ -127,8 +127,10 @@ def mended_logins(stack: StackPlan) -> StackPlan:
             look = partial(stored_logins.reports, plan, seen, send=visit)
             views[plan.cluster.name] = before_steps.mend(plan, seen, trials, visit, look)
     stack = replace(stack, observed=replace(stack.observed, logins=views))
-    clusters = (replace(plan, deferral=deferral(stack, plan)) for plan in stack.clusters)
-    return replace(stack, clusters=tuple(clusters))
+    clusters = tuple(replace(plan, deferral=deferral(stack, plan)) for plan in stack.clusters)
+    # A deferral removes members itself, and never gets to the checks of the deletions.
+    shrinking = tuple(plan for plan in clusters if plan.deferral and plan.deferral.leaving)
+    return replace(last_sound_data.observed(replace(stack, clusters=shrinking)), clusters=clusters)
 
 
 def deletions(plan: StackPlan) -> StackPlan:

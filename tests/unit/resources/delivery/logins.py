@@ -20,6 +20,7 @@ from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.protocol.delivery import StoredLogin
 from etcd_component.state.last_update import parse
 from etcd_component.state.records.pki import CertificateRecord
+from etcd_component.status.collect import nodes
 from tests.unit.helpers.clients.simulated_servers import (
     MAIN,
     PREFIX,
@@ -124,6 +125,7 @@ def world(monkeypatch):
     monkeypatch.setattr(CertificateRecord, "identity", property(lambda own: (own.pem, own.pem)))
     monkeypatch.setattr(observer.scopes, "view", lambda *_, **__: made.keys)
     monkeypatch.setattr(observer, "ScopeReader", made.reader)
+    monkeypatch.setattr(nodes, "inspect", lambda *_, **__: "no answer")
     for name in ("progress", "summary"):
         monkeypatch.setattr(display, name, print)
     return made

@@ -6,8 +6,10 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.observe.clients import stored_logins as observer
+from etcd_component.observe.nodes import last_sound_data
 from etcd_component.plan.types import MemberAction, MovePlan, Removal
 from etcd_component.state.records.credential_rotation import CredentialRotations
+from etcd_component.state.saved_plan import SavedPlan
 from tests.unit.helpers.clients.simulated_servers import (
     PASSWORD,
     REPLICA,
@@ -226,3 +228,16 @@ def test_a_new_address_is_named_as_the_repair(world, fields):
     removals = (Removal("etcd-3", "", "etcd-1"),) if "action" in fields else ()
     found = review(with_plan(stack, members=members, unjoined_removals=removals))
     assert "keep your edit of the host of etcd-3" in str(*found)
+
+
+def test_a_deferral_under_a_saved_plan_is_refused_before_any_step(world):
+    world.program, world.down = {"is_foreign": True}, {"etcd-3"}
+    (refusal,) = review(in_run(half_done(edit(**RESTART)), saved_plan=SavedPlan({})))
+    assert "update without `--plan`" in str(refusal)
+
+
+def test_the_last_sound_data_does_not_leave_in_a_deferral(world, monkeypatch):
+    world.program, world.down = {"is_foreign": True}, {"etcd-3"}
+    monkeypatch.setattr(last_sound_data, "_damaged_voters", lambda _: ["etcd-1", "etcd-2"])
+    monkeypatch.setattr(last_sound_data, "_sound_leavers", lambda _: ["etcd-3"])
+    assert review(half_done(edit(**RESTART, size=2))) == [Code("removal-of-last-sound-data")]

@@ -30,13 +30,13 @@ def deferred(model, serving, leaving=(), **options):
             **options,
         )
     assert ("pulumi:index:Stash", "etcd-deferral") not in recording.resources
-    return {*recording.commands}
+    return recording.commands
 
 
 def test_only_the_members_that_do_not_serve_are_started_or_removed():
     model = cluster(5, election_timeout=2000)
     model = replace(model, instances=(*model.instances[:4], replace(model.instances[4], lost=True)))
-    names = deferred(model, {"etcd-1", "etcd-2", "etcd-4"})
+    names = deferred(model, {"etcd-1", "etcd-2", "etcd-4"}).keys()
     assert {"etcd-1-config", "etcd-3-member", "etcd-3-rollout", "etcd-5-lost"} <= names
     assert not names & {f"etcd-{n}-{step}" for n in (1, 2, 4) for step in ("member", "rollout")}
     assert all(name.split("-")[1].isdigit() for name in names), "no step changes a user"
@@ -53,3 +53,10 @@ def test_the_members_that_may_leave_are_asked_unless_a_step_has_failed(monkeypat
     monkeypatch.setattr(Agent, "call", refuse)
     deferred(cluster(2), {"etcd-1", "etcd-2", "etcd-3"}, ("etcd-4", "etcd-5"), state=state)
     assert sorted(calls) == ([] if state else [("etcd-4", "leave"), ("etcd-5", "leave")])
+
+
+def test_a_repair_has_other_dependencies_than_a_saved_plan_would_expect():
+    model = cluster(5, election_timeout=2000)
+    planned = record(model, before=parse(exported(cluster(5)))).commands
+    assert "etcd-1-member" in planned["etcd-3-rollout"].depends_on
+    assert "etcd-1-member" not in deferred(model, {"etcd-1"})["etcd-3-rollout"].depends_on
