@@ -135,7 +135,7 @@ def read(installation: Installation) -> ProgramConfiguration:
     """Read the files with the rights of the program's user. Raises Refusal."""
     try:
         with accounts.acting_as(installation.account):
-            texts = {path: accounts.read(path) for path in _files(installation.config)}
+            texts = {path: accounts.read(path) for path in files_of(installation.config)}
     except OSError as error:
         other = ", or set the client's `owner` to Patroni's user" * installation.is_user_assumed
         fix = "shorten it" if error.errno == errno.EFBIG else "correct that"
@@ -154,7 +154,8 @@ def entries(config: Path) -> list[Path]:
     return sorted(path for path in paths if path.name.endswith((".yml", ".yaml")))
 
 
-def _files(config: Path | None) -> list[Path]:
+def files_of(config: Path | None) -> list[Path]:
+    """Return the files that a program reads from a configuration file or directory."""
     if config and config.is_dir():
         return [path for path in entries(config) if path.is_file()]
     return [config] if config and config.exists() else []

@@ -14,7 +14,7 @@ import subprocess
 import time
 from collections.abc import Iterable, Iterator
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from etcd_component.guest import configuration, file_set, safe_files
 from etcd_component.guest.access import TlsPaths
@@ -41,7 +41,7 @@ def recall(found: ProgramConfiguration, process: Process) -> Loaded:
     """Return what a process has loaded."""
     note = json_object(files.read_text(_note(process)))
     paths = TlsPaths(*note.get("paths", found.access.paths))
-    if _is_unchanged(found, process, note):
+    if is_unchanged(found.installation.config, process):
         return Loaded(paths, has_login=True)
     if not note and paths.cert and _birth(Path(paths.cert).parent) > process.started:
         paths = (
@@ -50,9 +50,13 @@ def recall(found: ProgramConfiguration, process: Process) -> Loaded:
     return Loaded(paths, reload_is_due=bool(note.get("due")))
 
 
-def _is_unchanged(found: ProgramConfiguration, process: Process, note: dict[str, Any]) -> bool:
+def is_unchanged(config: Path | None, process: Process) -> bool:
     """Return whether every reload since the note, or else the start, has read the same files."""
-    times, lookup = change_times(found), _lookup_times(found)
+    note = json_object(files.read_text(_note(process)))
+    try:
+        times, lookup = _file_times(configuration.files_of(config)), _lookup_times(config)
+    except OSError:
+        return False
     if not note:
         return max([*times, *lookup], default=0) < process.started
     if note.get("loaded") != times:
@@ -103,7 +107,7 @@ def remember(
     found: ProgramConfiguration, paths: TlsPaths, loaded: list[float] | None, *, due: bool
 ) -> None:
     """Note the paths of a process, and the `change_times` of files whose login it has."""
-    process, lookup = found.installation.process, sorted(_lookup_times(found))
+    process, lookup = found.installation.process, sorted(_lookup_times(found.installation.config))
     assert process
     text = json.dumps({"paths": paths, "loaded": loaded, "lookup": lookup, "due": due})
     safe_files.replace(_note(process), safe_files.File(text, os.getuid(), os.getgid()))
@@ -111,20 +115,23 @@ def remember(
 
 def change_times(found: ProgramConfiguration) -> list[float]:
     """Return when each file, and each link to one, was last changed. No tool can set these."""
+    return _file_times(found.texts)
+
+
+def _file_times(paths: Iterable[Path]) -> list[float]:
     times = []
-    for path in found.texts:
+    for path in paths:
         current = path.resolve().parent.parent / file_set.CURRENT
         links = [path, current] if safe_files.is_same(current, path.resolve().parent) else [path]
         times += [path.stat().st_ctime, *(link.lstat().st_ctime for link in links)]
     return times
 
 
-def _lookup_times(found: ProgramConfiguration) -> set[float]:
+def _lookup_times(config: Path | None) -> set[float]:
     """Return the change times of the links and directories that decide which files are read.
 
     A file that Patroni has loaded may have been deleted or swapped since, and only these show it.
     """
-    config = found.installation.config
     if config is None:
         return set()
     times = {config.stat().st_ctime} if config.is_dir() else set()

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
-from pathlib import Path
 
 from etcd_component.etcd_api import errors
 from etcd_component.guest import (
@@ -36,7 +35,7 @@ def tried(request: DeliveryRequest) -> Iterator[StoredLogin]:
             found = configuration.read(installation)
         except Refusal as refusal:
             if process:
-                is_loaded = _is_older(installation.config, process.started)
+                is_loaded = memory.is_unchanged(installation.config, process)
                 unreadable.append(StoredLogin("", is_loaded, str(refusal)))
             continue
         key = _member_key(found)
@@ -57,15 +56,6 @@ def tried(request: DeliveryRequest) -> Iterator[StoredLogin]:
 
 def _member_key(found: ProgramConfiguration) -> str:
     return f"{found.keys}members/{found.name}"
-
-
-def _is_older(config: Path | None, moment: float) -> bool:
-    """Tell whether a configuration file or directory is known to be unchanged since a moment."""
-    try:
-        paths = [config, *config.glob("*")] if config else []
-        return all(path.stat().st_ctime < moment for path in paths)
-    except OSError:
-        return False
 
 
 def _try(
