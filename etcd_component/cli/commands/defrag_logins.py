@@ -5,7 +5,8 @@ from dataclasses import dataclass, field, replace
 
 from etcd_component.cli.stack import Stack
 from etcd_component.model.words import join_words
-from etcd_component.plan.delivery.login_verdicts import members_below
+from etcd_component.plan.delivery.login_verdicts import Verdict, judged, members_below
+from etcd_component.plan.observations import LoginsView
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.status.collect import scopes, servers
 from etcd_component.status.collect.desired import DesiredCluster
@@ -37,22 +38,17 @@ def try_logins(stack: Stack, cluster: DesiredCluster, reading: ScopesReading) ->
         return TriedLogins(unknown=[f"Patroni's keys cannot be read ({reading.error})"])
     members = members_below(reading, "/")
     reports = servers.look(_requests(stack, cluster, members), tries_login=False)
-    logins = [
-        login
-        for of_client in reports.values()
-        for report in of_client.values()
-        for login in report.stored_logins
-    ]
     result, untried = TriedLogins(), []
-    for key, (scope, member) in members.items():
-        role = "primary" if member.name == scope.leader else "replica"
-        name = f"the {role} {member.name} of {scope.name}"
-        own = [each for each in logins if each.member == key]
-        if rejected := next((each for each in own if each.is_rejected), None):
-            result.rejected.append(f"etcd rejects the login of {name} ({rejected.error})")
-        elif not own or any(each.error for each in own):
+    for each in judged(LoginsView(reading, reports=reports), "/"):
+        if each.verdict is Verdict.SAFE:
+            continue
+        role = "primary" if each.member.name == each.scope.leader else "replica"
+        name = f"the {role} {each.member.name} of {each.scope.name}"
+        if each.trial and each.verdict is Verdict.UNSAFE:
+            result.rejected.append(f"etcd rejects the login of {name} ({each.trial.login.error})")
+        elif each.trial is None or each.trial.login.error:
             untried.append(name)
-        elif not all(each.is_loaded for each in own):
+        else:
             result.unknown.append(f"{name} was not seen to load its current files")
     if untried:
         result.unknown.append(

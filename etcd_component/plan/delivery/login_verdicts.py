@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from enum import Enum, auto
 
 from etcd_component.advice.clients import PATRONI
-from etcd_component.model import Client, Permission
-from etcd_component.plan.delivery import tokens, verification
+from etcd_component.model import Client
+from etcd_component.plan.delivery import rotations, tokens, verification
 from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.patroni.acceptance import is_accepted
@@ -79,6 +79,7 @@ class Patroni:
     member: Server
     trial: Trial | None
     """None if no server has reported on it."""
+    verdict: Verdict
 
 
 def patroni_clients(plan: ClusterPlan) -> list[Client]:
@@ -88,12 +89,10 @@ def patroni_clients(plan: ClusterPlan) -> list[Client]:
 
 def prefixes(plan: ClusterPlan) -> list[str]:
     """Return the key prefixes of Patroni's clients that have `hosts` before or after the update."""
-    declared = plan.previous.declared
     previous = (
-        Permission(*permission).key
-        for name in plan.previous.deliveries
-        if declared.get("clients", {}).get(name) == PATRONI
-        for permission in declared["roles"].get(name, ())
+        keys
+        for name, (kind, keys) in rotations.recorded_clients(plan.previous).items()
+        if kind == PATRONI and keys and name in plan.previous.deliveries
     )
     return [*(each.permission.key for each in patroni_clients(plan)), *previous]
 
@@ -108,14 +107,18 @@ def members_below(reading: ScopesReading, *key_prefixes: str) -> dict[str, tuple
     }
 
 
-def having(verdict: Verdict, plan: ClusterPlan, seen: LoginsView) -> list[Patroni]:
-    """Return the Patronis with this verdict."""
+def judged(seen: LoginsView, *key_prefixes: str) -> list[Patroni]:
+    """Return the Patronis below these prefixes, each with its verdict."""
     return [
-        Patroni(scope, member, trial)
-        for key, (scope, member) in members_below(seen.reading, *prefixes(plan)).items()
+        Patroni(scope, member, trial, _verdict(trial, seen))
+        for key, (scope, member) in members_below(seen.reading, *key_prefixes).items()
         for trial in _trials(key, seen)
-        if _verdict(trial, seen) is verdict
     ]
+
+
+def having(verdict: Verdict, plan: ClusterPlan, seen: LoginsView) -> list[Patroni]:
+    """Return the Patronis of the clients with `hosts` that have this verdict."""
+    return [each for each in judged(seen, *prefixes(plan)) if each.verdict is verdict]
 
 
 def to_mend(stack: StackPlan, plan: ClusterPlan) -> list[Trial]:

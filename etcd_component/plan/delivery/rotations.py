@@ -37,18 +37,25 @@ def planned(previous: ClusterRecord, cluster: Cluster, revocations: RevocationPl
     return DeliveryPlan(clients, rotations, frozenset(revoked & {*rotations.hold.serials}))
 
 
+def recorded_clients(previous: ClusterRecord) -> dict[str, tuple[Kind, str]]:
+    """Return the kind and the keys of each client of the last complete update, by name."""
+    declared, found = previous.declared, {}
+    for name, kind in declared.get("clients", {}).items():
+        keys = (Permission(*each).key for each in declared["roles"].get(name, ()))
+        found[name] = kind, next(keys, "")
+    return found
+
+
 def _former_clients(previous: ClusterRecord, clients: Sequence[Client]) -> list[CredentialRotation]:
     """Return a rotation for each client that a server may use: the recorded or an empty one.
 
     `previous.declared` lacks the clients that an interrupted update has created.
     """
-    recorded, declared = previous.access.rotations.unfinished, previous.declared
+    recorded = previous.access.rotations.unfinished
     known = dict(_half_created(previous, clients))
     known |= {each.name: (each.kind, each.permission.key) for each in clients}
     known |= {name: (each.kind, each.keys) for each in recorded for name in each.successors}
-    for name, kind in declared.get("clients", {}).items():
-        keys = (Permission(*each).key for each in declared["roles"].get(name, ()))
-        known[name] = kind, next(keys, "")
+    known |= recorded_clients(previous)
     empty = {
         name: CredentialRotation(name, kind, keys, Hold()) for name, (kind, keys) in known.items()
     }
