@@ -16,6 +16,7 @@ from etcd_component.plan.delivery.login_verdicts import (
     trials_of,
 )
 from etcd_component.plan.delivery.types import Deferral
+from etcd_component.plan.engine.review_scope import other_clusters
 from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.patroni.instructions import accepting
 from etcd_component.plan.problem import Problem
@@ -42,7 +43,7 @@ def refusals(stack: StackPlan) -> Iterator[Problem]:
             )
             repairs = tokens.repairs(stack, plan, seen.down)
             first = _repair_alone(plan, repairs) if is_refused else [_WITHOUT_PLAN]
-            yield Problem(plan.place, text, _ways_out(plan, seen, *first))
+            yield Problem(plan.place, text, _ways_out(stack, plan, seen, *first))
 
 
 def deferral(stack: StackPlan, plan: ClusterPlan) -> Deferral | None:
@@ -62,7 +63,7 @@ def deferral(stack: StackPlan, plan: ClusterPlan) -> Deferral | None:
     )
     # Only the engine knows which deletions `--target` and `--exclude` admit.
     leaving = [e.name for e in plan.leaving if e.name in repairs and not stack.run.is_limited]
-    problem = Problem(plan.place, text, _ways_out(plan, seen))
+    problem = Problem(plan.place, text, _ways_out(stack, plan, seen))
     return Deferral(tokens.serving(plan, seen.down), tuple(leaving), problem)
 
 
@@ -116,7 +117,7 @@ def _scopes(patronis: list[Patroni]) -> str:
     return join_words(sorted({each.scope.name for each in patronis}))
 
 
-def _ways_out(plan: ClusterPlan, seen: LoginsView, *more: str) -> Remedy:
+def _ways_out(stack: StackPlan, plan: ClusterPlan, seen: LoginsView, *more: str) -> Remedy:
     blocking = login_verdicts.blocking(plan, seen)
     lines = [_corrections(seen, blocking)]
     trials = trials_of(blocking)
@@ -125,7 +126,8 @@ def _ways_out(plan: ClusterPlan, seen: LoginsView, *more: str) -> Remedy:
     scopes = sorted({each.scope.name for each in blocking})
     accept = accepting(scopes, plan.cluster.settings.accept_demotion)
     last = "A pause does not help. To accept the demotion, set " + accept
-    return by_hand(Action.DECIDE, join(_NEXT_LINE, [*lines, *more, last]))
+    lines += [*more, *other_clusters(stack, plan), last]
+    return by_hand(Action.DECIDE, join(_NEXT_LINE, lines))
 
 
 def _new_certificate(plan: ClusterPlan, trials: list[Trial]) -> str:

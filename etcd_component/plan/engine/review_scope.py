@@ -6,7 +6,7 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.inventory.checks import cross_checks
 from etcd_component.plan.problem import Problem
-from etcd_component.plan.types import StackPlan
+from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.state.records.stack import StackRecord
 
 
@@ -34,3 +34,13 @@ def clash_with_other_calls(plan: StackPlan) -> Iterator[Problem]:
     for error in cross_checks.between_loads(plan.configuration.clusters, plan.run.declared):
         text = Coded("clash-with-other-call", "{reason}", reason=error.problem)
         yield Problem(error.location, text, by_hand(Action.OTHER, error.fix))
+
+
+def other_clusters(stack: StackPlan, plan: ClusterPlan) -> Iterator[str]:
+    """Say how to update another cluster, for a refusal that heeds `--target`."""
+    if name := min(stack.previous.clusters.keys() - {plan.cluster.name}, default=""):
+        # The pattern for the cluster `etcd` would also match the steps of `etcd-b`.
+        is_prefix = plan.cluster.name.startswith(f"{name}-")
+        owners = sorted(stack.previous.cluster(name).instances) if is_prefix else [name]
+        flags = " ".join(f"--target '**::{each}-*'" for each in owners)
+        yield f"To repair another cluster meanwhile, such as {name}, update with `{flags}`"
