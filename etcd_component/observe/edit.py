@@ -3,8 +3,9 @@
 from dataclasses import replace
 
 from etcd_component.observe.clients import client_servers, known_members, patroni
-from etcd_component.observe.nodes import clocks, installed_instances
+from etcd_component.observe.nodes import clocks, installed_instances, unreachable
 from etcd_component.observe.restore import restore_file
+from etcd_component.plan.engine.replace_option import replaced_members
 from etcd_component.plan.types import StackPlan
 
 
@@ -19,4 +20,7 @@ def observed(plan: StackPlan, *, may_connect: bool = True) -> StackPlan:
         )
         seen = replace(seen, endpoints=known_members.for_preview(plan, seen.patroni))
         seen = replace(seen, clocks=clocks.observed(plan), servers=client_servers.observed(plan))
+        replacing = (each for each in plan.clusters if replaced_members(plan) & {*each.members})
+        listed = {each.cluster.name: unreachable.listed_members(each) for each in replacing}
+        seen = replace(seen, before_replacement=listed)
     return replace(plan, observed=seen)

@@ -164,6 +164,10 @@ class Observations:
     """What the clients with `hosts` have on their servers, by cluster, client and address."""
     logins: Mapping[str, LoginsView] = field(default_factory=dict)
     """The key is a cluster whose update may make a Patroni in `hosts` log in again."""
+    restart_pending: Collection[str] = ()
+    """The members whose rollout runs again, and whose files have changed since their start."""
+    before_replacement: Mapping[str, Sequence[ObservedMember]] = field(default_factory=dict)
+    """The members that etcd lists, for each cluster in which `--replace` names one."""
     endpoints: Mapping[str, Mapping[str, Endpoint]] = field(default_factory=dict)
     """A preview has asked these members, by cluster, because Patroni may have to rely on them."""
     clocks: Mapping[str, int] = field(default_factory=dict)

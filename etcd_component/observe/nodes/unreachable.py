@@ -62,6 +62,12 @@ def with_kept_preferences(plan: ClusterPlan, cluster: Cluster) -> Cluster:
     return replace(cluster, instances=tuple(marked))
 
 
+def listed_members(plan: ClusterPlan) -> list[ObservedMember]:
+    """Return the members that etcd lists; empty if no node answers."""
+    reached = [each.instance for each in plan.staying if not each.instance.is_absent]
+    return _members(plan.previous.owner, reached)
+
+
 def _those(passes: Callable[[Instance], bool], instances: Sequence[Instance]) -> list[Instance]:
     answers = for_each(passes, instances)
     return [each for each, answer in zip(instances, answers, strict=True) if answer]

@@ -1,6 +1,6 @@
 """Checks for learners: etcd limits their number, and they serve no client."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.codes import Coded
@@ -8,8 +8,8 @@ from etcd_component.advice.remedy import Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model.words import join_words
 from etcd_component.plan.delivery import login_verdicts, tokens
-from etcd_component.plan.delivery.login_verdicts import Verdict
 from etcd_component.plan.engine import replace_option
+from etcd_component.plan.engine.review_scope import other_clusters
 from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.patroni import demotions
 from etcd_component.plan.patroni.instructions import Instructions
@@ -40,7 +40,8 @@ def no_room_to_return(stack: StackPlan) -> Iterator[Problem]:
     """Refuse a rejoin or a `--replace` that would remove a voter, and could not add it again."""
     replaced = replace_option.replaced_members(stack)
     for plan in stack.clusters:
-        learners = _blocking(plan)
+        unrecorded = _unrecorded(stack, plan)
+        learners = _blocking(plan, unrecorded)
         returning = [
             each.name
             for each in plan.members_to(MemberAction.KEEP)
@@ -48,7 +49,9 @@ def no_room_to_return(stack: StackPlan) -> Iterator[Problem]:
         ]
         if returning and learners:
             yield Problem(
-                plan.place, _too_many(plan, returning, learners), _promotion(plan, learners)
+                plan.place,
+                _too_many(plan, returning, learners),
+                _promotion(plan, learners, unrecorded),
             )
 
 
@@ -70,15 +73,14 @@ def reached_by_primary(stack: StackPlan) -> Iterator[Problem]:
                 cause=_SWITCH.cause,
             )
             ways = Instructions(stack, plan).ways_around(_SWITCH, scopes)
-            yield demotions.refused(plan, scopes, text, ways)
+            yield demotions.refused(plan, scopes, text, [*ways, *other_clusters(stack, plan)])
 
 
 def _reached(plan: ClusterPlan, seen: LoginsView) -> list[tuple[Scope, tuple[str, ...]]]:
     """Return the scopes whose primary reaches learners, each with the names of those learners."""
     return [
         (each.scope, each.trial.login.reached_learners)
-        for verdict in Verdict
-        for each in login_verdicts.having(verdict, plan, seen)
+        for each in login_verdicts.judged(seen, *login_verdicts.prefixes(plan))
         if each.member.name == each.scope.leader
         and each.trial
         and each.trial.login.reached_learners
@@ -106,7 +108,20 @@ def under_patroni(plan: ClusterPlan) -> Iterator[Problem]:
         yield Problem(plan.place, text, by_hand(Action.DECIDE, _SWITCH.safe_way), is_warning=True)
 
 
-def _blocking(plan: ClusterPlan) -> list[str]:
+def _unrecorded(stack: StackPlan, plan: ClusterPlan) -> dict[str, int]:
+    """Return the IDs, by name, of the learners that etcd lists and the state lacks.
+
+    A learner that never started is named after its ID, and each join removes it first.
+    """
+    known = {*plan.previous.members, *(each.name for each in plan.unjoined_removals)}
+    return {
+        each.name: each.id
+        for each in stack.observed.before_replacement.get(plan.cluster.name, ())
+        if not each.is_voter and each.name not in {*known, f"member-{each.id:x}"}
+    }
+
+
+def _blocking(plan: ClusterPlan, unrecorded: Iterable[str] = ()) -> list[str]:
     """Return the members that are learners during the joins, if etcd allows no further one.
 
     Those that leave do so only when all others have joined, but lost ones are removed before.
@@ -118,7 +133,8 @@ def _blocking(plan: ClusterPlan) -> list[str]:
     promoted = {instance.name for instance in plan.cluster.voters}
     lost = {each.name for each in plan.lost_removals}
     lost |= {name for name in members if previous.of(name).is_removed_as_lost}
-    learners = [name for name in sorted(members - promoted - lost) if previous.of(name).is_learner]
+    recorded = (name for name in members if previous.of(name).is_learner)
+    learners = sorted({*recorded, *unrecorded} - promoted - lost)
     return learners if len(learners) >= _allowed(plan) else []
 
 
@@ -137,12 +153,15 @@ def _too_many(plan: ClusterPlan, joining: Sequence[str], learners: Sequence[str]
     )
 
 
-def _promotion(plan: ClusterPlan, learners: Sequence[str]) -> Remedy:
+def _promotion(plan: ClusterPlan, learners: Sequence[str], unrecorded: Mapping[str, int]) -> Remedy:
     """Return the advice to promote a learner in the same update as the rejoin.
 
     A separate update for the promotion could fail, because the voter to rejoin is still broken.
     """
     declared = [name for name in learners if name in plan.members]
+    if not declared and (member_id := unrecorded.get(learners[0])):
+        fix = f"{learners[0]} is unmanaged: run `etcdctl member remove {member_id:x}` on a voter"
+        return by_hand(Action.OTHER, fix)
     if not declared:
         again = "declare {name} again: as a voter, or with {etcd_lost:true} if its machine is gone"
         return by_hand(Action.UNDO_EDIT, Text(again, name=learners[0]))

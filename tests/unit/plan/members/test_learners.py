@@ -3,8 +3,12 @@
 import pytest
 
 from etcd_component.advice.remedy import Action, Edit
+from etcd_component.etcd_api.members import Member
 from etcd_component.model.resource_types import INSTANCE
+from etcd_component.observe import edit
+from etcd_component.observe.nodes import unreachable
 from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.state.last_update import parse
 from tests.unit.helpers.clients.simulated_servers import MAIN
 from tests.unit.helpers.codes import Code
@@ -31,12 +35,32 @@ def test_a_rejoin_is_refused_with_the_edit_that_makes_room():
     assert refusal.remedy.steps == (Edit("etcd_learner", value=False, instance="etcd-4"),)
 
 
-def test_the_replacement_of_a_voter_is_refused():
-    state = exported(WITH_LEARNER)
+def replacing_a_voter(model):
+    state = exported(model)
     (step,) = (each for each in state["deployment"]["resources"] if "3-member" in each["urn"])
     step["urn"] = step["urn"].replace(step["type"], f"{INSTANCE}${step['type']}")
-    stack = in_run(stack_plan_of(parse(state), WITH_LEARNER), replaced=("**::etcd-3-member",))
-    assert [*checked(stack, CheckStage.EDIT).refusals] == [NO_ROOM]
+    return in_run(stack_plan_of(parse(state), model), replaced=("**::etcd-3-member",))
+
+
+def test_the_replacement_of_a_voter_is_refused():
+    assert [*checked(replacing_a_voter(WITH_LEARNER), CheckStage.EDIT).refusals] == [NO_ROOM]
+
+
+@pytest.mark.parametrize(
+    ("model", "name", "result"),
+    [
+        (cluster(3), "etcd-4", [NO_ROOM]),
+        (cluster(3), "", []),
+        (ROOM_FOR_TWO(cluster(3)), "etcd-4", []),
+    ],
+    ids=["started", "never-started", "higher-limit"],
+)
+def test_a_learner_that_the_state_lacks_blocks_a_replacement(monkeypatch, model, name, result):
+    learner = ObservedMember.of(Member(4, name, ("https://a:2380",), (), is_learner=True))
+    monkeypatch.setattr(unreachable, "_members", lambda *_: [learner])
+    found = [*checked(edit.observed(replacing_a_voter(model)), CheckStage.EDIT).refusals]
+    assert found == result
+    assert all("`etcdctl member remove 4`" in str(each) for each in found)
 
 
 def test_a_learner_that_leaves_makes_room_too_late():
