@@ -4,12 +4,14 @@ import time
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from itertools import compress
 
 from etcd_component.debug_log.errors import ignoring
 from etcd_component.etcd_api.errors import ApiError
-from etcd_component.model import Client, Login
+from etcd_component.model import Client, Instance, Login
 from etcd_component.model.errors import ReportedError
 from etcd_component.observe.clients import client_servers, scopes
+from etcd_component.observe.nodes.unreachable import listed_members
 from etcd_component.plan.delivery import login_verdicts, tokens
 from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.types import ClusterPlan, Mode, StackPlan
@@ -17,7 +19,7 @@ from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.delivery import request
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.protocol.delivery import LOOK, DeliveryReport, DeliveryRequest
-from etcd_component.status.collect import desired
+from etcd_component.status.collect import desired, nodes
 from etcd_component.status.collect.desired import DesiredMember
 from etcd_component.status.collect.scopes import ScopeReader
 from etcd_component.status.collect.visit import Visit, visit
@@ -30,14 +32,37 @@ def observed(stack: StackPlan) -> dict[str, LoginsView]:
     """Look at the clusters whose update may end the token of a Patroni in `hosts`."""
     plans = [
         plan
+        for plan in _with_patroni(stack)
+        if tokens.recovers_cluster(plan) or tokens.may_end(stack, plan)
+    ]
+    views = for_each(lambda plan: _view(stack, plan), plans)
+    return {plan.cluster.name: view for plan, view in zip(plans, views, strict=True)}
+
+
+def restart_pending(stack: StackPlan) -> list[str]:
+    """Return the members that a repeated rollout restarts, because they were edited by hand."""
+
+    def is_pending(instance: Instance) -> bool:
+        facts = nodes.inspect(instance.cluster, instance.data_dir, instance.node.login)
+        return not (isinstance(facts, str) or facts.runs_the_files)
+
+    asked = [
+        member.instance
+        for plan in _with_patroni(stack)
+        if not (tokens.recovers_cluster(plan) or stack.configuration.unknown)
+        for member in tokens.idle_rollouts(stack, plan)
+    ]
+    return [each.name for each in compress(asked, for_each(is_pending, asked))]
+
+
+def _with_patroni(stack: StackPlan) -> list[ClusterPlan]:
+    return [
+        plan
         for plan in stack.clusters
         if plan.mode is not Mode.CREATE
         and login_verdicts.prefixes(plan)
         and stack.run.may_update(plan.cluster.name)
-        and (tokens.is_rescue(plan) or tokens.may_end(stack, plan))
     ]
-    views = for_each(lambda plan: _view(stack, plan), plans)
-    return {plan.cluster.name: view for plan, view in zip(plans, views, strict=True)}
 
 
 def visitor(seen: LoginsView) -> Visit:
@@ -84,7 +109,7 @@ def _request(plan: ClusterPlan, seen: LoginsView, client: Client, address: str) 
 
 
 def _view(stack: StackPlan, plan: ClusterPlan) -> LoginsView:
-    if tokens.is_rescue(plan):
+    if tokens.recovers_cluster(plan):
         return LoginsView(skipped="a recovery waits for no database server")
     if stack.configuration.unknown:
         return LoginsView(skipped="only the update knows all arguments, and may then reload it")
@@ -101,7 +126,9 @@ def _view(stack: StackPlan, plan: ClusterPlan) -> LoginsView:
     clients = login_verdicts.patroni_clients(plan)
     bundles = {e.name: client_servers.recorded_bundle(plan, e) for e in plan.delivery.clients}
     working = {each.name: found for each in clients if (found := _working_bundle(plan, each))}
-    is_cure = tokens.is_cure(plan, keys.alarms)
+    is_cure = tokens.is_cure(plan, keys.alarms, ())
+    if is_cure and not all(plan.previous.of(each.name).is_rolled_out for each in plan.staying):
+        is_cure = tokens.is_cure(plan, keys.alarms, listed_members(plan))
     seen = LoginsView(keys.reading, down, is_cure, bundles | working, frozenset(working))
     return replace(seen, reports=reports(plan, seen, clients, visitor(seen)))
 

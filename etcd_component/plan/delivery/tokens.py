@@ -3,14 +3,17 @@
 `down` always means the voters that do not serve.
 """
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 
 from etcd_component.etcd_api.members import CORRUPT, NOSPACE
+from etcd_component.model import resource_names
 from etcd_component.plan.access.users import is_half_applied
 from etcd_component.plan.engine.replace_option import replaced_members, replaced_resources
 from etcd_component.plan.machines.unreachable import may_raise_quota
 from etcd_component.plan.patroni.logins import edits_users
 from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, StackPlan, names_of
+from etcd_component.shared.observation.member import ObservedMember
+from etcd_component.state.records.machine import Counters
 
 
 def may_end(stack: StackPlan, plan: ClusterPlan, down: Collection[str] = ()) -> bool:
@@ -58,17 +61,42 @@ def can_take_back(plan: ClusterPlan) -> bool:
     return not (plan.previous.under_way or changes_users or plan.pki.trust.renewed)
 
 
-def is_rescue(plan: ClusterPlan) -> bool:
+def recovers_cluster(plan: ClusterPlan) -> bool:
     """Tell whether the update brings back a whole cluster, so that it waits for no server."""
     return bool(
         plan.restore or plan.abandoned_restore or plan.unfinished_destroy or plan.pki.expired_ca
     )
 
 
-def is_cure(plan: ClusterPlan, alarms: Collection[str] | None) -> bool:
+def is_cure(
+    plan: ClusterPlan, alarms: Collection[str] | None, members: Sequence[ObservedMember]
+) -> bool:
     """Tell whether the update may end an alarm that stops writes. None means unknown alarms."""
-    cures = {NOSPACE: may_raise_quota(plan), CORRUPT: bool(plan.rejoining)}
+    cures = {NOSPACE: may_raise_quota(plan, members), CORRUPT: bool(plan.rejoining)}
     return any(cures.get(kind) for kind in (cures if alarms is None else alarms))
+
+
+def idle_rollouts(stack: StackPlan, plan: ClusterPlan) -> list[MemberPlan]:
+    """Return the members whose rollout may run again, although they get no new files.
+
+    Such a rollout restarts only a member whose files were edited by hand.
+    """
+    root, replaced = plan.access.root, {each.name for each in replaced_resources(stack)}
+
+    def reruns(member: MemberPlan) -> bool:
+        instance, applied = member.instance, plan.previous.of(member.name)
+        counters = Counters(instance.rejoin, instance.repair, plan.restore_number)
+        last = applied.rollout
+        return (
+            not (last and last.is_current and last.counters == counters)
+            or root.changes
+            or not root.is_recorded
+            or applied.login != instance.node.login
+            or resource_names.of_step(member.name, "rollout") in replaced
+        )
+
+    kept = plan.members_to(MemberAction.KEEP)
+    return [each for each in kept if not _may_restart(plan, each) and reruns(each)]
 
 
 def _disrupted(stack: StackPlan, plan: ClusterPlan) -> set[str]:
@@ -78,6 +106,7 @@ def _disrupted(stack: StackPlan, plan: ClusterPlan) -> set[str]:
         *names_of(plan.members_to(MemberAction.ADOPT)),
         *_removed(plan),
         *replaced_members(stack).intersection(plan.previous.instances),
+        *(name for name in stack.observed.restart_pending if name in plan.members),
     }
     return {name for name in names if stack.run.may_update(name)}
 

@@ -30,11 +30,14 @@ def to_ask(plan: ClusterPlan) -> list[Instance]:
     return [each.instance for each in plan.staying] if may_raise_quota(plan) else []
 
 
-def may_raise_quota(plan: ClusterPlan) -> bool:
+def may_raise_quota(plan: ClusterPlan, members: Sequence[ObservedMember] = ()) -> bool:
     """Tell whether a member may get a higher quota.
 
-    The state does not say which quota an interrupted rollout has left the members with.
+    The state does not say which quota an interrupted rollout has left the members with, so
+    that counts unless `members` report theirs.
     """
+    if any(each.quota for each in members):
+        return defrag.raises_quota(members, plan.cluster.settings.quota_bytes)
     applied = (plan.previous.of(each.name) for each in plan.staying)
     is_interrupted = any(each.rollout and not each.is_rolled_out for each in applied)
     return is_interrupted or any(each.raises_quota for each in plan.staying)

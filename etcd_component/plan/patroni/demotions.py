@@ -34,7 +34,7 @@ def needs_keys(plan: ClusterPlan, *, is_preview: bool) -> bool:
     """Tell whether Patroni's keys could lead to a refusal or a warning."""
     if plan.mode is Mode.CREATE:
         return False
-    if _is_rescue(plan):
+    if _recovers_cluster(plan):
         # No recovery waits for the keys. Only a restore's preview asks whether to advise a pause.
         may_pause = any(PATRONI in each.kinds for each in plan.client_needs)
         return is_preview and may_pause and bool(plan.restore and not plan.restore.wanted.survivor)
@@ -52,7 +52,7 @@ def needs_keys(plan: ClusterPlan, *, is_preview: bool) -> bool:
 def is_judged(stack: StackPlan, plan: ClusterPlan) -> bool:
     """Tell whether these checks speak for all scopes, so that general advice can be left out."""
     seen = stack.observed.patroni.get(plan.cluster.name)
-    if seen is None or seen.reading.doubt or _is_rescue(plan):
+    if seen is None or seen.reading.doubt or _recovers_cluster(plan):
         return False
     return 0 < len(seen.live) == len(seen.reading.scopes)
 
@@ -171,14 +171,14 @@ def _warning(plan: ClusterPlan, text: Coded, advice: str) -> Problem:
     )
 
 
-def _is_rescue(plan: ClusterPlan) -> bool:
+def _recovers_cluster(plan: ClusterPlan) -> bool:
     return bool(plan.restore or plan.abandoned_restore or plan.pki.replaces_expired_ca)
 
 
 def _risks(stack: StackPlan, plan: ClusterPlan) -> dict[Risk, list[Scope]]:
     seen, commands = stack.observed.patroni.get(plan.cluster.name), ClientCommands.of(stack, plan)
     found: dict[Risk, list[Scope]] = defaultdict(list)
-    if seen and seen.in_use and not _is_rescue(plan):
+    if seen and seen.in_use and not _recovers_cluster(plan):
         common = {
             each: [*connections.risks(plan, commands, is_delivered=each)] for each in (False, True)
         }

@@ -112,6 +112,8 @@ def patroni_logins(stack: StackPlan) -> StackPlan:
     """Try the logins that the Patronis in `hosts` have stored, if the update ends their tokens."""
     if not _may_connect(stack):
         return stack
+    pending = stored_logins.restart_pending(stack)
+    stack = replace(stack, observed=replace(stack.observed, restart_pending=pending))
     return replace(stack, observed=replace(stack.observed, logins=stored_logins.observed(stack)))
 
 

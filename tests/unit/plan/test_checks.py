@@ -43,8 +43,8 @@ OBSERVED_BEFORE = {
     CheckStage.UNDO_DESTROY: {"outdated_logins"},
     CheckStage.CONNECTIONS: {"silent_ports", "uploads"},
     CheckStage.OBSERVED: {"to_adopt", "not_restored", "other_etcd"},
-    CheckStage.STORED_LOGINS: {"logins"},
-    CheckStage.DELETIONS: {"damaged_data", "sound_data"},
+    CheckStage.STORED_LOGINS: {"logins", "restart_pending"},
+    CheckStage.MENDED: {"damaged_data", "sound_data"},
     CheckStage.LOGINS: {"refused_logins", "unanswered_logins"},
 }
 """A review fills these fields of `Observations` only then. `observe.edit` fills the others."""

@@ -6,10 +6,14 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.observe.clients import stored_logins as observer
-from etcd_component.observe.nodes import last_sound_data
+from etcd_component.observe.nodes import last_sound_data, unreachable
 from etcd_component.plan.types import MemberAction, MovePlan, Removal
+from etcd_component.shared.observation.member import ObservedMember
+from etcd_component.shared.protocol.facts import Facts
 from etcd_component.state.records.credential_rotation import CredentialRotations
+from etcd_component.state.records.machine import Counters
 from etcd_component.state.saved_plan import SavedPlan
+from etcd_component.status.collect import nodes
 from tests.unit.helpers.clients.simulated_servers import (
     PASSWORD,
     REPLICA,
@@ -241,3 +245,68 @@ def test_the_last_sound_data_does_not_leave_in_a_deferral(world, monkeypatch):
     monkeypatch.setattr(last_sound_data, "_damaged_voters", lambda _: ["etcd-1", "etcd-2"])
     monkeypatch.setattr(last_sound_data, "_sound_leavers", lambda _: ["etcd-3"])
     assert review(half_done(edit(**RESTART, size=2))) == [Code("removal-of-last-sound-data")]
+
+
+def with_rollout(stack, **fields):
+    instances = {**stack.clusters[0].previous.instances}
+    last = instances["etcd-3"]
+    instances["etcd-3"] = replace(last, rollout=replace(last.rollout, **fields))
+    return with_previous(stack, instances=instances)
+
+
+@pytest.mark.parametrize("alarms", [{"NOSPACE"}, None])
+@pytest.mark.parametrize(("lacking", "result"), [((0, 0), REFUSED), ((0, 1), LEFT), ((), LEFT)])
+def test_an_interrupted_rollout_ends_no_alarm_if_the_members_have_their_quota(
+    world, monkeypatch, alarms, lacking, result
+):
+    world.program, world.keys = {"is_foreign": True}, replace(world.keys, alarms=alarms)
+    quota = model().settings.quota_bytes
+    members = [ObservedMember("etcd-1", quota=quota - each) for each in lacking]
+    monkeypatch.setattr(unreachable, "_members", lambda *_: members)
+    assert review(with_rollout(edit(**RESTART), is_current=False)) == result
+
+
+def with_other_port():
+    node = model().instances[-1].node
+    return edit(last={"node": replace(node, login=replace(node.login, port=2222))})
+
+
+def with_replaced_rollout():
+    return in_run(edit(), replaced=("**::etcd-3-rollout",))
+
+
+@pytest.mark.parametrize("is_edited", [False, True])
+@pytest.mark.parametrize(
+    "update",
+    [
+        lambda: edit(root_password_generation=2),
+        lambda: with_rollout(edit(), counters=Counters(repair=1)),
+        with_other_port,
+        with_replaced_rollout,
+    ],
+)
+def test_a_rollout_that_reruns_counts_if_the_member_was_edited_by_hand(
+    world, monkeypatch, update, is_edited
+):
+    world.program = {"is_foreign": True}
+    monkeypatch.setattr(
+        nodes, "inspect", lambda *_: Facts("", "", "", runs_the_files=not is_edited)
+    )
+    assert review(update()) == (REFUSED if is_edited else [])
+
+
+def test_no_node_is_asked_if_no_rollout_reruns(world, monkeypatch):
+    monkeypatch.delattr(nodes, "inspect")
+    assert (review(edit()), world.visits) == ([], [])
+
+
+@pytest.mark.parametrize("other", ["second", "etcd-b"])
+def test_a_refusal_names_an_update_of_another_cluster_that_is_not_refused(world, other):
+    world.program, stack = {"is_foreign": True}, half_done(edit(**RESTART))
+    assert "--target" not in str(*review(stack))
+    clusters = {**stack.previous.clusters, other: stack.clusters[0].previous}
+    stack = replace(stack, previous=replace(stack.previous, clusters=clusters))
+    assert f"--target '**::{other}-*'" in str(*review(stack))
+    assert review(in_run(stack, targets=(f"**::{other}-*",))) == []
+    world.down = {"etcd-3"}
+    assert f"--target '**::{other}-*'" in str(deferral(stack).problem)
