@@ -8,11 +8,18 @@ import pytest
 from dev.clients.gateway import fill
 from dev.clients.patroni_layouts import DEBIAN
 from dev.nodes.inspection import process, processes, shell
+from dev.waiting import TimedOut
 from etcd_component.advice.database_servers import show, show_certificate
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.render import crl
 from tests.live.delivery_story import Story
-from tests.live.patroni_pair import client_with_hosts, pair, same_primary, start_as_installed
+from tests.live.patroni_pair import (
+    client_with_hosts,
+    leader_and_replica,
+    pair,
+    same_primary,
+    start_as_installed,
+)
 from tests.live.runs import assert_refused, up, words
 
 __all__ = ["pair"]
@@ -158,7 +165,8 @@ def test_an_unsafe_login_holds_up_the_restarts_but_no_repair(story, connect):
         point_at_another_etcd(story, primary)
         before = processes(pair.lab, 2)
         set_host(stack, 3)
-        assert "this update fails after" in words(said(stack.preview()))
+        assert "this update fails after" in words(said(stack.save_plan()))
+        assert_refused(said(stack.up(check=False)), "update without `--plan`")
         assert_refused(said(up(stack)), "this update fails after")
         assert processes(pair.lab, 2) == before
         connect(stack).assert_one_healthy_cluster(*names)
@@ -167,6 +175,32 @@ def test_an_unsafe_login_holds_up_the_restarts_but_no_repair(story, connect):
         assert "Patroni on" in words(said(stack.up()))
         assert process(pair.lab, 11) != before[1]
         assert stack.patient.status().status == 0
+
+
+def test_a_learner_that_the_primary_reaches_holds_up_the_restarts_until_a_pause(story):
+    stack, pair, servers = story.stack, story.pair, leader_and_replica(story.pair)
+    with same_primary(pair):
+        set_host(stack, 3, etcd_learner=True)
+        stack.up()
+        # A refusal advises this pattern for the repair of another cluster.
+        shell(pair.lab, 13, "systemctl stop etcd")
+        set_host(stack, 3, etcd_learner=True, etcd_repair=1)
+        assert said(up(stack, "--target", "**::etcd-*")).status == 0
+        shell(pair.lab, 13, "systemctl is-active etcd")
+        before = processes(pair.lab, 3)
+        stack.edit(etcd_snapshot_count=20000)
+        assert_refused(said(up(stack)), "that server reaches etcd-4")
+        assert processes(pair.lab, 3) == before
+        assert "Success" in pair.patronictl("pause", "--wait")
+        said(stack.up())
+        assert not any(each in before for each in processes(pair.lab, 3))
+        try:
+            pair.wait_for_contact()
+        except TimedOut:
+            for name in servers:
+                pair.restart_patroni(name)
+        pair.eventually("the leader", lambda: pair.leader == servers[0])
+        pair.eventually("the resume", lambda: "Success" in pair.patronictl("resume"))
 
 
 def revoke_on_members(story):
