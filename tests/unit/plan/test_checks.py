@@ -257,6 +257,7 @@ def test_the_machines_are_asked_just_before_the_stage_that_judges_them(monkeypat
         CheckStage.CONNECTIONS: "connections",
         CheckStage.OBSERVED: "other_etcd",
         CheckStage.STORED_LOGINS: "patroni_logins",
+        CheckStage.MENDED: "mended_logins",
     }
     assert done[-3:] == ["mended_logins", CheckStage.MENDED, CheckStage.ADVICE]
 
