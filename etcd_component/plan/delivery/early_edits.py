@@ -5,6 +5,7 @@ from dataclasses import replace
 
 from etcd_component.advice import clients as table
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import join
 from etcd_component.model import Client
@@ -80,7 +81,9 @@ def warnings(stack: StackPlan) -> Iterator[Problem]:
                     "{event}, although these are not ready, and may be locked out",
                     event=invalidation.event,
                 )
-                yield Problem(plan.place, text, lines, is_warning=True, separator=":\n  ")
+                yield Problem(
+                    plan.place, text, lines, is_warning=True, rank=Rank.URGENT, separator=":\n  "
+                )
 
 
 class Evidence:

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 from etcd_component.advice.clients import PATRONI, VIP_MANAGER
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Client
@@ -66,7 +67,9 @@ def _warning(
     way = Text("{harm}. To wait for them instead, delete {etcd_accept_demotion}.", harm=harm)
     lines = by_hand(Action.DECIDE, join(".\n  ", [*(each.text for each in found), way]))
     # The delivery's closing lines say who was in fact locked out.
-    return Problem(plan.place, text, lines, is_warning=True, separator=":\n  ", afterwards="")
+    return Problem(
+        plan.place, text, lines, is_warning=True, rank=Rank.URGENT, separator=":\n  ", afterwards=""
+    )
 
 
 def _obstacles(

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.model.words import join_words
@@ -72,7 +73,7 @@ def warnings(stack: StackPlan) -> Iterator[Problem]:
     for plan, seen in _observed(stack):
         if deferred := deferral(stack, plan):
             if stack.run.is_preview:
-                yield replace(deferred.problem, is_warning=True)
+                yield replace(deferred.problem, is_warning=True, rank=Rank.URGENT)
             continue
         if unsafe := login_verdicts.having(Verdict.UNSAFE, plan, seen):
             text = Coded(
@@ -82,7 +83,7 @@ def warnings(stack: StackPlan) -> Iterator[Problem]:
                 scopes=_scopes(unsafe),
             )
             advice = by_hand(Action.DECIDE, _corrections(seen, unsafe))
-            yield Problem(plan.place, text, advice, is_warning=True)
+            yield Problem(plan.place, text, advice, is_warning=True, rank=Rank.URGENT)
         unknown = login_verdicts.having(Verdict.UNKNOWN, plan, seen)
         if seen.skipped or unknown:
             text = Coded(
@@ -94,7 +95,8 @@ def warnings(stack: StackPlan) -> Iterator[Problem]:
             harm = demotion if _is_at_risk(stack, plan) else ""
             check = "`etcd-cluster status` tries the logins on the servers in `hosts`"
             advice = by_hand(Action.LOOK, harm + check)
-            yield Problem(plan.place, text, advice, is_warning=True, separator=". ")
+            rank = Rank.URGENT if harm else Rank.WARNING
+            yield Problem(plan.place, text, advice, is_warning=True, rank=rank, separator=". ")
 
 
 def fault(trial: Trial) -> str:

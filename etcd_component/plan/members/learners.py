@@ -4,6 +4,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model.words import join_words
@@ -105,7 +106,13 @@ def under_patroni(plan: ClusterPlan) -> Iterator[Problem]:
             " login, and the primary is then demoted",
             learners=join_words(learners),
         )
-        yield Problem(plan.place, text, by_hand(Action.DECIDE, _SWITCH.safe_way), is_warning=True)
+        yield Problem(
+            plan.place,
+            text,
+            by_hand(Action.DECIDE, _SWITCH.safe_way),
+            is_warning=True,
+            rank=Rank.URGENT,
+        )
 
 
 def _unrecorded(stack: StackPlan, plan: ClusterPlan) -> dict[str, int]:

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from etcd_component.advice.message import Rank
 from etcd_component.observe.clients import stored_logins as observer
 from etcd_component.observe.nodes import last_sound_data, unreachable
 from etcd_component.plan.types import MemberAction, MovePlan, Removal
@@ -310,3 +311,11 @@ def test_a_refusal_names_an_update_of_another_cluster_that_is_not_refused(world,
     assert review(in_run(stack, targets=(f"**::{other}-*",))) == []
     world.down = {"etcd-3"}
     assert f"--target '**::{other}-*'" in str(deferral(stack).problem)
+
+
+def test_a_warning_of_a_login_that_may_cost_the_primary_is_urgent(world):
+    world.program, world.keys = {"is_foreign": True}, replace(world.keys, alarms={"NOSPACE"})
+    assert [each.rank for each in review(edit(**QUOTA))] == [Rank.URGENT]
+    world.program, world.login = {}, {"is_loaded": True, "is_rejected": False}
+    (warning,) = review(edit(**RESTART))
+    assert (warning, warning.rank) == (Code("stored-login-unchecked"), Rank.URGENT)
