@@ -11,6 +11,8 @@ from etcd_component.agent.member.process import start
 from etcd_component.agent.member.turns import gate
 from etcd_component.agent.runtime.options import PeerOptions
 from etcd_component.agent.system.waits import Waits
+from etcd_component.remote_agent import transcript
+from etcd_component.shared.io.output import use_annotations
 from tests.unit.agent.fake_cluster import PEERS, listed
 from tests.unit.agent.fake_members import FreeTurn
 from tests.unit.helpers.codes import Code, refuses
@@ -165,6 +167,14 @@ def test_silent_peers_are_named_once_and_nothing_is_refused(etcd, capsys, is_for
     split_brain.require_safe_start(etcd.instance, PEERS)
     split_brain.check_backup(etcd.instance)
     assert capsys.readouterr().out == f"warning: etcd-1: etcd-2, etcd-3 {DOUBT}\n"
+
+
+def test_the_warning_has_the_silent_peers_as_its_subjects(etcd, capsys):
+    use_annotations(enabled=True)
+    etcd.down = {2, 3}
+    split_brain.look(etcd.instance)
+    (warning,) = transcript.warnings("etcd-declared", capsys.readouterr().out.splitlines())
+    assert (warning.code, warning.subjects) == ("member-down", ("etcd-2", "etcd-3"))
 
 
 def test_a_silent_peer_that_no_member_lists_is_not_named(etcd):
