@@ -17,7 +17,7 @@ from etcd_component.shared.machine.node_services import SERVICES
 
 _RESULT: Final = re.compile(r"result v\d+: ")
 _PROOF: Final = re.compile(r"(.*) \[etcd-\w+ [\w-]+ done\]")
-_MEMBER: Final = re.compile(r"(?P<name>(?P<cluster>\S+)-\d+):? ")
+_MEMBER: Final = re.compile(r"(?P<name>(?P<cluster>\S+)-\d+)(?P<colon>:?) ")
 _REFUSAL: Final = ("etcd-node: ", "etcd-monitor: ")
 
 
@@ -66,9 +66,11 @@ def subject(step: str) -> str:
 
 def of_step(step: str, line: str) -> str:
     """Return a line after the step's subject, unless the agent has put its member's name first."""
-    member = _MEMBER.match(line)
-    if member and (step.startswith(f"{member['name']}-") or member["cluster"] == subject(step)):
-        return line
+    if member := _MEMBER.match(line):
+        # The step for a lost member runs on another member of its cluster.
+        owner = member["cluster" if member["colon"] else "name"]
+        if step.startswith(f"{owner}-") or member["cluster"] == subject(step):
+            return line
     return f"{subject(step)}: {line}"
 
 
