@@ -21,11 +21,29 @@ def messages(text):
 
 
 @each_screen
-def test_no_sentence_comes_twice(name):
-    lines = (re.sub(r"^warning: | \(see above\)", "", line) for line in messages(SCREENS[name]))
-    sentences = (each.strip() for line in lines for each in re.split(r"\.(?: |$)", line))
-    counts = Counter(each for each in sentences if len(each.split()) > 3)
-    assert [each for each, count in counts.items() if count > 1] == []
+def test_only_the_closing_lines_repeat_a_sentence(name):
+    for part in SCREENS[name].rsplit("\nResources: ", 1):
+        lines = (line.removeprefix("warning: ") for line in messages(part))
+        sentences = (each.strip() for line in lines for each in re.split(r"\.(?: |$)", line))
+        counts = Counter(each for each in sentences if len(each.split()) > 3)
+        assert [each for each, count in counts.items() if count > 1] == []
+
+
+@each_screen
+def test_no_line_refers_to_an_earlier_one(name):
+    assert "above" not in SCREENS[name]
+
+
+def test_one_stopped_member_is_one_warning_of_the_preview_and_one_of_the_update():
+    parts = SCREENS["new-password-member-down"].split(golden.QUESTION)
+    assert [part.count("warning: ") for part in parts] == [1, 1]
+
+
+@pytest.mark.parametrize(
+    ("name", "step"), [("restore", "`patronictl resume`"), ("connect-patroni", "start Patroni")]
+)
+def test_an_update_ends_with_the_next_step(name, step):
+    assert step in " ".join(SCREENS[name].splitlines()[-2:])
 
 
 @each_screen
@@ -39,7 +57,7 @@ def test_advised_commands_are_ours_and_valid(name):
 @each_screen
 def test_no_resource_and_no_mark_is_named(name):
     steps = "|".join(get_args(Step))
-    internal = rf"etcd-\d-({steps})|etcd-(declared|access)|\[(summary|minor|urgent|on success)\]"
+    internal = rf"etcd-\d-({steps})|etcd-(declared|access)|etcd-message"
     assert not re.search(internal, SCREENS[name])
 
 
@@ -55,8 +73,8 @@ def test_a_preview_has_the_action_first_and_the_warnings_last(name):
 def test_an_update_ends_with_its_result_then_open_dangers_then_next_steps(name):
     _, closing = re.split("Resources: .*", SCREENS[name].partition(golden.QUESTION)[2])
     kinds = {
-        "result": "Done in|Client pg-main: |Cluster etcd: ",
-        "step": ".*(After the update|Now take the steps)|etcd answers|To talk| ",
+        "step": ".*(After the update|now start)",
+        "result": "Done in|Client pg-main: |Cluster etcd: |etcd answers|To talk| ",
         "danger": "warning: ",
     }
     found = " ".join(
@@ -79,7 +97,7 @@ def test_the_first_clause_is_the_edit_and_no_side_effect(name, action):
     [
         "waiting for another etcd-node that runs on this machine",
         "[30 s] etcd-2: fetched 11.5 of 23.0 MB ...",
-        "warning: etcd-2: the probe clock has no result (see above).",
+        "warning: etcd-2: the probe clock has no result",
         "warning: etcd-2: etcd's quota is 8192 MiB, but only 7000 MiB are free for /data/etcd",
     ],
 )
