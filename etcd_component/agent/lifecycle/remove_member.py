@@ -41,7 +41,9 @@ def run(run: Run[RemoveMemberOptions]) -> None:
     if len(named) != 1:
         refuse("`remove-member` needs --lost NAME=PEER-URL")
     lost = named[0]
-    split_brain.require_one_running(instance, f"{lost.name} is not removed", run.options.peers)
+    # The lost member is expected to be silent, and the update warns of any other that is.
+    denial = f"{lost.name} is not removed"
+    split_brain.require_one_running(instance, denial, run.options.peers, warns=False)
     session.choose(_survivors(client, instance, lost, run.options.peers))
     members = session.members()
     declared = {instance.name, *(peer.name for peer in parse_peers(run.options.peers))}
