@@ -30,7 +30,7 @@ BEFORE_UPGRADE = f"first update any Patroni that logs in to {FIXED_PATRONI}"
 """For advice to upgrade from an etcd that requires no login for these calls."""
 
 RESTART_MEMBERS = Text(
-    "raise {etcd_snapshot_count} by one and run `pulumi up`, which restarts one member after"
+    "raise {etcd_snapshot_count} by one and run {pulumi:up}, which restarts one member after"
     " another"
 )
 """A harmless edit that closes all connections. It needs an update of its own, because an update

@@ -6,6 +6,8 @@ those may be unused, so a check starts from the path in Patroni's unit, and from
 
 from __future__ import annotations
 
+from etcd_component.advice.text import Text
+
 DIRECTORY = "/etc/patroni/etcd"
 """The manual puts the files of Patroni's client here."""
 
@@ -30,7 +32,7 @@ AFTER_LEADER = (
     " primary alone"
 )
 """When to restart vip-manager, which misses a leader key that is created while it starts."""
-ASK_STATUS = "`etcd-cluster status` must find no problem on the servers of Patroni's client"
+ASK_STATUS = Text("{etcd-cluster:status} must find no problem on the servers of Patroni's client")
 """For a client with `hosts`, this replaces all commands that read or try its files."""
 LOG = (
     "`journalctl -u patroni -n 50`, and any patroni.log in its `log.dir`, such as /pg/log/patroni"

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from etcd_component.advice.text import Text
 from etcd_component.cli import project
 from etcd_component.cli.terminal import say
 from etcd_component.inventory import stack_file
@@ -27,10 +28,14 @@ def require_current(stack: str, deployment: Mapping[str, Any], file: Path | None
     if _uses_passphrase(declared):
         if recorded["type"] != "passphrase":
             raise ReportedError(
-                f"the state of the stack {stack} is encrypted by a key service, but an update with"
-                " your stack file would encrypt it with a passphrase. No changes were made. Fix:"
-                " pull the current stack file. If there is none, or to change the provider on"
-                f" purpose, run `pulumi stack change-secrets-provider PROVIDER --stack {stack}`"
+                Text(
+                    "the state of the stack {stack} is encrypted by a key service, but an update"
+                    " with your stack file would encrypt it with a passphrase. No changes were"
+                    " made. Fix: pull the current stack file. If there is none, or to change the"
+                    " provider on purpose, run"
+                    " {pulumi:stack change-secrets-provider PROVIDER --stack {stack}}",
+                    stack=stack,
+                )
             )
     elif declared.get("encryptedkey") != (recorded.get("state") or {}).get("encryptedkey"):
         say(

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from etcd_component.advice.terms import Terms
+from etcd_component.advice.text import join
 from etcd_component.cli import project
 from etcd_component.debug_log.errors import log_ignored
 from etcd_component.inventory import Configuration, load
@@ -193,7 +194,7 @@ class Stack:
             # The last one is the agent if the key has a certificate.
             *_, key = keys.named_keys(Path(file).expanduser(), host, agent, passphrase)
         except LoginError as error:
-            raise ReportedError(f"--ssh-key: {'; '.join(error.findings[0])}") from None
+            raise ReportedError("--ssh-key: " + join("; ", error.findings[0])) from None
         return replace(
             login, private_key=key.text, private_key_passphrase=key.passphrase, agent=not key.text
         )

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
+from etcd_component.advice.text import Text
 from etcd_component.inventory.schema import access_fields, backup_fields
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import SETTINGS
@@ -33,9 +34,13 @@ def plaintext_warnings(settings: Mapping[str, Any]) -> list[str]:
     for key in ("inventory", "secrets"):
         paths += _secret_paths(settings.get(key), key)
     return [
-        f"etcd:{path} is in plain text in the stack file; encrypt it with"
-        f" `pulumi config set --secret {'--path ' if '.' in path else ''}'etcd:{path}'`, which"
-        " prompts for the value. Change the value if others have seen the file"
+        Text(
+            "etcd:{path} is in plain text in the stack file; encrypt it with"
+            " {pulumi:config set --secret {flag}'etcd:{path}'}, which prompts for the value."
+            " Change the value if others have seen the file",
+            path=path,
+            flag="--path " if "." in path else "",
+        )
         for path in paths
     ]
 

@@ -234,7 +234,9 @@ SETTINGS: Final = (
         types.entry(
             {"type": "object"},
             "a mapping",
-            "set each with `pulumi config set --secret --path etcd:secrets.CLUSTER.PARAMETER`",
+            Text(
+                "set each with {pulumi:config set --secret --path etcd:secrets.CLUSTER.PARAMETER}"
+            ),
         ),
         "[Secrets of an `inventoryFile`](inventory.md#secrets), by the name of their cluster.",
         example={"etcd": {"etcd_backup": {"passphrase": {"secure": "AAABAPz"}}}},
@@ -584,8 +586,13 @@ def _check_stack_keys(
         # A program's own `get` may read another namespace.
         elif name in KEYS and parse_value(name, text) not in (*_UNSET, get(name)):
             diagnostics.warn(
-                f"{key} is ignored: the settings of etcd begin with `{NAMESPACE}:`. Set"
-                f" {NAMESPACE}:{name}, and run `pulumi config rm {key}`"
+                Text(
+                    "{key} is ignored: the settings of etcd begin with `{namespace}:`. Set"
+                    " {namespace}:{name}, and run {pulumi:config rm {key}}",
+                    key=key,
+                    namespace=NAMESPACE,
+                    name=name,
+                )
             )
 
 

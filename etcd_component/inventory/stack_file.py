@@ -12,6 +12,7 @@ from typing import Any, Final
 
 import yaml
 
+from etcd_component.advice.text import Text
 from etcd_component.debug_log.errors import log_ignored
 from etcd_component.inventory.reading import yaml_nodes
 from etcd_component.inventory.schema.parameters import PARAMETERS
@@ -67,8 +68,12 @@ def warnings(stack: str, project: Path, file: Path | None = None) -> list[str]:
                 " write it in quotes"
             )
         found += [
-            f"{file.name}, line {scalar.start_mark.line + 1}: Pulumi reads text as a number, date"
-            " or boolean here, and changes it in the next `pulumi config set`. Write it in quotes"
+            Text(
+                "{name}, line {number}: Pulumi reads text as a number, date or boolean here, and"
+                " changes it in the next {pulumi:config set}. Write it in quotes",
+                name=file.name,
+                number=scalar.start_mark.line + 1,
+            )
             for scalar in _our_scalars(node, is_ours=key != "inventory")
             if _is_ambiguous(scalar, is_text=key in _TEXTS) and (key in OBJECTS or key in _TEXTS)
         ]

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
+from etcd_component.advice.text import Text
 from etcd_component.inventory import values
 from etcd_component.inventory.building.builder import ClusterBuilder
 from etcd_component.inventory.reading.groups import Group
@@ -55,9 +56,13 @@ def warn_of_plain_text(groups: Sequence[Group], diagnostics: Diagnostics) -> Non
             for path, _ in _plain_secrets(located.value, _SHAPE[name], ()):
                 setting = path_text(_SETTING, _cluster_name(group), name, *path)
                 diagnostics.warn(
-                    f"{'.'.join((located.location, *path))} is a secret in plain text; delete it"
-                    f" there, and set it with `pulumi config set --secret --path '{setting}'`."
-                    " Change the value if others have seen the file"
+                    Text(
+                        "{place} is a secret in plain text; delete it there, and set it with"
+                        " {pulumi:config set --secret --path '{setting}'}. Change the value if"
+                        " others have seen the file",
+                        place=".".join((located.location, *path)),
+                        setting=setting,
+                    )
                 )
 
 
@@ -91,7 +96,9 @@ def applied(secrets: Located, groups: Sequence[Group], diagnostics: Diagnostics)
     for name in secrets.value.keys() - set(names) if groups else ():
         if _is_set(name, secrets.value[name]):
             start = f"begin its path with the name of a cluster, such as {names[0]}"
-            fix = hint(name, names, f"{start}, or {_removal((name,))}")
+            fix = hint(
+                name, names, Text("{start}, or {removal}", start=start, removal=_removal((name,)))
+            )
             location = path_text(secrets.location, shown_key(name, secrets.value[name]))
             diagnostics.error(location, "the inventory has no such cluster", fix)
     result = []
@@ -145,16 +152,26 @@ def check_site(
         if not _has_place(cluster, path[1:]):
             continue
         reason = f"{own.location} replaces all secrets of the site file"
-        fix = f"it with `pulumi config set --secret --path '{path_text(_SETTING, *path)}'`"
+        fix = Text(
+            "it with {pulumi:config set --secret --path '{key}'}",
+            key=path_text(_SETTING, *path),
+        )
         backup = cluster.settings.backup
         if path[1:] == ("etcd_backup", "passphrase") and backup and not backup.encrypted_for:
             before = cluster.previous.declared.get("backup")
             if cluster.previous.available and (not before or before.get("recipients")):
                 problem = f"{reason}, so backups would not be encrypted"
-                diagnostics.error(location, problem, f"set {fix}")
+                diagnostics.error(location, problem, "set " + fix)
                 continue
             reason += ", so backups are not encrypted"
-        diagnostics.warn(f"{location} has no effect: {reason}. Set {fix}")
+        diagnostics.warn(
+            Text(
+                "{location} has no effect: {reason}. Set {fix}",
+                location=location,
+                reason=reason,
+                fix=fix,
+            )
+        )
 
 
 def _has_place(cluster: ClusterBuilder, path: _Path) -> bool:
@@ -220,7 +237,7 @@ class _Merger:
             fix = hint(key, map(str, written), "") if _ANY in shape and key not in written else ""
             raise InvalidValue(
                 f"the inventory has no {'.'.join(path[1:])} for this cluster",
-                fix or f"add it there, or {_removal(path)}",
+                fix or "add it there, or " + _removal(path),
             )
         return self.merged(entry, secret, inner, path)
 
@@ -242,7 +259,10 @@ def _is_set(key: str, value: Any) -> bool:
 
 
 def _removal(path: _Path) -> str:
-    return f"delete it with `pulumi config rm --path '{path_text(_SETTING, *path)}'`"
+    return Text(
+        "delete it with {pulumi:config rm --path '{key}'}",
+        key=path_text(_SETTING, *path),
+    )
 
 
 def _cluster_name(group: Group) -> str:

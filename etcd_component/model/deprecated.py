@@ -11,6 +11,8 @@ import warnings
 from collections.abc import Callable, Mapping
 from typing import Any, Final, TypeVar, cast
 
+from etcd_component.advice.text import Text
+
 RELEASE: Final = "0.1"
 SHAPE: Final = "outputs_of"
 """The output of a cluster's component that keeps the former shape of the stack's outputs."""
@@ -218,7 +220,7 @@ def outputs(current: Mapping[str, Any], rules: Mapping[str, str]) -> dict[str, A
 def etcdctl_env(current: Mapping[str, Any], *, warns: bool = False) -> Any:
     """A secret Output: shell text that writes the files of etcdctl, and sets its variables."""
     if warns:
-        warn("EtcdCluster.etcdctl_env", "`etcd-cluster etcdctl`", frames=2)
+        warn("EtcdCluster.etcdctl_env", Text("{etcd-cluster:etcdctl}"), frames=2)
     names = ("root_password", "client_urls", "ca_cert", "client_cert", "client_key")
     output = type(current["root_password"])  # This layer does not import Pulumi.
     known = output.all(*(current[name] for name in names))
@@ -245,9 +247,11 @@ def _shell(password: str, client_urls: str, ca: str, certificate: str, key: str)
 def exports(by_cluster: Mapping[str, Mapping[str, Any]], report: _Warn) -> dict[str, Any]:
     """What a stack exports: plain values instead of maps, if it has one cluster."""
     report(
-        "the outputs have the shape of release 0.1, which is deprecated. Once their readers expect"
-        " maps by cluster (see `etcd-cluster help upgrading`), run"
-        " `etcd-cluster migrate --new-outputs`"
+        Text(
+            "the outputs have the shape of release 0.1, which is deprecated. Once their readers"
+            " expect maps by cluster (see `etcd-cluster help upgrading`), run"
+            " {etcd-cluster:migrate --new-outputs}"
+        )
     )
     if len(by_cluster["endpoints"]) > 1:
         return dict(by_cluster)

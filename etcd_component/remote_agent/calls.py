@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, BinaryIO, TypeVar
 
+from etcd_component.advice import node_output
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import join
 from etcd_component.debug_log import children
@@ -222,8 +223,20 @@ def _split(stdout: str, key: str) -> tuple[dict[str, Any], str]:
         # Another program may have printed text without a newline before it.
         _, start, rest = lines[index].partition('{"')
         if key in (document := json_object(start + rest)):
-            return document, "\n".join(lines[:index] + lines[index + 1 :])
+            return _with_commands(document), "\n".join(lines[:index] + lines[index + 1 :])
     return {}, stdout
+
+
+def _with_commands(value: Any) -> Any:
+    """Return an equal document. The commands that its errors advise get the reader's stack."""
+    match value:
+        case str():
+            return node_output.with_commands(value)
+        case list():
+            return [*map(_with_commands, value)]
+        case dict():
+            return {key: _with_commands(each) for key, each in value.items()}
+    return value
 
 
 def _not_run(printed: str) -> str:

@@ -378,12 +378,11 @@ def _own_key(login: Login, ended: LauncherLog) -> Remedy:
 def _other_key(hop: Login) -> Remedy:
     words = Text(
         "{passphrase}{agent}add the key to the authorized_keys of {user} on {address}; if the stack"
-        " has another user or key by now, run `{relogin}`{flags}",
+        " has another user or key by now, run {etcd-cluster:relogin}{flags}",
         passphrase="check the key's passphrase, or " if hop.private_key_passphrase else "",
         agent="check that `ssh-add -l` lists the key among its first six, or " if hop.agent else "",
         user=hop.user,
         address=hop.host,
-        relogin=RELOGIN.line,
         flags=either("", " with --ssh-user or --ssh-key"),
     )
     return by_hand(Action.LOOK, words)
@@ -430,7 +429,7 @@ def of_other_machine(login: Login, offered: str) -> Failure | None:
     words = Text(
         "give each machine its former address back (check DHCP, DNS and NAT), and accept no new"
         " host key. To keep the new addresses instead, delete them from known_hosts, write each"
-        " in the {line} with its machine's {etcd_seq}, and run `pulumi up`. If one machine is a"
+        " in the {line} with its machine's {etcd_seq}, and run {pulumi:up}. If one machine is a"
         " clone of another, give it its own host keys"
     )
     failed = failure(problem, by_hand(Action.DECIDE, words) + _if_new(login), Kind.HOST_KEY)

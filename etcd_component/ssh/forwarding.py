@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
+from etcd_component.advice.text import join
 from etcd_component.ssh import client, launcher, tools
 from etcd_component.ssh.client import SshClient
 from etcd_component.ssh.errors import InspectionError, LoginError
@@ -58,7 +59,7 @@ def _add(control: Path, forwarding: str) -> None:
     try:
         done = tools.run("ssh", *request)
     except LoginError as error:
-        raise InspectionError("; ".join(error.findings[0])) from None
+        raise InspectionError(join("; ", error.findings[0])) from None
     if done.returncode:
         said = done.stderr.strip().partition("\n")[0].strip()
         raise InspectionError(f"ssh cannot forward a port ({said}); run the same command again")

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from etcd_component.advice.remedy import mention
 from etcd_component.advice.text import Text, either
 from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.login import AUTHORITY, Login, host_and_port
@@ -172,9 +173,10 @@ def _find(name: str, file: Path) -> str:
 
 
 def _init_fix(command: str) -> str:
-    return (
-        f"run `{command}` in the project, which shows the fingerprint and asks (without a terminal,"
-        " add --host-key FINGERPRINT)"
+    return Text(
+        "run {init} in the project, which shows the fingerprint and asks (without a terminal,"
+        " add --host-key FINGERPRINT)",
+        init=mention(command),
     )
 
 

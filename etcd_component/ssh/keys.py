@@ -18,7 +18,7 @@ _MAX_AUTH_TRIES = 6
 """sshd's default. The command provider offers all keys of an agent, in the agent's order."""
 
 SET_KEY_FROM_FILE = either(
-    "set it from the file: `pulumi config set --secret etcd:sshPrivateKey < KEY`",
+    Text("set it from the file: {pulumi:config set --secret etcd:sshPrivateKey < KEY}"),
     "pass the whole text of the key's file",
 )
 

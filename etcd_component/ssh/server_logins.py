@@ -7,6 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
+from etcd_component.advice.text import Text
 from etcd_component.model import Login, Node
 from etcd_component.ssh import probe
 from etcd_component.ssh.errors import InspectionError
@@ -37,7 +38,7 @@ def settled(
         return replace(server, login=answer.login)
     fix = answer.remedy or "check that it runs and that SSH reaches it"
     return server.with_obstacle(
-        "the update could not log in: " + answer.problem, fix + "; then run `pulumi up`"
+        "the update could not log in: " + answer.problem, fix + Text("; then run {pulumi:up}")
     )
 
 

@@ -10,14 +10,14 @@ from etcd_component.advice.text import Text, either, parameter
 from etcd_component.model.login import Login, SudoAttempt, Transport
 from etcd_component.ssh import launcher_log, sudo_password
 from etcd_component.ssh.equal_failures import quoted
-from etcd_component.ssh.failures import NOT_ROOT, RELOGIN, Failure, Kind, failure
+from etcd_component.ssh.failures import NOT_ROOT, Failure, Kind, failure
 
 GIVE_PASSWORD = (
     f"give the password with -K after the command of `etcd-cluster`, or set {sudo_password.ASKPASS}"
     " to a program that prints it"
 )
 SWITCH_AND_GIVE_PASSWORD = Text(
-    "set {setting}{place}, run `etcd-cluster switch-transport -K` if the stack has had an update,"
+    "set {setting}{place}, run {etcd-cluster:switch-transport -K} if the stack has had an update,"
     " and from then on {give}",
     place=either(" in the stack file", ""),
     setting=parameter("etcd:sshTransport", Transport.OPENSSH.value),
@@ -128,7 +128,7 @@ def _of_password(login: Login, log: str) -> Failure | None:
             "sudo asks for a password, but the state has the script for `ssh` of release 0.7,"
             " which cannot give one",
         )
-        fix = f"run `{RELOGIN.line}` once, which restarts nothing, and repeat this"
+        fix = Text("run {etcd-cluster:relogin} once, which restarts nothing, and repeat this")
         fix += "" if sudo_password.is_given() else f"; {GIVE_PASSWORD}"
     else:
         return None

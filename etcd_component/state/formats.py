@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
+from etcd_component.advice.text import Text
 from etcd_component.model import resource_types
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.model.words import join_words
@@ -38,8 +39,8 @@ def require_known(deployment: Mapping[str, Any]) -> None:
     fix = "run this stack with the release that wrote it: see `etcd-cluster help upgrading`"
     if unknown == [_FIRST]:
         problem = f"it has format {_FIRST}"
-        fix = (
-            "convert it with `etcd-cluster migrate`, then run `pulumi up`: see"
+        fix = Text(
+            "convert it with {etcd-cluster:migrate}, then run {pulumi:up}: see"
             " `etcd-cluster help upgrading`"
         )
     raise UnknownFormat([ConfigurationError("the stack's state", problem, fix)])

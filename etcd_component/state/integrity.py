@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from itertools import chain
 from typing import Any
 
+from etcd_component.advice.text import Text
 from etcd_component.model import resource_names
 from etcd_component.model.errors import ReportedError
 
@@ -15,9 +16,14 @@ def require(deployment: Mapping[str, Any], stack: str) -> None:
         if missing := _references(resource) - earlier:
             name, needed = map(resource_names.of_urn, (resource["urn"], min(missing)))
             raise ReportedError(
-                f"the state of the stack {stack} is damaged: {name} depends on {needed}, which is"
-                f" missing or out of order. Fix: run `pulumi state repair --stack {stack}`, which"
-                " changes no machine, and then repeat the command that failed"
+                Text(
+                    "the state of the stack {stack} is damaged: {name} depends on {needed}, which"
+                    " is missing or out of order. Fix: run {pulumi:state repair --stack {stack}},"
+                    " which changes no machine, and then repeat the command that failed",
+                    stack=stack,
+                    name=name,
+                    needed=needed,
+                )
             )
         earlier.add(resource["urn"])
 

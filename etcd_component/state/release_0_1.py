@@ -11,6 +11,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
+from etcd_component.advice.text import Text
 from etcd_component.model import EXTERNAL, Settings, deprecated, resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.remote_agent.command_line import command_line, with_sudo
@@ -86,8 +87,11 @@ def converted(deployment: Mapping[str, Any]) -> dict[str, Any]:
         moved = dict.fromkeys(own, "")
     else:
         raise ReportedError(
-            "the state has clusters of release 0.1 and of a later one, which was run on it. Import"
-            " the state from before that run (`pulumi stack import --file FILE`), then repeat this"
+            Text(
+                "the state has clusters of release 0.1 and of a later one, which was run on it."
+                " Import the state from before that run ({pulumi:stack import --file FILE}), then"
+                " repeat this"
+            )
         )
     for resource in resources:
         _redirect(resource, moved)

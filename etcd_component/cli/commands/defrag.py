@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from etcd_component.advice import node_output
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import DEFRAG, UP, Remedy
 from etcd_component.advice.text import Text, join
@@ -126,7 +127,9 @@ class _Sweep:
                 continue
             return self._read_survey(found, member)
         raise ReportedError(
-            calls.summary(errors, "no member answers", "; `etcd-cluster status` shows the fix")
+            calls.summary(
+                errors, "no member answers", Text("; {etcd-cluster:status} shows the fix")
+            )
         )
 
     def _read_survey(self, found: dict[str, Any], member: DesiredMember) -> _Survey:
@@ -161,8 +164,11 @@ class _Sweep:
             return None
         if declared is None:
             self.errors.append(
-                f"{member.name} is not in the stack, so it was not defragmented; `etcd-cluster"
-                " status` shows the fix"
+                Text(
+                    "{name} is not in the stack, so it was not defragmented; {etcd-cluster:status}"
+                    " shows the fix",
+                    name=member.name,
+                )
             )
             return None
         usage = decide.described_usage(member)
@@ -178,7 +184,7 @@ class _Sweep:
         except CallError as error:
             terminal.show(f"{member.name}: not defragmented")
             self._refuse_if_handed_back(declared)
-            self.errors.append(f"{member.name}: {error}")
+            self.errors.append(Text("{name}: {error}", name=member.name, error=error))
             return None
         except KeyboardInterrupt:
             terminal.show(
@@ -205,8 +211,8 @@ class _Sweep:
         if logins.rejected and takes_writes:
             fix = Remedy(
                 "run {up}, which delivers the login and reloads Patroni, or says why it cannot."
-                " If you correct a file by hand, also reload Patroni once `etcd-cluster status"
-                " --fail-on-clients` passes. Then run {defrag}",
+                " If you correct a file by hand, also reload Patroni once {etcd-cluster:status"
+                " --fail-on-clients} passes. Then run {defrag}",
                 up=UP,
                 defrag=DEFRAG,
             )
@@ -223,7 +229,13 @@ class _Sweep:
             )
         if (risks := logins.rejected + logins.unknown) and risks != self._shown_risks:
             self._shown_risks = risks
-            terminal.show(f"warning: {'; '.join(risks)}. {_DEMOTES}; see `etcd-cluster status`")
+            terminal.show(
+                Text(
+                    "warning: {risks}. {demotes}; see {etcd-cluster:status}",
+                    risks="; ".join(risks),
+                    demotes=_DEMOTES,
+                )
+            )
 
     def _may_restart(self, member: DesiredMember, reading: ScopesReading) -> bool:
         """Predict the node's choice. Until its rollout, a member may run an older release."""
@@ -244,9 +256,11 @@ class _Sweep:
             return
         decision = table.during(Operation.HAND_BACK, Operation.DEFRAG, is_irreversible=True)
         if decision.is_refused:
-            message = (
-                f"{member.name} is not defragmented while {decision.reason}; `etcd-cluster status`"
-                " shows how to go on, also with the alarm NOSPACE"
+            message = Text(
+                "{name} is not defragmented while {reason}; {etcd-cluster:status} shows how to go"
+                " on, also with the alarm NOSPACE",
+                name=member.name,
+                reason=decision.reason,
             )
             raise ReportedError(decision.named(message))
 
@@ -279,4 +293,4 @@ class _Sweep:
     @staticmethod
     def _show(answer: CallAnswer) -> None:
         for line in results.messages(answer.output):
-            terminal.show(line)
+            terminal.show(node_output.with_commands(line))

@@ -89,7 +89,7 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     terminal.paragraphs(*_erased(previous), *removed, *losses, *others, stream=sys.stderr)
     if others and not everything:
         terminal.say(
-            "To keep them, delete the cluster from the program and run `pulumi up` instead."
+            Text("To keep them, delete the cluster from the program and run {pulumi:up} instead.")
         )
         _confirm("Destroy them, too?", "--all")
     if flags.get("skip_preview") and not flags.get("yes"):  # Pulumi would not ask.
@@ -98,14 +98,14 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     failed = unreachable(uninstalls, partial(_relogin, stack))
     if failed:
         terminal.say("Login failed on these machines, so nothing can be uninstalled there now:")
-        terminal.say(*(f"  {name} on {host}: {reason}" for name, (host, reason) in failed.items()))
+        terminal.say(*(f"  {name} on {host}: " + reason for name, (host, reason) in failed.items()))
         _say_how_to_log_in(stack, [each.login for each in uninstalls if each.owner in failed])
         _say_what_runs(previous, uninstalls, failed)
         if not skip_unreachable:
             _confirm("Skip them and destroy everything else?", "--skip-unreachable")
     reachable = {each.owner for each in uninstalls} - failed.keys()
     if texts := _warnings(previous, reachable):
-        terminal.say(*(f"warning: {text}." for text in texts))
+        terminal.say(*("warning: " + text + "." for text in texts))
         if flags.get("skip_preview") and not flags.get("yes"):
             _confirm("Destroy it nevertheless?", "--yes")
     status = _destroy(stack, previous, uninstalls, failed, question, flags)
@@ -123,12 +123,15 @@ def _up_and_destroy(stack: str) -> str:
 
 
 def _say_how_to_log_in(stack: str, failed: Sequence[Login]) -> None:
-    other = f"run `etcd-cluster relogin {stack}` with --ssh-user or --ssh-key"
+    other = Text("run {etcd-cluster:relogin {stack}} with --ssh-user or --ssh-key", stack=stack)
     if all(login.uses_openssh for login in failed):
         other = "your ~/.ssh/config"
     terminal.say(
-        f"If the SSH user, key, port or bastion has changed, correct the stack file, or {other}."
-        " If a machine has a new address, run `pulumi up` with that address. Then repeat this."
+        Text(
+            "If the SSH user, key, port or bastion has changed, correct the stack file, or {other}."
+            " If a machine has a new address, run {pulumi:up} with that address. Then repeat this.",
+            other=other,
+        )
     )
 
 
@@ -156,7 +159,7 @@ def _patroni_keys(
 def _postgresql_warnings(
     words: Callable[[str, ScopesReading], str], readings: Mapping[str, ScopesReading]
 ) -> list[str]:
-    return [f"warning: {text}" for name, each in readings.items() if (text := words(name, each))]
+    return ["warning: " + text for name, each in readings.items() if (text := words(name, each))]
 
 
 def _stops_members(record: ClusterRecord, handed_back: Mapping[str, bool]) -> bool:

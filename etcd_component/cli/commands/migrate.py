@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from etcd_component.advice.text import Text
 from etcd_component.cli import atomic_write, terminal
 from etcd_component.cli.commands.recover import recover
 from etcd_component.debug_log.errors import ignoring
@@ -28,7 +29,9 @@ def run(stack: str, *, new_outputs: bool) -> None:
         terminal.show(f"saved the former state, with its secrets encrypted, in {file}")
         backend.import_state(stack, state)
         terminal.show(
-            "converted the state; no node was contacted. Next, run `pulumi up` without an edit"
+            Text(
+                "converted the state; no node was contacted. Next, run {pulumi:up} without an edit"
+            )
         )
     else:
         formats.require_known(encrypted["deployment"])

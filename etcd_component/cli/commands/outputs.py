@@ -4,6 +4,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
+from etcd_component.advice.text import Text
 from etcd_component.cli import terminal
 from etcd_component.model import Cluster, resource_names, resource_types
 from etcd_component.model.errors import ReportedError
@@ -28,7 +29,7 @@ def run(stack: str, *, show_secrets: bool) -> None:
         if show_secrets:
             raise
         exported, values = backend.export_state(stack, secrets=False), {}
-        terminal.say(f"outputs: only those that the program exports; {error}")
+        terminal.say(Text("outputs: only those that the program exports; {error}", error=error))
     values |= exports(exported)
     shown = revealed(values) if show_secrets else replace_secrets(values, lambda _: "[secret]")
     terminal.verbatim(json.dumps(shown, indent=2, sort_keys=True))
@@ -38,7 +39,9 @@ def of_stack(stack: str) -> dict[str, Any]:
     """The documented outputs, secrets in plain text. Raises ReportedError without a cluster."""
     values: dict[str, Any] = revealed(of_state(backend.export_state(stack)))
     if "endpoints" not in values:
-        raise ReportedError(f"the stack {stack} has no cluster yet; run `pulumi up`")
+        raise ReportedError(
+            Text("the stack {stack} has no cluster yet; run {pulumi:up}", stack=stack)
+        )
     return values
 
 

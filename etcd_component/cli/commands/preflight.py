@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import Any
 
 from etcd_component.advice.terms import Terms
-from etcd_component.advice.text import join, render
+from etcd_component.advice.text import Text, join, render
 from etcd_component.cli import terminal
 from etcd_component.cli.stack import Stack
 from etcd_component.debug_log.errors import ignoring
@@ -45,7 +45,9 @@ _NO_OWNER = "none"
 def run(stack: str, **flags: Any) -> int:
     """Print the result for each node; return 1 unless all have passed. Raises ReportedError."""
     source = Stack(stack, **flags)
-    advice = "name its machines with --node ADDRESS, or run `pulumi up`, which checks them first"
+    advice = Text(
+        "name its machines with --node ADDRESS, or run {pulumi:up}, which checks them first"
+    )
     configuration = source.configuration(for_update=True)
     declared = configuration or Configuration(tuple(source.recorded_clusters(advice)), ())
     update = plan_stack(source.previous, declared, time.time())
@@ -150,7 +152,7 @@ def _server_problem(login: Login) -> str:
 def _review(plan: StackPlan) -> None:
     """Print the warnings of the inventory. Raises InvalidInventory as a preview would."""
     for warning in plan.configuration.warnings:
-        terminal.say(f"warning: {warning}")
+        terminal.say("warning: " + warning)
     if plan.previous.available:
         plan = checks.checked(edit.observed(plan), *checks.PREFLIGHT)
     elif any(each.adopting for each in plan.clusters):

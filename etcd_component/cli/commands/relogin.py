@@ -11,6 +11,7 @@ from itertools import chain
 from pathlib import Path
 from typing import Any
 
+from etcd_component.advice.text import join
 from etcd_component.cli import terminal
 from etcd_component.cli.commands.recover import recover
 from etcd_component.cli.stack import Stack
@@ -113,7 +114,7 @@ def _usable(servers: Iterable[Node]) -> list[Login]:
 def _require_own_key(login: Login, key: str | None) -> None:
     """Refuse a new host key with which the commands of one machine would run on another."""
     if failed := _mix_up(login, key):
-        raise ReportedError(f"{failed.problem}, so no changes were made. Fix: " + failed.remedy)
+        raise ReportedError(failed.problem + ", so no changes were made. Fix: " + failed.remedy)
 
 
 def _mix_up(login: Login, key: str | None) -> Failure | None:
@@ -152,7 +153,7 @@ def _trust(source: Stack, fingerprints: Collection[str]) -> None:
         try:
             replace_keys(name, Path(file), key)
         except LoginError as error:
-            raise ReportedError("; ".join(error.findings[0])) from None
+            raise ReportedError(join("; ", error.findings[0])) from None
         terminal.show(f"replaced the host key of {name} in {file}")
     if editing.replace_host_keys(deployment, keys):
         backend.import_state(source.name, source.exported)

@@ -51,7 +51,7 @@ def run(
             colour=colour,
             is_terminal=is_terminal,
             all_scopes=all_scopes,
-            reworded=advised_commands.reworded,
+            spell=advised_commands.typed().spell,
         )
         terminal.verbatim(text, end="")
     return max(report.exit_status(**counted) for report in reports)

@@ -19,7 +19,7 @@ from etcd_component.model import Instance, Login, Node
 from etcd_component.model.errors import Diagnostics, InvalidValue
 from etcd_component.shared.io.parallel import for_each
 
-_NOT_PINNED: Final = ("its host key is not pinned yet", "run `pulumi up`, which pins it")
+_NOT_PINNED: Final = ("its host key is not pinned yet", Text("run {pulumi:up}, which pins it"))
 
 
 def add_to(

@@ -6,6 +6,7 @@ from typing import Any, Final
 
 import yaml
 
+from etcd_component.advice.text import Text
 from etcd_component.inventory.reading import yaml_nodes
 from etcd_component.inventory.reading.limits import MAX_BYTES, SPLIT, Budget
 from etcd_component.inventory.values import kind
@@ -64,7 +65,7 @@ def parse_mapping(
     become Foreign. Raises InvalidInventory if it is not a YAML mapping, and for duplicate keys.
     """
     if program := encrypted_with(content):
-        fix = "decrypt it, and set its secrets with `pulumi config set --secret`"
+        fix = Text("decrypt it, and set its secrets with {pulumi:config set --secret}")
         raise invalid(path, f"it is encrypted with {program}", fix)
     repeated: yaml_nodes.Duplicates = []
     try:

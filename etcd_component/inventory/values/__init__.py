@@ -9,7 +9,7 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from etcd_component.advice.text import either
+from etcd_component.advice.text import Text, either
 from etcd_component.inventory.values.characters import require_printable
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.suggestions import hint
@@ -23,8 +23,10 @@ TRUE_WORDS: Final = frozenset({"yes", "y", "true", "on", "1", "t", "enabled"})
 FALSE_WORDS: Final = frozenset({"no", "n", "false", "off", "0", "f", "disabled"})
 _STATEMENT: Final = re.compile(r"\{%[-+]? *(?:if|for|set|raw)\s[^%]*%\}")
 _IN_STACK: Final = either(
-    "write the value itself, or set it with `pulumi config set --secret`; a secret of an"
-    " inventoryFile goes into etcd:secrets (see `etcd-cluster help inventory`)",
+    Text(
+        "write the value itself, or set it with {pulumi:config set --secret}; a secret of an"
+        " inventoryFile goes into etcd:secrets (see `etcd-cluster help inventory`)"
+    ),
     "pass the value itself, such as from `pulumi.Config().require_secret`",
 )
 _SYNONYMS: Final = {

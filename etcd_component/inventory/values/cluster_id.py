@@ -3,20 +3,22 @@
 import re
 from typing import Any, Final
 
+from etcd_component.advice.text import Text
 from etcd_component.inventory.values import shown
 from etcd_component.model.errors import InvalidValue
 
 PATTERN: Final = r"^\s*(0[xX])?[0-9a-fA-F]{1,16}\s*$"
-_SOURCE: Final = "as `etcd-cluster inspect` prints it"
+_SOURCE: Final = Text("as {etcd-cluster:inspect} prints it")
 
 
 def cluster_id(value: Any) -> str:
     """A cluster ID as etcd prints it: lower-case hex without leading zeros."""
     if isinstance(value, int | float) and not isinstance(value, bool):
         # The digits are lost by now: Pulumi reads 12e4 as 120000, and rounds above 2**53.
-        raise InvalidValue("YAML reads this ID as a number", f"write it in quotes, {_SOURCE}")
+        raise InvalidValue("YAML reads this ID as a number", "write it in quotes, " + _SOURCE)
     if isinstance(value, str) and re.fullmatch(PATTERN, value) and (number := int(value, 16)):
         return f"{number:x}"
     raise InvalidValue(
-        f"{shown(value)} is not a cluster ID", f"write up to 16 hexadecimal digits, {_SOURCE}"
+        Text("{shown} is not a cluster ID", shown=shown(value)),
+        "write up to 16 hexadecimal digits, " + _SOURCE,
     )

@@ -70,13 +70,13 @@ def pem(kind: str) -> Reader:
             return "".join(f"{block}\n" for block in blocks)
         if re.search(rf"{kind}-----[^\n]", lines):
             fix_ = either(
-                "in YAML write it below `|`, or set it with `pulumi config set KEY < FILE`",
+                Text("in YAML write it below `|`, or set it with {pulumi:config set KEY < FILE}"),
                 "pass the whole text of the file",
             )
             raise InvalidValue("it has lost its line breaks", fix_)
         if re.fullmatch(r"[\w./~-]+\.(pem|crt|cer|key)", lines.strip()):
             fix_ = either(
-                "set the file's content: `pulumi config set --secret KEY < FILE`",
+                Text("set the file's content: {pulumi:config set --secret KEY < FILE}"),
                 "pass the file's content",
             )
             raise InvalidValue("it is the name of a file, not PEM text", fix_)

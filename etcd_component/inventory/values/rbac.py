@@ -76,7 +76,7 @@ def names(value: Any) -> tuple[str, ...]:
 
 def scopes(value: Any) -> tuple[str, ...]:
     """Read the names or prefixes of Patroni's scopes, and sort them."""
-    fix = "name each scope as `etcd-cluster status` does, such as [main]"
+    fix = Text("name each scope as {etcd-cluster:status} does, such as [main]")
     entries = [*map(digits_as_text, items(value, fix))]
     for entry in entries:
         is_text = isinstance(entry, str) and entry.isprintable()

@@ -132,7 +132,7 @@ def _problems(cluster: Cluster, found: Found, wish: Wanted) -> list[MachineFindi
 def _member(cluster: Cluster, instance: Instance, answer: Inspection) -> Found | MachineFinding:
     if answer.error:
         return MachineFinding(
-            f"the machine cannot be inspected: {answer.error}",
+            Text("the machine cannot be inspected: {error}", error=answer.error),
             by_hand(Action.LOOK, "check its address and login; an adoption needs all members"),
         )
     chosen = choose(answer.running, wanted(cluster, instance))

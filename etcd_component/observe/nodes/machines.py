@@ -8,6 +8,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+from etcd_component.advice.text import Text
 from etcd_component.inventory import Configuration
 from etcd_component.model import Instance, Node, resource_names
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
@@ -80,7 +81,7 @@ def _ask(directory: Path, machine: HostingMachine) -> Answer:
     try:
         return probe.attempt(login, with_sudo("sh -s", sudo=login.sudo), script, directory)
     except InspectionError as error:
-        problem = f"its machine cannot be checked: {error}"
+        problem = Text("its machine cannot be checked: {error}", error=error)
         fix = "provide OpenSSH's client, and the agent if the login uses one"
         raise InvalidInventory([ConfigurationError(machine.name, problem, fix)]) from None
 

@@ -141,7 +141,7 @@ def _copies(
     reasons = join("; ", [*_faults(copies), *gaps]) or "no target has such a backup"
     raise InvalidValue(
         Text("no node can restore {name} ({reasons})", name=name, reasons=reasons),
-        "`etcd-cluster backups` lists the backups; set `from` to one of them",
+        Text("{etcd-cluster:backups} lists the backups; set `from` to one of them"),
     )
 
 
@@ -166,7 +166,7 @@ def _gaps(cluster: Cluster, answers: Sequence[_Answer]) -> list[str]:
     reached = [answer for answer in answers if not answer.failure]
     for target in cluster.settings.backup.targets if cluster.settings.backup else ():
         failed = [
-            f"{answer.instance}, target {target.name}: {answer.errors[target.name]}"
+            f"{answer.instance}, target {target.name}: " + answer.errors[target.name]
             for answer in reached
             if target.name in answer.errors
         ]
@@ -224,7 +224,7 @@ def _other_kept(found: Sequence[FoundBackup]) -> str:
     )
     if listed:
         return f"set `from` to one of these: {listed}"
-    return "set `from` to a backup; `etcd-cluster backups` lists them"
+    return Text("set `from` to a backup; {etcd-cluster:backups} lists them")
 
 
 def _on_seed(copies: Sequence[FoundBackup], seed: str, number: int) -> FoundBackup:

@@ -7,6 +7,8 @@ from typing import Self
 
 from etcd_component.advice.clients import PATRONI, VIP_MANAGER
 from etcd_component.advice.database_servers import AFTER_LEADER, DIRECTORY, INSTALL
+from etcd_component.advice.remedy import mention
+from etcd_component.advice.text import Text, join
 from etcd_component.model.words import some_of
 from etcd_component.plan.delivery import coverage
 from etcd_component.plan.types import ClusterPlan, StackPlan
@@ -14,8 +16,8 @@ from etcd_component.shared.patroni.scope import Scope
 
 _DIRECTORIES = {PATRONI: DIRECTORY, VIP_MANAGER: "/etc/vip-manager"}
 """The manual has these directories for the files."""
-_REDELIVER = (
-    "undo this edit, run `pulumi up` until it names no server, restart Patroni in a pause if it was"
+_REDELIVER = Text(
+    "undo this edit, run {pulumi:up} until it names no server, restart Patroni in a pause if it was"
     " started with other endpoints, and repeat the edit"
 )
 
@@ -53,9 +55,12 @@ class ClientCommands:
         """Advise to give each Patroni the files of its client, of which there must be one."""
         first, *others = clients
         likewise = f"; likewise for {some_of(others)}" if others else ""
-        return (
-            f"write its files with `{self.write(first, PATRONI)}` (keep any other `--at` that you"
-            f" use{likewise}), {INSTALL}"
+        return Text(
+            "write its files with {write} (keep any other `--at` that you use{likewise}),"
+            " {install}",
+            write=mention(self.write(first, PATRONI)),
+            likewise=likewise,
+            install=INSTALL,
         )
 
     def renew(self, plan: ClusterPlan, scopes: Sequence[Scope]) -> str:
@@ -70,7 +75,7 @@ class ClientCommands:
         own = "replace the files that `cacert`, `cert` and `key` name on each database server"
         by_hand = self.install(clients) if clients else own
         steps = (_REDELIVER if coverage.delivering(plan, s.prefix) else by_hand for s in scopes)
-        words = f"for Patroni, {'; also '.join(dict.fromkeys(steps))}"
+        words = "for Patroni, " + join("; also ", dict.fromkeys(steps))
         if subject := vip_manager(plan, scopes, only_by_hand=True):
             words += f". {subject} needs its current files too, and a restart, {AFTER_LEADER}"
         return words

@@ -110,7 +110,7 @@ def _objection(resource: ResourceRecord) -> tuple[Coded, Remedy] | None:
                 "this would uninstall the monitor and not install it again",
             ),
             by_hand(
-                Action.OTHER, Text("delete {etcd_monitor}, run `pulumi up`, then add it again")
+                Action.OTHER, Text("delete {etcd_monitor}, run {pulumi:up}, then add it again")
             ),
         )
     if resource.holds_serials:

@@ -28,7 +28,7 @@ def upcoming(plan: ClusterPlan) -> Iterator[Problem]:
         advice = Text(
             "undo that change. Replace one of three or more machines in each update, or add new"
             " machines with a new {etcd_seq} each and remove the old ones. If the data disks are"
-            " kept, run `pulumi up --skip-preview`"
+            " kept, run {pulumi:up --skip-preview}"
         )
         text = Coded(
             "machine-replacement-loses-quorum",

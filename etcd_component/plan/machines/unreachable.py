@@ -103,7 +103,7 @@ def skipped_members(plan: ClusterPlan) -> Iterator[Problem]:
     text = Coded(
         "absent-members-skipped",
         "this update leaves out {names}, because a higher {etcd_quota} or the removal of a client"
-        " must not wait for a machine without a working login or disk; `etcd-cluster status`"
+        " must not wait for a machine without a working login or disk; {etcd-cluster:status}"
         " shows the cause",
         names=join_words(names),
     )

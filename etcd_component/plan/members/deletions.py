@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
-from etcd_component.advice.text import either, join
+from etcd_component.advice.text import Text, either, join
 from etcd_component.model.login import Login, SudoAttempt
 from etcd_component.model.words import join_words
 from etcd_component.plan.machines import ssh_logins
@@ -32,7 +32,8 @@ def last_sound_data(stack: StackPlan) -> Iterator[Problem]:
                     damaged=join_words(voters),
                 ),
                 by_hand(
-                    Action.UNDO_EDIT, "undo the removal, and follow `etcd-cluster status` first"
+                    Action.UNDO_EDIT,
+                    Text("undo the removal, and follow {etcd-cluster:status} first"),
                 ),
                 is_warning=_only_warns(stack),
                 separator=". Fix: ",

@@ -33,7 +33,7 @@ def refusals(plans: Sequence[ClusterPlan], refused: Container[str]) -> Iterator[
 
 def removal_advice(cluster: Cluster, instance: Instance) -> str:
     """Return the steps that remove a member, so that its machine can join as a new one."""
-    steps = Text("delete the {line} of {location}, run `pulumi up`", location=instance.node.address)
+    steps = Text("delete the {line} of {location}, run {pulumi:up}", location=instance.node.address)
     if any(voter.name != instance.name for voter in cluster.voters):
         return steps
     return "add a voter on another machine to take over the data, " + steps

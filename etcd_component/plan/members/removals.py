@@ -79,9 +79,10 @@ def _renumbered(plans: Iterable[ClusterPlan], occupants: Occupants) -> Iterable[
             if not seen:
                 held = f"according to the state, this machine is {holder.name}"
             if not seen and instance.name not in record.members:
-                advice += (
-                    f". If the state is outdated and the machine holds {instance.name}, `pulumi up"
-                    " --skip-preview` accepts that once it can log in there"
+                advice += Text(
+                    ". If the state is outdated and the machine holds {name},"
+                    " {pulumi:up --skip-preview} accepts that once it can log in there",
+                    name=instance.name,
                 )
             yield Problem(
                 holder.address,
@@ -128,7 +129,7 @@ def _renamed(
     # An inventory without a cluster is refused, so only `pulumi destroy` removes the last one.
     # Anywhere else, that would destroy more than this cluster.
     is_last = whole_stack and len({each.cluster for each in previous.instances.values()}) == 1
-    command = "`pulumi destroy` before this edit" if is_last else "`pulumi up`"
+    command = Text("{pulumi:destroy} before this edit") if is_last else Text("{pulumi:up}")
     for name, instances in _missing_clusters(previous, clusters).items():
         used = {instance.address for instance in instances}
         for cluster in clusters:
@@ -192,8 +193,12 @@ def _moved(
                 ),
                 by_hand(
                     Action.UNDO_EDIT,
-                    f"restore {holder.name}, or use two updates: delete {holder.name}, run `pulumi"
-                    f" up`, then add {instance.name}",
+                    Text(
+                        "restore {name}, or use two updates: delete {name}, run {pulumi:up}, then"
+                        " add {new}",
+                        name=holder.name,
+                        new=instance.name,
+                    ),
                 ),
             )
 
@@ -220,8 +225,10 @@ def _protected(
                 ),
                 by_hand(
                     Action.DECIDE,
-                    "import the newest state; or run `pulumi state unprotect --all` and then"
-                    " `pulumi up`, which protects the present members again",
+                    Text(
+                        "import the newest state; or run {pulumi:state unprotect --all} and then"
+                        " {pulumi:up}, which protects the present members again"
+                    ),
                 ),
             )
             continue
@@ -241,7 +248,7 @@ def _protected(
                 Action.UNDO_EDIT,
                 Text(
                     "restore the deleted {lines}; to remove them, first {lift}set"
-                    " {etcd_safeguard:false} and run `pulumi up`",
+                    " {etcd_safeguard:false} and run {pulumi:up}",
                     lift=lift,
                 ),
             ),

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from etcd_component.advice import clients as table
 from etcd_component.advice import database_servers
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.text import Text
 from etcd_component.model import Authority
 from etcd_component.plan.access.client_commands import ClientCommands, clients_of_kind
 from etcd_component.plan.patroni.risk import (
@@ -92,7 +93,10 @@ def _of_endpoints(
         # The failsafe mode is no way out: Patroni must restart, and cannot be paused by then.
         yield Certain(
             Coded("all-endpoints-replaced", "none of the endpoints stays"),
-            f"{install}, and run `systemctl restart patroni` there, on the primary first",
+            Text(
+                "{install}, and run `systemctl restart patroni` there, on the primary first",
+                install=install,
+            ),
             has_begun=not replaces_installed or wanted == {*cluster.client_urls},
         )
 

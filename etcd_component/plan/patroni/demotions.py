@@ -155,7 +155,9 @@ def unjudged(stack: StackPlan) -> Iterator[Problem]:
                 "this edit was not checked against all of Patroni's keys: {doubt}",
                 doubt=reading.doubt,
             )
-            advice = "A scope that `etcd-cluster status --all-scopes` lacks may lose its primary"
+            advice = Text(
+                "A scope that {etcd-cluster:status --all-scopes} lacks may lose its primary"
+            )
             yield _warning(plan, text, advice)
 
 
@@ -221,7 +223,7 @@ def _refusal(
 
 
 def _too_early(plan: ClusterPlan, risk: Possible, scopes: Sequence[Scope]) -> Problem:
-    way = "Take back this edit, run `pulumi up` until it names no server, and repeat the edit"
+    way = Text("Take back this edit, run {pulumi:up} until it names no server, and repeat the edit")
     lines = [
         "these may still use that login:\n  " + join(_NEXT_LINE, risk.unverified),
         way,

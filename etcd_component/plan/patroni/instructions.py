@@ -4,7 +4,7 @@ import json
 from collections.abc import Iterable, Iterator, Sequence
 
 from etcd_component.advice.database_servers import AFTER_LEADER, PREPARE
-from etcd_component.advice.text import parameter
+from etcd_component.advice.text import Text, parameter
 from etcd_component.model.words import join_words
 from etcd_component.plan.access.client_commands import vip_manager
 from etcd_component.plan.observations import PatroniView
@@ -49,10 +49,10 @@ class Instructions:
             is_open = risk.safe_way and not risk.safe_way_pauses
             return [risk.safe_way, PREPARE, self._no_pause] if is_open else [later]
         after = self._after_pause(risk, scopes)
-        pause = f"run `patronictl pause --wait`, and then this update. {after}"
-        lines = [risk.safe_way or f"first {pause}"]
+        pause = Text("run `patronictl pause --wait`, and then this update. {after}", after=after)
+        lines = [risk.safe_way or "first " + pause]
         if risk.safe_way and not risk.safe_way_pauses:
-            lines.append(f"Or {pause}")
+            lines.append("Or " + pause)
         return [*lines, self._where(scopes)]
 
     def in_pause(self, risk: Certain, scopes: Sequence[Scope]) -> list[str]:
@@ -61,18 +61,18 @@ class Instructions:
 
     def without_pause(self, risk: Certain, scopes: Sequence[Scope]) -> list[str]:
         """Say how to get the primaries back that an update is allowed to demote."""
-        repair = f"After the update, {risk.repair}"
+        repair = "After the update, " + risk.repair
         if self._seen.write_obstacle:
-            return [f"{self._no_pause}. {repair}", PREPARE]
+            return [Text("{no_pause}. {repair}", no_pause=self._no_pause, repair=repair), PREPARE]
         pause = "If you still can, run `patronictl pause --wait` first"
-        return [f"{pause}. {repair}. {RESUME} if you have paused it", self._where(scopes)]
+        return [f"{pause}. " + repair + f". {RESUME} if you have paused it", self._where(scopes)]
 
     @property
     def _no_pause(self) -> str:
         return f"Patroni cannot be paused or given other times while {self._seen.write_obstacle}"
 
     def _after_pause(self, risk: Certain, scopes: Sequence[Scope]) -> str:
-        steps = f"After the update, {risk.repair}. {RESUME}"
+        steps = Text("After the update, {repair}. {resume}", repair=risk.repair, resume=RESUME)
         if subject := vip_manager(self._plan, scopes):
             ttl = min(each.ttl for each in scopes)
             steps += f". {subject} drops the address once Patroni has been cut off for `ttl`"

@@ -11,6 +11,7 @@ from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.database_servers import IF_CUT_OFF
 from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.text import Text
 from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.patroni.types import Departure, DepartureKind, Wait
 from etcd_component.plan.problem import Problem
@@ -73,7 +74,12 @@ def wait_before(
             "{reason}. A recovery comes first, so the update does not wait for that",
             reason=reason,
         )
-        return Wait(0, subject, text, f"Run `etcd-cluster status` afterwards. {IF_CUT_OFF}")
+        return Wait(
+            0,
+            subject,
+            text,
+            Text("Run {etcd-cluster:status} afterwards. {if_cut_off}", if_cut_off=IF_CUT_OFF),
+        )
     seconds = math.ceil(longest - age)
     text = Coded(
         "departure-waits",

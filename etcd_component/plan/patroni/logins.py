@@ -196,7 +196,9 @@ class Logins:
         is_pending = (
             plan.previous.access.is_root_changing if name == ROOT else name in self._pending
         )
-        way = "take back this edit, run `pulumi up` until it names no server, and repeat the edit"
+        way = Text(
+            "take back this edit, run {pulumi:up} until it names no server, and repeat the edit"
+        )
         if name in self._settings.deliveries:
             way = f"give client {name} its present password and the prefix {self._prefix(scope)}"
         return Certain(
@@ -222,7 +224,7 @@ class Logins:
 
     def _unless_it_uses(self, users: Collection[str], scope: Scope, condition: str) -> Possible:
         if coverage.delivering(self._plan, scope.prefix):
-            check = f"After an update without this edit, {database_servers.ASK_STATUS}"
+            check = "After an update without this edit, " + database_servers.ASK_STATUS
             return Possible(condition, check, is_local=True, afterwards="")
         return Possible(condition, _check_login(users), afterwards="")
 
@@ -319,10 +321,11 @@ class Logins:
             scope, "a second client", "Then delete the first client, or repeat the edit"
         )
         if {*lost.values()} == {_Loss.CERTIFICATE}:
-            way = (
-                "leave the revocation out, raise the client's cert_generation, and run `pulumi up`."
-                f" Then {self._commands.install([*lost])}. Revoke the former certificate in the"
-                " next update. With `hosts` on the client, one update does all that"
+            way = Text(
+                "leave the revocation out, raise the client's cert_generation, and run {pulumi:up}."
+                " Then {install}. Revoke the former certificate in the next update. With `hosts` on"
+                " the client, one update does all that",
+                install=self._commands.install([*lost]),
             )
         elif not edits_users(self._plan):
             way = (
@@ -336,9 +339,9 @@ class Logins:
                 " To go on without `hosts`, first delete only that field"
             )
         elif hint := self._easy_way(scope, lost):
-            way = f"{hint}. Otherwise, {way}"
+            way = Text("{hint}. Otherwise, {way}", hint=hint, way=way)
         if prefixes := self._other_prefixes(scope, lost):
-            way = f"correct that if it is a typo. Otherwise, {way}"
+            way = "correct that if it is a typo. Otherwise, " + way
         cause = Coded(
             "last-login-ends", "{causes}{prefixes}", causes=_causes(lost), prefixes=prefixes
         )
@@ -399,10 +402,16 @@ class Logins:
                 before, restart = "", _after_delivery("restart")
             return Possible(
                 Coded("auth-may-lack-login", "it has no login, because {cause}", cause=cause),
-                f"{pause}, because some releases crash even with a login.{before} After the update,"
-                f" {restart}. {RESUME}",
+                Text(
+                    "{pause}, because some releases crash even with a login.{before} After the"
+                    " update, {restart}. {resume}",
+                    pause=pause,
+                    before=before,
+                    restart=restart,
+                    resume=RESUME,
+                ),
                 needs_writes=True,
-                afterwards=f"{restart}. {RESUME}",
+                afterwards=Text("{restart}. {resume}", restart=restart, resume=RESUME),
             )
         repair = self._repair(scope, "restart")
         too_early = Coded("auth-before-user", "{cause} before it has a user", cause=cause)
@@ -448,7 +457,11 @@ class Logins:
             name = delivering[0].name
             if name not in self._before:
                 return f"to avoid that, first add client {name} in an update of its own"
-        return f"to avoid that, undo this edit, {self._declare(scope, client)}. {last_step}"
+        return Text(
+            "to avoid that, undo this edit, {declare}. {last_step}",
+            declare=self._declare(scope, client),
+            last_step=last_step,
+        )
 
     def _repair(self, scope: Scope, action: str = "reload") -> str:
         retired = {*self._plan.delivery.hold.users} - {u.name for u in self._plan.cluster.all_users}
@@ -465,17 +478,24 @@ class Logins:
         name, plan = self._free_name(scope), self._plan
         writers = self._writers(scope)
         if any(each in writers for each in (*plan.previous.deliveries, *self._settings.deliveries)):
-            return (
-                f"declare {client} {name} of kind patroni with `hosts` and the prefix"
-                f" {self._prefix(scope)}, and run `pulumi up`"
+            return Text(
+                "declare {client} {name} of kind patroni with `hosts` and the prefix {prefix}, and"
+                " run {pulumi:up}",
+                client=client,
+                name=name,
+                prefix=self._prefix(scope),
             )
-        return (
-            f"declare {client} {name} of kind patroni with the prefix {self._prefix(scope)}, and"
-            f" run `pulumi up`. Next, {self._install_and_activate(name, action)}"
+        return Text(
+            "declare {client} {name} of kind patroni with the prefix {prefix}, and run {pulumi:up}."
+            " Next, {install}",
+            client=client,
+            name=name,
+            prefix=self._prefix(scope),
+            install=self._install_and_activate(name, action),
         )
 
     def _install_and_activate(self, client: str, action: str) -> str:
-        return f"{self._commands.install([client])}; {_activate(action)}"
+        return self._commands.install([client]) + "; " + _activate(action)
 
     def _prefix(self, scope: Scope) -> str:
         return printable(client_prefix(scope.prefix, self._prefixes)[:_LONGEST_PREFIX])

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Edit, EditKind, Remedy, by_hand
+from etcd_component.advice.text import Text
 from etcd_component.model import Restore
 from etcd_component.model.words import join_words
 from etcd_component.plan.observations import SnapshotFile
@@ -132,7 +133,7 @@ def _fault(file: SnapshotFile, wanted: Restore, quota: int) -> MachineFinding | 
                 "{name} is neither latest, nor the name of a backup or an instance, nor a file",
                 name=file.name,
             ),
-            by_hand(Action.LOOK, "`etcd-cluster backups` lists the backups"),
+            by_hand(Action.LOOK, Text("{etcd-cluster:backups} lists the backups")),
         )
     if not file.is_readable:
         fix = by_hand(Action.OTHER, "give your user access to it")

@@ -10,7 +10,7 @@ from typing import Any, Final, TypeVar
 import pulumi
 from pulumi.output import Unknown
 
-from etcd_component.advice.text import in_argument_terms
+from etcd_component.advice.text import Text, in_argument_terms, in_both
 from etcd_component.inventory.arguments.table import LOGIN
 from etcd_component.inventory.arguments.tree import UNKNOWN
 from etcd_component.model.errors import ReportedError
@@ -24,8 +24,8 @@ _T = TypeVar("_T")
 _LOGIN: Final = re.compile(rf"((nodes|clients\..+\.hosts)\[\d+\]\.)?({LOGIN})\b")
 _CREDENTIAL: Final = re.compile(rf"{_LOGIN.pattern}|.*(password|passphrase|identity|_key|_cert)$")
 _CLIENT: Final = re.compile(r"clients\.[^[]+")
-_NO_CHANGES: Final = (
-    "this component was not changed. Fix: correct the other errors and run `pulumi up` for the"
+_NO_CHANGES: Final = Text(
+    "this component was not changed. Fix: correct the other errors and run {pulumi:up} for the"
     " whole stack"
 )
 
@@ -68,8 +68,11 @@ class Inputs:
             if not (sdk.is_failed_dependency(error) or isinstance(error, pulumi.RunError)):
                 raise
             display.warn(
-                f"{place} has no value, so no files go there. Fix: correct the resource or the"
-                " output that it comes from, and run `pulumi up` for the whole stack"
+                Text(
+                    "{place} has no value, so no files go there. Fix: correct the resource or the"
+                    " output that it comes from, and run {pulumi:up} for the whole stack",
+                    place=place,
+                )
             )
             return UNKNOWN
 
@@ -114,8 +117,11 @@ class Inputs:
         if isinstance(value, Unknown) and not pulumi.runtime.is_dry_run():
             # A program that fails deletes nothing, also with --continue-on-error.
             raise sdk.FailedDependency(
-                f"{place or 'args'} is not known, since its resource failed or was skipped;"
-                f" {_NO_CHANGES}"
+                Text(
+                    "{place} is not known, since its resource failed or was skipped; {no_changes}",
+                    place=place or "args",
+                    no_changes=_NO_CHANGES,
+                )
             )
         return UNKNOWN if isinstance(value, Unknown) else value
 
@@ -132,9 +138,13 @@ class Inputs:
 
     def without_secrets(self, text: str) -> str:
         """Return a message without the values of the secret Outputs among the arguments."""
-        for secret in sorted(self._secrets, key=len, reverse=True):
-            text = re.sub(re.escape(secret), "[secret]", text, flags=re.IGNORECASE)
-        return text
+
+        def masked(words: str) -> str:
+            for secret in sorted(self._secrets, key=len, reverse=True):
+                words = re.sub(re.escape(secret), "[secret]", words, flags=re.IGNORECASE)
+            return words
+
+        return in_both(masked, text)
 
     def start(self, subject: str, registration: Coroutine[Any, Any, _T]) -> asyncio.Future[_T]:
         """Register resources in the background. The program waits for that, and fails with it."""
@@ -149,11 +159,11 @@ class Inputs:
                 if not sdk.is_failed_dependency(error):
                     raise
                 # The SDK lets a program succeed with its own, which would delete all our children.
-                text, cause = f"{error}; {_NO_CHANGES}", error
+                text, cause = str(error) + "; " + _NO_CHANGES, error
             text = self.without_secrets(text)
             kind = sdk.FailedDependency if sdk.is_failed_dependency(cause) else pulumi.RunError
             concerned = cause.subject if isinstance(cause, RefusedReplacement) else subject
-            raise display.run_error(f"{concerned}: {text}", kind)
+            raise display.run_error(f"{concerned}: " + text, kind)
 
         sdk.show_errors_once()
         task = asyncio.ensure_future(register())

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 import pulumi
 
 from etcd_component import inventory, model
+from etcd_component.advice.text import Text
 from etcd_component.inventory import stack_file
 from etcd_component.inventory.plaintext_secrets import plaintext_warnings
 from etcd_component.inventory.stack_config import KEYS, GetSetting, with_configuration
@@ -40,7 +41,9 @@ class ReviewedStack:
         if not sdk.is_mocked():
             sdk.disable_debug_log(pulumi_arguments(), os.environ)
         elif not pulumi.runtime.settings.get_monitor():
-            display.warn("only Pulumi gives this program its stack file. Run `pulumi preview`")
+            display.warn(
+                Text("only Pulumi gives this program its stack file. Run {pulumi:preview}")
+            )
         get, warnings = _settings()
         with sdk.as_run_error():
             self._review = UpdateReview(load(get, _environment()), whole_stack=True).perform()

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pulumi
 
+from etcd_component.advice.text import Text
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import run
 from etcd_component.resources.messages import display
@@ -34,7 +35,9 @@ def offered(source: str) -> str:
         try:
             link(source, name)
         except (InspectionError, OSError) as error:
-            raise display.run_error(f"{source} cannot be uploaded: {error}") from None
+            raise display.run_error(
+                Text("{source} cannot be uploaded: {error}", source=source, error=error)
+            ) from None
     return name
 
 

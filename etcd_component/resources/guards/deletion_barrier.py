@@ -5,6 +5,7 @@ from collections.abc import Sequence
 
 import pulumi
 
+from etcd_component.advice.text import Text
 from etcd_component.model import resource_types
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.engine import ordering
@@ -32,9 +33,12 @@ def only_after(run: EngineRun, plan: ClusterPlan, steps: Sequence[pulumi.Resourc
         # Asked again now, when the program has registered its other clusters.
         if unfinished and not run.failed and deletes():
             raise display.run_error(
-                f"the update of cluster {cluster.name} is not finished, so no member leaves and"
-                " nothing is deleted. Fix: correct the other errors and run `pulumi up` for the"
-                " whole stack"
+                Text(
+                    "the update of cluster {name} is not finished, so no member leaves and nothing"
+                    " is deleted. Fix: correct the other errors and run {pulumi:up} for the whole"
+                    " stack",
+                    name=cluster.name,
+                )
             )
 
     if deletes():

@@ -12,6 +12,7 @@ from typing import Any
 from pulumi.runtime import settings
 from pulumi.runtime.proto import resource_pb2
 
+from etcd_component.advice.text import Text
 from etcd_component.resources.messages import display
 
 
@@ -44,6 +45,9 @@ def require_none(failed: Sequence[str]) -> None:
     """Raises RunError if a resource has failed, or was skipped because another one has."""
     if failed:
         raise display.run_error(
-            f"{failed[0]} did not succeed, so no member leaves and nothing is deleted. Fix: correct"
-            " the other errors and run `pulumi up` again"
+            Text(
+                "{failed} did not succeed, so no member leaves and nothing is deleted. Fix: correct"
+                " the other errors and run {pulumi:up} again",
+                failed=failed[0],
+            )
         )

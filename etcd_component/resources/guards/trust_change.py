@@ -73,7 +73,7 @@ class TrustGuard:
             new_files = stop.new_files(plan, run.stack_name(), is_shared=is_shared)
             message = stop.message(name, restarts=self._restarts, new_files=new_files)
             text = render(message, plan.cluster.terms)
-            raise display.run_error(f"{plan.place}: {text}") from None
+            raise display.run_error(f"{plan.place}: " + text) from None
 
 
 async def _may_have_patroni(cluster: str, besides: Collection[str]) -> bool:

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 
 import pulumi
 
+from etcd_component.advice.text import Text
 from etcd_component.model import Instance
 from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.resources import sdk
@@ -37,8 +38,12 @@ def passed_on(
             return
         for fault in await asyncio.to_thread(transfer, others, seed, owner, number):
             display.warn(
-                f"cluster {seed.cluster}: the restore goes on without comparing Patroni's keys on"
-                f" all members ({fault})"
+                Text(
+                    "cluster {cluster}: the restore goes on without comparing Patroni's keys on all"
+                    " members ({fault})",
+                    cluster=seed.cluster,
+                    fault=fault,
+                )
             )
 
     return pulumi.Output.from_input(pass_on())

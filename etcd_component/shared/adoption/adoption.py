@@ -86,7 +86,7 @@ def choose(running: Sequence[Found], wanted: Wanted) -> Found | MachineFinding:
             port=port,
         ),
         Remedy(
-            "correct {adopt} and {peer_port}; `etcd-cluster inspect` prints both",
+            "correct {adopt} and {peer_port}; {etcd-cluster:inspect} prints both",
             adopt=Edit("etcd_adopt", EditKind.SET),
             peer_port=Edit("etcd_peer_port", EditKind.SET),
         ),

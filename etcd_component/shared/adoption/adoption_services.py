@@ -42,7 +42,7 @@ def mismatches(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
         yield MachineFinding(
             Coded("adopt-defrag-lost", "it is defragmented by rule, and the {inventory} has none"),
             Remedy(
-                "set {defrag} as `etcd-cluster inspect` prints it; {later}",
+                "set {defrag} as {etcd-cluster:inspect} prints it; {later}",
                 defrag=Edit("etcd_defrag", EditKind.SET),
                 later=_LATER,
             ),
@@ -57,7 +57,7 @@ def _backups(settings: str, wanted: WantedServices) -> Iterator[MachineFinding]:
         yield MachineFinding(
             Coded("adopt-backups-lost", "it takes backups, and the {inventory} has none"),
             Remedy(
-                "set {backup} as `etcd-cluster inspect` prints it; {later}",
+                "set {backup} as {etcd-cluster:inspect} prints it; {later}",
                 backup=Edit("etcd_backup", EditKind.SET),
                 later=_LATER,
             ),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.shared.values.times import described_age, is_ahead, utc
 
 if TYPE_CHECKING:
@@ -31,7 +32,7 @@ def table(held: Listing, now: float) -> Iterator[str]:
         yield f"  {'  '.join(cells)}".rstrip()
     if any(is_ahead(each.name.taken, now) for each in held.backups):
         yield f"  This machine's clock shows {utc(now)}. Either it is behind, or a"
-        yield "  node's was ahead. `etcd-cluster status` compares them, and says what to do."
+        yield Text("  node's was ahead. {etcd-cluster:status} compares them, and says what to do.")
 
 
 def _cells(backup: StoredBackup, now: float) -> tuple[str, ...]:

@@ -95,7 +95,9 @@ def cut_off(name: str, faults: Sequence[Fault]) -> Cause:
 def cut_off_or_alone(name: str, faults: Sequence[Fault]) -> Cause:
     """The same, without a sign of life from any peer."""
     problem = f"{name} is cut off from its peers, or their machines are down: {_who(faults)}"
-    fix = "restore its network or start those machines; `etcd-cluster status` tells which is needed"
+    fix = Text(
+        "restore its network or start those machines; {etcd-cluster:status} tells which is needed"
+    )
     return Cause(CUT_OFF, problem, by_hand(Action.DECIDE, fix), name, is_one_sided=True)
 
 
@@ -116,14 +118,14 @@ def silent(name: str, faults: Sequence[Fault]) -> Cause:
     listed = ", ".join(
         f"{link.name} at {link.host} port {link.port} ({link.words})" for _, link, _ in faults
     )
-    fix = by_hand(Action.DECIDE, f"if that machine is up, open the ports there {_how(faults)}")
+    fix = by_hand(Action.DECIDE, "if that machine is up, open the ports there " + _how(faults))
     problem = f"this machine cannot reach {listed}"
     return Cause(PEER_UNREACHABLE, problem, fix, name, is_note=True, is_one_sided=True)
 
 
 def closed_port(name: str, faults: Sequence[Fault]) -> Cause:
     """A firewall stops new connections to a machine that is up."""
-    fix = f"open {_ports(faults)} on {name} {_how(faults)}"
+    fix = Text("open {ports} on {name} {how}", ports=_ports(faults), name=name, how=_how(faults))
     return _blocking(PORT_CLOSED, name, faults, Action.OPEN_PORT, fix)
 
 
@@ -274,7 +276,8 @@ def _how(faults: Sequence[Fault]) -> str:
     """Say for whom to open a port. The command depends on rules that only its machine can read."""
     sources = [each.link.source for each in faults if each.link.source]
     such_as = f", such as {_and(sources)}" if sources else ""
-    return (
-        f"for the other members{such_as} (`etcd-cluster preflight` prints the command for ufw or"
-        " firewalld; else see `nft list ruleset` and the cloud's security group)"
+    return Text(
+        "for the other members{such_as} ({etcd-cluster:preflight} prints the command for ufw or"
+        " firewalld; else see `nft list ruleset` and the cloud's security group)",
+        such_as=such_as,
     )

@@ -64,7 +64,7 @@ def how_to_leave(seen: LeaveObservation) -> WayOfLeaving | Refuse:
                 "leave-without-peers",
                 "{name} cannot leave: no other member answers, and only another member can remove"
                 " it. Nothing was removed:\n{lines}\n  Start the other members and run this again."
-                " To remove the whole cluster, run `pulumi destroy`",
+                " To remove the whole cluster, run {pulumi:destroy}",
                 name=seen.name,
                 lines=lines,
             )
@@ -88,7 +88,7 @@ def how_to_leave(seen: LeaveObservation) -> WayOfLeaving | Refuse:
                 "leave-of-only-member",
                 "{name} cannot leave: it is the only member, and removing it would end the"
                 " cluster. Nothing was removed. Omit it from --target and --replace; to remove the"
-                " whole cluster, run `pulumi destroy`",
+                " whole cluster, run {pulumi:destroy}",
                 name=seen.name,
             )
         )

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Command, Edit, EditKind, Remedy
+from etcd_component.advice.text import Text
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -61,7 +62,7 @@ def back_up(name: str, *, has_backups: bool) -> Remedy:
 def advice(name: str, obstacles: Sequence[StartObstacle], *, has_backups: bool) -> str:
     """What to do first. The cure for the data depends on the other members."""
     if any(each.is_of_data for each in obstacles):
-        return back_up(name, has_backups=has_backups) + "; then follow `etcd-cluster status`"
+        return back_up(name, has_backups=has_backups) + Text("; then follow {etcd-cluster:status}")
     if cures := [each.cure for each in obstacles if each.cure]:
         return f"on its node, {' and '.join(dict.fromkeys(cures))}"
     repair = Edit("etcd_repair", EditKind.RAISE, name)

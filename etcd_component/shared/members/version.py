@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from etcd_component.etcd_api.members import Alarm
 
 _WITHOUT_NEW_ONE = Text(
-    "delete this instance's {line}, run `pulumi up` until all members run the same version, then"
+    "delete this instance's {line}, run {pulumi:up} until all members run the same version, then"
     " add it again"
 )
 
@@ -274,7 +274,7 @@ def join_objection(
         return Coded(
             "join-versions-unknown",
             "{name} was not added, because no voter reports its version: {voters}. Start the"
-            " voters and run `pulumi up` again",
+            " voters and run {pulumi:up} again",
             name=name,
             voters=" ".join(silent(voters)) or "there is none",
         )

@@ -79,7 +79,7 @@ class BackupSettings:
             refuse(
                 Text(
                     "cluster {cluster} has no backups on this machine; set {etcd_backup} in the"
-                    " {inventory} and run `pulumi up`",
+                    " {inventory} and run {pulumi:up}",
                     cluster=paths.cluster,
                 )
             )

@@ -67,7 +67,7 @@ def minute_of_day(time_zone: str, now: float) -> int:
             refuse(
                 Text(
                     "this machine does not know the time zone {time_zone}; install the package"
-                    " tzdata, or change time_zone in {etcd_defrag}, and run `pulumi up`",
+                    " tzdata, or change time_zone in {etcd_defrag}, and run {pulumi:up}",
                     time_zone=time_zone,
                 )
             )

@@ -35,8 +35,8 @@ def lowering_objection(name: str, size: int, present: int, desired: int) -> str:
         size=size / MIB,
         desired=desired / MIB,
         fix=Remedy(
-            "Set {enough} or more; for less, first shrink the database with `etcd-cluster defrag"
-            " --compact`",
+            "Set {enough} or more; for less, first shrink the database with {etcd-cluster:defrag"
+            " --compact}",
             enough=enough_for(size),
         ),
     )

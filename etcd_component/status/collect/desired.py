@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from etcd_component.advice.terms import Terms
+from etcd_component.advice.text import Text
 from etcd_component.model import Permission, resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.zones import Zones
@@ -166,7 +167,9 @@ def read(state: Mapping[str, Any], stack: str) -> tuple[DesiredCluster, ...]:
         for name, record in previous.clusters.items()
     )
     if not clusters:
-        raise ReportedError(f"the stack {stack} has no cluster yet; run `pulumi up`")
+        raise ReportedError(
+            Text("the stack {stack} has no cluster yet; run {pulumi:up}", stack=stack)
+        )
     is_shared = len(clusters) > 1
     return tuple(
         replace(each, terms=record.terms, shares_stack=is_shared, remains=remains(record))
@@ -177,7 +180,11 @@ def read(state: Mapping[str, Any], stack: str) -> tuple[DesiredCluster, ...]:
 def _require_schema(name: str, schema: object) -> None:
     if schema != desired_state.SCHEMA:
         raise ReportedError(
-            f"the state of {name} was written by another version of this program; run `pulumi up`"
+            Text(
+                "the state of {name} was written by another version of this program; run"
+                " {pulumi:up}",
+                name=name,
+            )
         )
 
 
@@ -185,8 +192,11 @@ def _declared(instance: InstanceRecord) -> Declared:
     """What the last update wanted for it. Raises ReportedError."""
     if instance.declared is None:
         raise ReportedError(
-            f"the state of {instance.name} is incomplete: an update was interrupted, or another"
-            " version of this program wrote it; run `pulumi up`"
+            Text(
+                "the state of {name} is incomplete: an update was interrupted, or another version"
+                " of this program wrote it; run {pulumi:up}",
+                name=instance.name,
+            )
         )
     _require_schema(instance.name, instance.declared.schema)
     return instance.declared

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from etcd_component.advice.text import Text
 from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.etcd_api import connection
 from etcd_component.etcd_api.caller import Caller
@@ -88,8 +89,11 @@ def client_context(cluster: DesiredCluster, directory: Path) -> ssl.SSLContext:
         return connection.client_context(ca, pair, pair)
     except ssl.SSLError:
         raise ReportedError(
-            f"the client certificate and key of cluster {cluster.name} do not match, because an"
-            " update was interrupted; run `pulumi up`"
+            Text(
+                "the client certificate and key of cluster {name} do not match, because an update"
+                " was interrupted; run {pulumi:up}",
+                name=cluster.name,
+            )
         ) from None
     finally:
         pair.unlink()

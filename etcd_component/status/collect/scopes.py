@@ -10,6 +10,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+from etcd_component.advice.text import Text
 from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.etcd_api import connection
 from etcd_component.etcd_api.caller import Caller
@@ -167,4 +168,5 @@ def _first(attempts: Sequence[Callable[[], Caller]]) -> Caller | str:
                 return result
             errors.append(result)
     errors.sort(key=lambda error: isinstance(error, Unreachable | InspectionError))
-    return f"no member accepts root's login ({errors[0] if errors else 'there is no voter'})"
+    reason = errors[0] if errors else "there is no voter"
+    return Text("no member accepts root's login ({reason})", reason=reason)

@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 
 from etcd_component.advice.remedy import Command, Edit, EditKind, Manual, Step
 from etcd_component.advice.terms import Terms
-from etcd_component.advice.text import Text, capitalised, either, render
+from etcd_component.advice.text import Text, capitalised, either
 from etcd_component.model.words import join_words
 from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.output.layout import TextLayout
@@ -40,13 +40,13 @@ def lines(
     if len(instructions) == 1:
         ((words, block),) = instructions
         yield from layout.wrapped(f"{title}: ", words + (":" if block else "."))
-        yield from ["", *(f"    {render(line, cluster.terms)}" for line in block)] if block else ()
+        yield from ["", *(f"    {layout.words(line)}" for line in block)] if block else ()
         return
     yield f"{title}:"
     for number, (words, block) in enumerate(instructions, 1):
         sentence = capitalised(words) + (":" if block else ".")
         yield from layout.wrapped(f"  {number}. ", sentence)
-        yield from (f"       {render(line, cluster.terms)}" for line in block)
+        yield from (f"       {layout.words(line)}" for line in block)
 
 
 def host_line(edit: Edit, cluster: DesiredCluster) -> str:
@@ -83,7 +83,7 @@ def _instruction(
     if isinstance(step, Command):
         if nodes:
             return f"run this as root on {nodes}", [step.line]
-        line = layout.reworded(f"`{step.line}`")[1:-1]
+        line = layout.spell(step.line)
         return ("run this", [line]) if len(line) > _MAX_INLINE else (f"run `{line}`", [])
     if isinstance(step.value, EditKind):
         verb, where = _VERBS[step.value], nodes and f" for {nodes}"

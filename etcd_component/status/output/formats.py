@@ -9,7 +9,7 @@ from typing import Any
 
 from etcd_component.advice.remedy import Action, Command, Edit, EditKind, Manual, Step
 from etcd_component.advice.terms import Terms
-from etcd_component.advice.text import render
+from etcd_component.advice.text import Text, render
 from etcd_component.model import deprecated
 from etcd_component.model.words import join_words
 from etcd_component.shared.io.printable import printable
@@ -54,7 +54,7 @@ def as_text(
     colour: bool,
     is_terminal: bool = False,
     all_scopes: bool = False,
-    reworded: Callable[[str], str] = str,
+    spell: Callable[[str], str] = str,
 ) -> str:
     """One paragraph, table and list of findings for each cluster.
 
@@ -62,7 +62,7 @@ def as_text(
     """
     paragraphs = []
     for report in reports:
-        layout = TextLayout(report.cluster.terms, width, reworded)
+        layout = TextLayout(report.cluster.terms, width, spell)
         etcd = _cluster_lines(report, layout, width if is_terminal else _WIDE)
         lines = _section(etcd, report.exit, colour=colour)
         if found := report.postgres:
@@ -101,7 +101,7 @@ def _backup_lines(report: Report, width: int) -> Iterator[str]:
 
 
 def _cluster_lines(report: Report, layout: TextLayout, table_width: int) -> Iterator[str]:
-    yield f"{report.cluster.name}: {layout.reworded(verdict(report))}"
+    yield f"{report.cluster.name}: {layout.words(verdict(report))}"
     yield from textwrap.wrap(_summary(report), layout.width, subsequent_indent="  ")
     yield from zones.lines(report)
     yield from _backup_lines(report, layout.width)
@@ -138,7 +138,7 @@ def verdict(report: Report) -> str:
     if report.cluster.missing and Operation.DESTROY in report.situation.under_way:
         return "DESTROY UNFINISHED. The state no longer has a certificate to query its members"
     if report.cluster.missing and report.cluster.adopting:
-        return "ADOPTION UNFINISHED. `etcd-cluster inspect` shows the health of its members"
+        return Text("ADOPTION UNFINISHED. {etcd-cluster:inspect} shows the health of its members")
     if report.cluster.missing:
         return "NOT FORMED. No `pulumi up` has completed the bootstrap"
     if report.sides:

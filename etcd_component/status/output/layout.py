@@ -4,7 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from etcd_component.advice.terms import Terms
-from etcd_component.advice.text import render
+from etcd_component.advice.text import flatten
 from etcd_component.model.line_breaks import wrap
 
 
@@ -14,10 +14,13 @@ class TextLayout:
 
     terms: Terms
     width: int
-    reworded: Callable[[str], str]
-    """It rewrites the commands in backticks, which must happen before lines are broken."""
+    spell: Callable[[str], str]
+    """Returns a command line as the reader has to type it."""
+
+    def words(self, text: str) -> str:
+        """Return a message with the reader's terms and commands."""
+        return flatten(text, self.terms, self.spell)
 
     def wrapped(self, label: str, sentence: str) -> list[str]:
         """Break a sentence into lines. A command stays on one, so that it can be copied."""
-        text = self.reworded(render(sentence, self.terms))
-        return wrap(text, self.width, label=label, indent=len(label))
+        return wrap(self.words(sentence), self.width, label=label, indent=len(label))

@@ -6,6 +6,7 @@ from collections.abc import Collection, Sequence
 
 from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.database_servers import IF_CUT_OFF, WITH_CONFIGURATION
+from etcd_component.advice.text import Text, join
 from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.types import ClusterPlan, MemberAction
 from etcd_component.shared.patroni.discovery import discovery_seconds
@@ -13,7 +14,7 @@ from etcd_component.shared.patroni.scope import Scope, ScopesReading
 
 _MOST = 8
 """A message names so many scopes, and counts the others."""
-_ADVICE = "Run `etcd-cluster status`."
+_ADVICE = Text("Run {etcd-cluster:status}.")
 _SAME, _SAME_PRIMARY = "the same primary and timeline as before", "the same primary as before"
 _BY_KEYS = "a primary, according to Patroni's keys"
 
@@ -56,14 +57,17 @@ def compared(
         lines.append(f"Other PostgreSQL clusters may exist: {before.doubt}.")
     if troubles:
         lines.append(_ADVICE)
-    return f"Cluster {cluster}: " + "\n  ".join(lines), bool(troubles)
+    return f"Cluster {cluster}: " + join("\n  ", lines), bool(troubles)
 
 
 def unproven(cluster: str, reason: str) -> str:
     """Return the closing words of an update that saw no renewal after its last change."""
-    return (
-        f"Cluster {cluster}: the update could not tell whether PostgreSQL has kept its primary:"
-        f" {reason}. {_ADVICE}"
+    return Text(
+        "Cluster {cluster}: the update could not tell whether PostgreSQL has kept its primary:"
+        " {reason}. {advice}",
+        cluster=cluster,
+        reason=reason,
+        advice=_ADVICE,
     )
 
 
@@ -89,9 +93,10 @@ def uncompared(plan: ClusterPlan, before: ScopesReading) -> str:
     may_end_outage = plan.restore or (before.doubt and plan.previous.is_formed)
     if not (may_end_outage and (is_declared or before.scopes or before.skipped)):
         return ""
-    words = (
-        f"Cluster {plan.cluster.name}: run `etcd-cluster status` to see whether PostgreSQL has a"
-        " primary. This update has not checked that."
+    words = Text(
+        "Cluster {name}: run {etcd-cluster:status} to see whether PostgreSQL has a primary. This"
+        " update has not checked that.",
+        name=plan.cluster.name,
     )
     # A restore does not wait until Patroni knows a member that stays.
     if plan.restore and plan.lost:

@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 from etcd_component.advice.remedy import UP, Action, Manual, Remedy
+from etcd_component.advice.text import Text
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.results import ClusterView, Finding, Observation, RemedyKind
 
@@ -34,10 +35,16 @@ def _first_step(observation: Observation) -> Manual | None:
     if observation.refusals:
         # The other nodes have usually refused the same.
         name, reason = min(observation.refusals.items())
-        words = f'correct what made the update fail on {name}, unless you have already: "{reason}"'
+        words = (
+            f'correct what made the update fail on {name}, unless you have already: "'
+            + reason
+            + '"'
+        )
         return Manual(Action.DECIDE, words)
     # A machine that fails its preflight is not changed, so it has no record.
     is_new = cluster.missing and not cluster.adopting
     if is_new and any(each.awaits_preflight for each in cluster.members):
-        return Manual(Action.LOOK, "run `etcd-cluster preflight`, and correct what it reports")
+        return Manual(
+            Action.LOOK, Text("run {etcd-cluster:preflight}, and correct what it reports")
+        )
     return None

@@ -89,7 +89,10 @@ def unproven(member: str, reason: Exception, plan: ClusterPlan) -> str:
     )
     if clients and all(each.delivery for each in clients):
         check = database_servers.ASK_STATUS
-    return (
-        f"{member} changes without proof that Patroni can connect afterwards ({reason}). If it"
-        f" cannot, it demotes its primary. Afterwards, {check}"
+    return Text(
+        "{member} changes without proof that Patroni can connect afterwards ({reason}). If it"
+        " cannot, it demotes its primary. Afterwards, {check}",
+        member=member,
+        reason=reason,
+        check=check,
     )

@@ -1,15 +1,20 @@
 """Where texts go in the package's source, as far as names show it."""
 
 import ast
+import re
 
-_MAKERS = {"Text", "Coded", "Remedy", "by_hand", "aside", "either", "parameter", "join"}
-_RENDERERS = {"render", "rendered"}
+_MAKERS = {"Text", "Coded", "Remedy", "by_hand", "aside", "either", "parameter", "join", "mention"}
+_RENDERERS = {"render", "rendered", "flatten"}
 _MESSAGE_FIELDS = {"problem", "fix"}
 """Of errors and findings."""
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 _PASS_ON = {"str", "sorted", "list", "tuple", "filter", "next", "fromkeys"}
 _PASS_ON |= {"join_words", "agreeing", "sentence", "in_both", "hint"}
 """Functions whose result has the terms of their arguments."""
+_KEEP_COMMANDS = {*_MAKERS, "Manual", "capitalised", "render", "in_argument_terms"}
+_COMMAND_FIELD = re.compile(r"\{(pulumi|etcd-cluster):")
+_OF_A_STACK = re.compile(r"pulumi |etcd-cluster |\.line|commands\.")
+_OUR_ERRORS = re.compile(r"(Reported|Pulumi|Call|Inspection|Ssh|Run)Error|InvalidInventory")
 _OWN_TEXT = object()
 """The key of a text that comes from no name."""
 
@@ -123,6 +128,43 @@ class Flow:
         for target, value in pairs:
             if any(key := self._key(target, module, scope)):
                 yield key, value
+
+
+class CommandFlow(Flow):
+    """The same for texts with a command that takes a stack, which `render` passes on too.
+
+    They are also followed through our errors, and through methods by the name alone.
+    """
+
+    def _sources(self, node, module, scope):
+        match node:
+            case ast.Constant(str(template)) if _COMMAND_FIELD.search(template):
+                yield _OWN_TEXT
+            case ast.Call(ast.Name("Command"), [line]) if _OF_A_STACK.search(ast.unparse(line)):
+                yield _OWN_TEXT
+            case ast.Call(ast.Name("mention") | ast.Attribute(attr="with_commands")):
+                yield _OWN_TEXT
+            case ast.Call(ast.Name(name), values, keywords) if name in _KEEP_COMMANDS:
+                for value in (*values, *(each.value for each in keywords)):
+                    yield from self._sources(value, module, scope)
+            case ast.Call(ast.Attribute(first, "otherwise" | "as_partial"), values):
+                for value in (first, *values):
+                    yield from self._sources(value, module, scope)
+            case ast.Attribute(attr="remedy" | "advice"):
+                yield _OWN_TEXT
+            case ast.Call(ast.Attribute(attr=name)):
+                yield "", "", name
+                yield from super()._sources(node, module, scope)
+            case _:
+                yield from super()._sources(node, module, scope)
+
+    def _bindings(self, node, module, scope):
+        yield from super()._bindings(node, module, scope)
+        match node:
+            case ast.ExceptHandler(kind, str(name)) if _OUR_ERRORS.search(ast.unparse(kind)):
+                yield (module, scope, name), ast.Constant("{pulumi:up}")
+            case ast.FunctionDef(name, ast.arguments(args=[ast.arg("self"), *_])):
+                yield ("", "", name), ast.Name(name)
 
 
 def _scoped(node, scope):

@@ -5,7 +5,7 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
-from etcd_component.advice.text import render
+from etcd_component.advice.text import Text, join, render
 from etcd_component.cli import connection_flags, terminal
 from etcd_component.cli.commands.arrived.report import Question, report
 from etcd_component.cli.project import require_cluster
@@ -56,12 +56,12 @@ def run(  # noqa: PLR0913 - one for each flag
         after = patroni_scopes.read(nodes, Query(new.root_passwords, new.name))
         before = patroni_scopes.read(old_nodes, Query((password,) if password else ()))
         lines, has_arrived = report(before, after, question)
-        text = "\n".join(render(line, new.terms) for line in lines)
+        text = join("\n", (render(line, new.terms) for line in lines))
         if has_arrived or time.monotonic() >= deadline:
             terminal.show(text)
             return 0 if has_arrived else 1
         if text != shown:
-            terminal.say(f"{text} Waiting.\n")
+            terminal.say(text + " Waiting.\n")
         shown = text
         time.sleep(_PAUSE_SECONDS)
 
@@ -78,8 +78,11 @@ def _cluster(stack: Stack, name: str | None) -> DesiredCluster:
     cluster = clusters[name or names[0]]
     if cluster.missing or cluster.restoring:
         raise ReportedError(
-            f"an update of cluster {cluster.name} is half done; `etcd-cluster status` says how to"
-            " finish it"
+            Text(
+                "an update of cluster {name} is half done; {etcd-cluster:status} says how to finish"
+                " it",
+                name=cluster.name,
+            )
         )
     return cluster
 

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from etcd_component.advice.remedy import Action, Command, Remedy, by_hand
-from etcd_component.advice.text import Text
+from etcd_component.advice.text import Text, join
 from etcd_component.etcd_api.auth import NO_END, prefix_end
 from etcd_component.model import ROOT
 from etcd_component.shared.adoption.contents import ClusterKeys
@@ -34,7 +34,11 @@ def report(
     """The lines to print, and whether Patroni may be resumed."""
     if blind := [*_of_old(old, question), *_of_new(new)]:
         return ["It is not known where Patroni is:", *map(_item, blind), _STAY_PAUSED], False
-    lines = [f"{each.node.address} was not asked: {each.error}." for each in old if each.error]
+    lines = [
+        Text("{address} was not asked: {error}.", address=each.node.address, error=each.error)
+        for each in old
+        if each.error
+    ]
     moves = [*_moves(scopes_in(_stores(old)), scopes_in(_stores(new)), question)]
     for move in moves:
         findings = patroni_migration.obstacles(move)
@@ -59,10 +63,13 @@ def _stores(machines: Sequence[MachineAnswer]) -> list[ClusterKeys]:
 
 
 def _reasons(machines: Sequence[MachineAnswer]) -> str:
-    return "; ".join(
-        f"{each.node.address}: "
-        + (each.error or next((store.error for store in _stores([each])), "it does not run"))
-        for each in machines
+    return join(
+        "; ",
+        (
+            f"{each.node.address}: "
+            + (each.error or next((store.error for store in _stores([each])), "it does not run"))
+            for each in machines
+        ),
     )
 
 
@@ -70,7 +77,7 @@ def _of_old(machines: Sequence[MachineAnswer], question: Question) -> Iterator[M
     stores, elsewhere = _stores(machines), "if it is on other machines, name each with --old"
     if not stores:
         yield MachineFinding(
-            f"the old etcd was not found ({_reasons(machines)})",
+            "the old etcd was not found (" + _reasons(machines) + ")",
             by_hand(
                 Action.OTHER,
                 "if it is stopped, start it, because only there can a forgotten Patroni be seen;"
@@ -109,7 +116,7 @@ def _of_old(machines: Sequence[MachineAnswer], question: Question) -> Iterator[M
 
 def _of_new(machines: Sequence[MachineAnswer]) -> Iterator[MachineFinding]:
     if all(store.error for store in _stores(machines)):
-        problem = f"the new cluster was not read ({_reasons(machines)})"
+        problem = "the new cluster was not read (" + _reasons(machines) + ")"
         yield MachineFinding(
             problem,
             Remedy("run {status}, and follow its advice", status=Command("etcd-cluster status")),

@@ -147,9 +147,17 @@ def verify(
                     terminal.show(f"{chosen.name}: {_verify(chosen, target, identity)} ({name})")
             except (StoreError, ReportedError, OSError) as error:
                 advice = access.advice(arguments) if isinstance(error, StoreError) else ""
-                errors.append(f"{chosen.name}: target {name}: {error}{advice}")
+                errors.append(
+                    Text(
+                        "{name}: target {target}: {error}{advice}",
+                        name=chosen.name,
+                        target=name,
+                        error=error,
+                        advice=advice,
+                    )
+                )
     if errors:
-        raise ReportedError("\n".join(errors))
+        raise ReportedError(join("\n", errors))
 
 
 def print_keys(stack: str, cluster: str | None, passphrase_file: Path | None) -> None:
@@ -187,7 +195,7 @@ def _targets(cluster: Cluster) -> dict[str, dict[str, Any]]:
 
 
 def _with_backups(stack: Stack, name: str | None, advice: str = "") -> list[Cluster]:
-    usual = "run `pulumi up`, or describe the cluster and its targets with --inventory FILE"
+    usual = Text("run {pulumi:up}, or describe the cluster and its targets with --inventory FILE")
     with progress.shown(f"Reading the stack {stack.name}"):
         clusters = stack.clusters(advice or usual)
     require_cluster(stack.name, name, [cluster.name for cluster in clusters])
@@ -298,7 +306,7 @@ def _verify(cluster: Cluster, target: Target, identity: Path | None) -> str:
             raise ReportedError(
                 Text(
                     "{name} is encrypted for {recipients}, and {etcd_backup} has no passphrase, or"
-                    " another one now. Take a new backup with `etcd-cluster backup`, or name a"
+                    " another one now. Take a new backup with {etcd-cluster:backup}, or name a"
                     " file with the private key: --identity FILE",
                     name=newest.name,
                     recipients=" and ".join(manifest.recipients),

@@ -17,6 +17,7 @@ from urllib.error import HTTPError, URLError
 from urllib.parse import urlsplit
 from urllib.request import getproxies
 
+from etcd_component.advice.text import Text
 from etcd_component.cli import terminal
 from etcd_component.cli.commands.dashboards import vmui
 from etcd_component.cli.commands.dashboards.download import vmui_files
@@ -47,8 +48,11 @@ def opened(stack: str, port: int) -> Iterator[tuple[int, subprocess.Popen[bytes]
     monitor, inner = clusters.monitor(backend.export_state(stack)), free_port()
     if monitor is None:
         raise ReportedError(
-            f"the stack {stack} has no monitor yet; set etcd:etcd_monitor, or add a Monitor to your"
-            f" program, and run `etcd-cluster up {stack}` (on the lab: make up MONITOR=1)"
+            Text(
+                "the stack {stack} has no monitor yet; set etcd:etcd_monitor, or add a Monitor to"
+                " your program, and run {etcd-cluster:up {stack}} (on the lab: make up MONITOR=1)",
+                stack=stack,
+            )
         )
     with listen(vmui_files(), monitor, port, inner) as web, forwarded(monitor, inner, stack) as ssh:
         threading.Thread(target=web.serve_forever, daemon=True).start()
@@ -126,17 +130,19 @@ def login_problem(log: str, monitor: Monitor, stack: str) -> str:
         return failed
     if ended := launcher_log.read(log):
         return _unreachable(monitor.login, ended.words)
-    relogin = f"run `etcd-cluster relogin {stack}`"
+    relogin = Text("run {etcd-cluster:relogin {stack}}", stack=stack)
     for pattern, fix in {
         "Permission denied|Too many authentication failures": (
-            f"if the user or the key of the stack has changed, {relogin}"
+            "if the user or the key of the stack has changed, " + relogin
         ),
         "Could not resolve hostname": (
-            f"correct its address in the stack file or your DNS, then {relogin}"
+            "correct its address in the stack file or your DNS, then " + relogin
         ),
     }.items():
         if line := next((line for line in lines if re.search(pattern, line)), ""):
-            return f"the login on the monitor's machine {monitor.login.host} failed ({line}); {fix}"
+            return (
+                f"the login on the monitor's machine {monitor.login.host} failed ({line}); " + fix
+            )
     return _unreachable(monitor.login, lines[-1])
 
 
@@ -162,9 +168,11 @@ def service_problem(log: str, monitor: Monitor, stack: str) -> str:
             " `sshd -t`, and reload sshd. Otherwise a `Match` block forbids it, or `restrict`,"
             " `no-port-forwarding` or `permitopen` before the key in authorized_keys"
         )
-    return (
-        f"the service etcd-monitor on {monitor.login.host} does not answer; start it with"
-        f" `systemctl start etcd-monitor` there, or repair it with `etcd-cluster up {stack}`"
+    return Text(
+        "the service etcd-monitor on {host} does not answer; start it with"
+        " `systemctl start etcd-monitor` there, or repair it with {etcd-cluster:up {stack}}",
+        host=monitor.login.host,
+        stack=stack,
     )
 
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from etcd_component.advice.terms import Terms
-from etcd_component.advice.text import render
+from etcd_component.advice.text import Text, render
 from etcd_component.cli import advised_commands, terminal, virtualenv
 from etcd_component.cli.commands import preflight
 from etcd_component.cli.commands.init import archive, environment, state, transport, trust
@@ -68,7 +68,7 @@ def run(
         terminal.say("", f"init: interrupted. {_way_on(blueprint, answers)}")
         raise KeyboardInterrupt from None
     except (ReportedError, OSError) as error:
-        terminal.paragraphs("", f"init: {error}", stream=sys.stderr)
+        terminal.paragraphs("", Text("init: {error}", error=error), stream=sys.stderr)
         terminal.say("", _way_on(blueprint, answers))
         return 1
     return 0

@@ -77,5 +77,5 @@ def _failure(cluster: Cluster, instance: Instance) -> str:
     try:
         Agent.of(instance).call("archive-check", *options, stdin=settings.proxy_login or "")
     except CallError as error:
-        return f"{instance.name} ({instance.node.address}): {error}"
+        return f"{instance.name} ({instance.node.address}): " + str(error)
     return ""

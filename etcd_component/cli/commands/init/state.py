@@ -101,8 +101,8 @@ def _has_own_stack(
     )
     raise ReportedError(
         f"this place already has a stack {stack} of a project {project.parts_of(stack).project},"
-        " whose cluster `pulumi up` would change. For a new cluster, change `name` in Pulumi.yaml;"
-        f" to work on that one, {way}"
+        " whose cluster `etcd-cluster up` would change. For a new cluster, change `name` in"
+        f" Pulumi.yaml; to work on that one, {way}"
     )
 
 

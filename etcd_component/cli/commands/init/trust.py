@@ -5,6 +5,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from etcd_component.advice.text import Text
 from etcd_component.cli import terminal
 from etcd_component.cli.prompts import dialog
 from etcd_component.model.errors import ReportedError
@@ -73,7 +74,10 @@ def _settle(hop: Hop, trusted: Collection[str], login: Login) -> str:
     except InspectionError as error:
         if failures.kind_of(str(error)):
             return str(error)
-        return f"{error}; check that the machine runs, its address, and its sshd and firewall"
+        return Text(
+            "{error}; check that the machine runs, its address, and its sshd and firewall",
+            error=error,
+        )
     name, fingerprint = host_keys.name_of(hop.config), key_format.fingerprint(offered)
     lines = [key for file in hop.known_hosts for key in host_keys.known_keys(hop.config, file)]
     if any(key.marker == "@revoked" and key.text == offered for key in lines):

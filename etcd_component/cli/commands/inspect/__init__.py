@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.text import Text, join
 from etcd_component.cli import connection_flags, terminal
 from etcd_component.cli.commands.inspect import inventory_text, migration_steps
 from etcd_component.cli.commands.inspect.new_cluster_proposal import (
@@ -66,7 +67,9 @@ def run(
     Raises ReportedError.
     """
     if not hosts:
-        raise ReportedError("name the machines of all members: `etcd-cluster inspect HOST...`")
+        raise ReportedError(
+            Text("name the machines of all members: {etcd-cluster:inspect HOST...}")
+        )
     nodes, login = connection_flags.machines(
         "HOST", hosts, ssh_user, ssh_port, ssh_key, ssh_transport
     )
@@ -83,7 +86,7 @@ def run(
         inventory = inventory_text.NEEDS_OPENSSH + inventory
     terminal.verbatim(inventory, end="")
     if findings:
-        terminal.say(f"\nWhat stands in the way of an adoption:\n{findings}", end="")
+        terminal.say("\nWhat stands in the way of an adoption:\n" + findings, end="")
     else:
         terminal.say("\nNothing stands in the way of an adoption.")
     members = ((answer.node.address, found) for answer in answers for found in answer.running)
@@ -92,7 +95,7 @@ def run(
     if proposals:
         ours = sorted({found.installed.cluster for found in running if found.installed})
         steps = migration_steps.steps(proposals, ours, has_login=bool(password))
-        terminal.say(f"\n{steps}", end="")
+        terminal.say("\n" + steps, end="")
     elif new_cluster:
         terminal.say("No new cluster is proposed: no etcd of another tool was found.")
     return 1 if findings or proposals else 0
@@ -138,10 +141,11 @@ def report(
     places: dict[MachineFinding, dict[str, None]] = defaultdict(dict)
     for place, finding in findings:
         places[finding][place] = None
-    return "\n".join(texts.values()), "".join(
-        f"  - {', '.join(where)}: {finding.problem}. Fix: {finding.fix}.\n"
+    lines = (
+        f"  - {', '.join(where)}: " + finding.problem + ". Fix: " + finding.fix + ".\n"
         for finding, where in places.items()
     )
+    return "\n".join(texts.values()), join("", lines)
 
 
 def _others(
@@ -166,7 +170,10 @@ def _of_machines(answers: Sequence[Inspection]) -> _Findings:
             fix = by_hand(
                 Action.LOOK, "check its address, and the login (--ssh-user, --ssh-port, --ssh-key)"
             )
-            yield host, MachineFinding(f"it was not inspected: {answer.error}", fix)
+            yield (
+                host,
+                MachineFinding(Text("it was not inspected: {error}", error=answer.error), fix),
+            )
         elif answer.final_snapshots and not (answer.running or answer.clusters):
             yield host, _DESTROYED
         elif not answer.running:

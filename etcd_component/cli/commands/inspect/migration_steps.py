@@ -5,6 +5,7 @@ import shlex
 from collections.abc import Iterator, Sequence
 
 from etcd_component.advice.database_servers import SHOW_ADDRESS
+from etcd_component.advice.text import Text, join
 from etcd_component.cli.commands.inspect.new_cluster_proposal import Proposal
 from etcd_component.shared.patroni.scope import V2, V3, slot_name
 from etcd_component.status.discovery.patroni_scopes import unread
@@ -12,7 +13,7 @@ from etcd_component.status.discovery.patroni_scopes import unread
 _STEPS = """\
 Take these steps in this order; `etcd-cluster help move-patroni` has the commands:
   1. Check that Patroni is new enough for the new cluster, as that page says.
-  2. Put the inventory into a stack, and run `pulumi up`. The old etcd keeps running.
+  2. Put the inventory into a stack, and run {pulumi:up}. The old etcd keeps running.
   3. Run `patronictl pause --wait` in each scope and Citus group, or you get TWO PRIMARIES.
   4. If other programs need their keys, stop them, and restore a snapshot as that page says.
   5. Give Patroni its client's files, and restart it: the primary first, then each replica.
@@ -37,7 +38,7 @@ def steps(proposals: Sequence[Proposal], installed: Sequence[str], *, has_login:
             " your new cluster, keep its inventory, and skip step 2."
         )
     checks = (_check(each, is_alone=len(proposals) == 1, has_login=has_login) for each in proposals)
-    return "\n".join([*lines, "", _STEPS.format(checks="\n".join(checks), address=SHOW_ADDRESS)])
+    return join("\n", [*lines, "", Text(_STEPS, checks="\n".join(checks), address=SHOW_ADDRESS)])
 
 
 def gaps(proposal: Proposal) -> Iterator[str]:

@@ -4,6 +4,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy
+from etcd_component.advice.text import in_both
 from etcd_component.model.words import join_words
 from etcd_component.shared.backups.backup import is_overdue, is_unverified
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
@@ -92,23 +93,23 @@ def target_findings(
     doubt = f" (those of {join_words(unseen)} are unknown)" if unseen else ""
     none = "is unknown" if unseen else "is missing"
     for backup in backups:
-        reason = f": {backup.error}" if backup.error else ""
+        reason = ": " + backup.error if backup.error else ""
         look = _find_error(backup, cluster)
         if is_overdue(max(backup.taken, backup.since), now, backup.every):
             age = f"is {described_age(now - backup.taken)} old{doubt}" if backup.taken else none
-            message = f"the newest backup in target {backup.target} {age}{reason}"
+            message = f"the newest backup in target {backup.target} {age}" + reason
             yield Finding(BACKUP_OLD, message, Remedy("{look}", look=look, again=_BACKUP))
         elif is_unverified(max(backup.verified, backup.since), now, backup.verify_every):
             message = (
-                f"no recent backup in target {backup.target} was verified by a restore"
-                f"{doubt}{reason}"
+                f"no recent backup in target {backup.target} was verified by a restore{doubt}"
+                + reason
             )
             yield Finding(BACKUP_UNVERIFIED, message, look)
         elif backup.failures:
             # One failure may be a restart of etcd, and the timer tries again within minutes.
             is_first = backup.failures == 1
             attempts = "backup" if is_first else f"{backup.failures} backups"
-            message = f"the last {attempts} to target {backup.target} failed{reason}"
+            message = f"the last {attempts} to target {backup.target} failed" + reason
             remedy = Remedy(
                 "{look}fix that, then run {again} on a node",
                 look=look and look + "; ",
@@ -120,7 +121,8 @@ def target_findings(
 def _find_error(backup: BackupFacts, cluster: str) -> Remedy:
     """Return the remedy for a target. It has no words if the problem already quotes an error."""
     if backup.error:
-        words = f"correct this error of target {backup.target}: {backup.error.removesuffix('.')}"
+        error = in_both(lambda words: words.removesuffix("."), backup.error)
+        words = f"correct this error of target {backup.target}: " + error
         return Remedy("", fix=Manual(Action.OTHER, words))
     timer = f"{BACKUP.unit(Paths(cluster))}.timer"
     words = (

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 
 from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.text import Text
 from etcd_component.model import Client
 from etcd_component.model.expiry import described_end, expires_soon
 from etcd_component.model.words import join_words, some_of
@@ -99,7 +100,12 @@ def server_findings(
         if not (drift or own):  # A reload would load the wrong settings.
             yield from _changed_files(row, obstacles)
         for note in row.report.notes:
-            yield Finding(REMARK, f"{row.address}: {note}", member=row.client, note=True)
+            yield Finding(
+                REMARK,
+                f"{row.address}: " + note,
+                member=row.client,
+                note=True,
+            )
 
 
 def unlisted_findings(
@@ -164,7 +170,11 @@ def _failed_login(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
     if error := next((each.login_error for each in row.settings if each.login_error), ""):
         look = by_hand(Action.LOOK, "make sure that it can read its files and reach the members")
         remedy = view.then_update() if row.report.outdated else look
-        problem = f"a login with the settings on {row.address} fails ({error})"
+        problem = Text(
+            "a login with the settings on {address} fails ({error})",
+            address=row.address,
+            error=error,
+        )
         yield Finding(LOGIN_FAILS, problem, remedy, row.client)
 
 

@@ -137,7 +137,7 @@ def _make_room(observation: Observation, rows: tuple[Row, ...]) -> Remedy:
         quota=Edit("etcd_quota", EditKind.RAISE),
         up=UP,
         defrag=DEFRAG,
-    ).otherwise(f"or try `{DEFRAG.line} --compact`, which drops the history")
+    ).otherwise(Text("or try {etcd-cluster:defrag --compact}, which drops the history"))
 
 
 _FIND_MAJORITY = Remedy(
@@ -147,7 +147,7 @@ _FIND_MAJORITY = Remedy(
     rejoin=Manual(
         Action.DECIDE,
         Text(
-            "raise {etcd_rejoin} on the member that differs from the majority, and run `pulumi up`"
+            "raise {etcd_rejoin} on the member that differs from the majority, and run {pulumi:up}"
         ),
     ),
 )

@@ -145,7 +145,7 @@ _REPLACE_KEPT = Remedy(
         Action.DECIDE,
         Text(
             "set {etcd_ca_key}, or let all clients trust the generated CA and set"
-            " {etcd_ca_signing} to its number; then run `pulumi up`"
+            " {etcd_ca_signing} to its number; then run {pulumi:up}"
         ),
     ),
 )

@@ -101,8 +101,10 @@ NOT_JOINED = FindingType(
 
 _DELETE_STACK = by_hand(
     Action.DECIDE,
-    "if the other stack has adopted the cluster, delete this one by its name with"
-    " `pulumi stack rm --force`",
+    Text(
+        "if the other stack has adopted the cluster, delete this one by its name with"
+        " {pulumi:stack rm --force}"
+    ),
 )
 
 

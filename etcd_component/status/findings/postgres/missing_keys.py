@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from etcd_component.advice import database_servers
 from etcd_component.advice.clients import FIXED_PATRONI
 from etcd_component.advice.remedy import NO_REMEDY, Action, by_hand
+from etcd_component.advice.text import Text
 from etcd_component.model.words import some_of
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.io.printable import printable
@@ -31,8 +32,9 @@ def reading_findings(view: PostgresView) -> Iterator[Finding]:
     """Report keys that could not be read, or were not searched."""
     reading = view.reading
     if view.etcd.has_quorum and (reading.error or reading.is_stale):
-        problem = (
-            f"Patroni's keys cannot be read: {reading.error or 'no quorum has confirmed them'}"
+        problem = Text(
+            "Patroni's keys cannot be read: {reason}",
+            reason=reading.error or "no quorum has confirmed them",
         )
         look = by_hand(
             Action.LOOK,
