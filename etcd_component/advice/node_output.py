@@ -7,6 +7,7 @@ commands by a pattern. Never apply it to a message of Pulumi or of the user's pr
 from __future__ import annotations
 
 import re
+from typing import Any
 
 from etcd_component.advice.remedy import mention
 from etcd_component.advice.text import join
@@ -19,6 +20,15 @@ _OTHER_STACK = "the stack that created it"
 def with_commands(output: str) -> str:
     """Return the same words, with each quoted command as a part that gets the reader's stack."""
     return join("\n", map(_read, output.split("\n"))) if _COMMAND.search(output) else output
+
+
+def in_document(value: Any) -> Any:
+    """Return decoded JSON with `with_commands` applied to its strings, which may be errors."""
+    if isinstance(value, list):
+        return [*map(in_document, value)]
+    if isinstance(value, dict):
+        return {key: in_document(each) for key, each in value.items()}
+    return with_commands(value) if isinstance(value, str) else value
 
 
 def _read(line: str) -> str:

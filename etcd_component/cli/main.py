@@ -66,7 +66,7 @@ def _run(arguments: dict[str, Any]) -> int:
     except KeyboardInterrupt:
         return UNREADABLE
     except ReportedError as error:
-        say(f"{name}: {_worded(error, arguments.get('stack'))}")
+        say(f"{name}: " + _worded(error, arguments.get("stack")))
         return int(failure)
 
 

@@ -162,7 +162,7 @@ class Stack:
         ]
         if not found:
             raise ReportedError(
-                f"the stack {self.name} has no inventory and no cluster; {otherwise}"
+                f"the stack {self.name} has no inventory and no cluster; " + otherwise
             )
         return [replace(each, instances=(*map(with_login, each.instances),)) for each in found]
 

@@ -1,17 +1,16 @@
 """All output of `etcd-cluster`. What is for people is filtered, because it may quote a node."""
 
 import os
-import re
 import sys
 import threading
 from typing import Final, TextIO
 
 from etcd_component.cli import advised_commands
-from etcd_component.model.line_breaks import CODE, wrap
+from etcd_component.model.line_breaks import wrap
 from etcd_component.shared.io.printable import printable, printable_message
 
-_TO_COPY: Final = re.compile(r" --\w| && |: \{|\$\(|\betcd-(cluster|node) |\bpulumi ")
-"""Signs of a command or a line of YAML, which a line break would spoil."""
+_CODE_INDENT: Final = " " * 4
+"""As in Markdown, a line with this indent is there to be copied, so it is never broken."""
 
 
 class _Screen:
@@ -29,11 +28,6 @@ def say(*messages: str, end: str = "\n") -> None:
     _write("\n".join(map(_for_a_person, messages)) + end, sys.stderr)
 
 
-def quote(text: str) -> None:
-    """Print lines of a file on standard output. A command in them is no advice, so it stays."""
-    _write(printable_message(text) + "\n", sys.stdout)
-
-
 def verbatim(document: str, *, end: str = "\n") -> None:
     """Print what a program reads, or what is filtered already, on standard output."""
     _write(document + end, sys.stdout)
@@ -42,7 +36,7 @@ def verbatim(document: str, *, end: str = "\n") -> None:
 def paragraphs(*messages: str, stream: TextIO | None = None) -> None:
     """Like `show`, but a terminal gets long lines broken between words."""
     stream = stream or sys.stdout
-    lines = _for_a_person("\n".join(messages)).split("\n")
+    lines = "\n".join(map(_for_a_person, messages)).split("\n")
     if stream.isatty():
         lines = [wrapped(line, _width(stream)) for line in lines]
     _write("\n".join(lines) + "\n", stream)
@@ -50,7 +44,7 @@ def paragraphs(*messages: str, stream: TextIO | None = None) -> None:
 
 def wrapped(line: str, width: int) -> str:
     """A filtered line with a hanging indent. What the reader may copy stays in one piece."""
-    if len(line) <= width or _TO_COPY.search(CODE.sub("", line)):
+    if len(line) <= width or line.startswith(_CODE_INDENT):
         return line
     return "\n".join(wrap(line, width, indent=len(line) - len(line.lstrip()) + 2))
 
@@ -73,7 +67,7 @@ def transient(line: str) -> None:
 
 
 def _for_a_person(message: str) -> str:
-    return printable_message(advised_commands.reworded(message))
+    return printable_message(advised_commands.typed().render(message))
 
 
 def _write(text: str, stream: TextIO) -> None:

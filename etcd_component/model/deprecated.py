@@ -220,7 +220,7 @@ def outputs(current: Mapping[str, Any], rules: Mapping[str, str]) -> dict[str, A
 def etcdctl_env(current: Mapping[str, Any], *, warns: bool = False) -> Any:
     """A secret Output: shell text that writes the files of etcdctl, and sets its variables."""
     if warns:
-        warn("EtcdCluster.etcdctl_env", Text("{etcd-cluster:etcdctl}"), frames=2)
+        warn("EtcdCluster.etcdctl_env", "`etcd-cluster etcdctl`", frames=2)
     names = ("root_password", "client_urls", "ca_cert", "client_cert", "client_key")
     output = type(current["root_password"])  # This layer does not import Pulumi.
     known = output.all(*(current[name] for name in names))

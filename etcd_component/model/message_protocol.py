@@ -49,7 +49,7 @@ def runs_under_cli() -> bool:
 
 def encode(value: Message) -> str:
     """Return the text of a diagnostic: the sentences, and then the fields."""
-    return f"{value}{_MARK}{json.dumps(vars(value), ensure_ascii=False)}"
+    return str(value) + _MARK + json.dumps(vars(value), ensure_ascii=False)
 
 
 def decode(diagnostic: str, rank: Rank) -> Message:

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from dataclasses import asdict, replace
 from typing import Final
 
+from etcd_component.advice import node_output
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import flatten
 from etcd_component.model.decoding import from_json
@@ -57,4 +58,5 @@ def _keyless(login: Login) -> Login:
 
 def decoded(text: str) -> dict[str, Delivery]:
     """Return the deliveries by client; none for an empty text."""
-    return {name: from_json(Delivery, each) for name, each in json.loads(text or "{}").items()}
+    stored = node_output.in_document(json.loads(text or "{}"))
+    return {name: from_json(Delivery, each) for name, each in stored.items()}

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 from etcd_component.advice.message import MEMBER_DOWN, Message, Rank
 from etcd_component.advice.remedy import NO_REMEDY
+from etcd_component.advice.text import Text
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.preview import split_brain
 from etcd_component.preview.gates import refusals
@@ -47,13 +48,13 @@ def _drift(report: Report, plan: ClusterPlan, findings: Sequence[Finding]) -> Me
     if all(finding.type is NOT_INSPECTED for finding in findings):
         verdict = "was not fully checked for drift"
         if not any(row.ssh_failure for row in report.rows):
-            verdict += " (`etcd-cluster status` waits longer)"
+            verdict += Text(" ({etcd-cluster:status} waits longer)")
     elif plan.restore:
         verdict = "has these problems before the restore"
     elif report.sides or any(finding.trouble for finding in findings):
-        verdict = "is in trouble (`etcd-cluster status` shows how to fix it)"
+        verdict = Text("is in trouble ({etcd-cluster:status} shows how to fix it)")
     else:
-        verdict = "has drifted (`etcd-cluster status` shows how to fix it)"
+        verdict = Text("has drifted ({etcd-cluster:status} shows how to fix it)")
     distinct, lines = [*without_repeats(findings)], []
     for finding in distinct[:_MAX_FINDINGS]:
         lines += [finding.line, *(f"    {line}" for line in finding.diff)]

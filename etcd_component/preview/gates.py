@@ -193,7 +193,7 @@ def _restarting(report: Report, rows: Sequence[Row], plan: ClusterPlan) -> Itera
         if isinstance(verdict, Refuse):
             blocked.setdefault(_unhealthy(rows) or verdict.reason, []).append(row.name)
     for fault, names in blocked.items():
-        yield f"{fault}, so {join_words(names)} would not restart"
+        yield fault + f", so {join_words(names)} would not restart"
 
 
 def _no_next_start(row: Row, plan: ClusterPlan) -> str:

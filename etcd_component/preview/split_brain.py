@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
+from etcd_component.advice.text import Text
 from etcd_component.model.words import join_words
 from etcd_component.plan.types import ClusterPlan, names_of
 from etcd_component.shared.members import sides
@@ -33,7 +34,9 @@ def refusal(found: Sequence[Side], plan: ClusterPlan, *, raises_quota: bool) -> 
     changes = restarts or plan.joining or plan.rejoining or plan.leaving or lost
     if not changes or len(remaining) <= 1:
         return ""
-    return "the cluster is split; `etcd-cluster status` has the steps for the side that you keep"
+    return Text(
+        "the cluster is split; {etcd-cluster:status} has the steps for the side that you keep"
+    )
 
 
 def _losing_data(plan: ClusterPlan) -> set[str]:

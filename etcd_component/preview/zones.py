@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.text import Text
 from etcd_component.inventory.arguments.assumptions import has_placeholder
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
@@ -31,10 +32,13 @@ def leader_transfer(cluster: Cluster, leader: str, *, only_with_changes: bool = 
     if not leader or not preferred or leader in preferred:
         return ""
     if only_with_changes:
-        return (
-            f"Cluster {cluster.name}: {leader} is the leader, outside zone"
-            f" {cluster.settings.leader_zone}. With a plan or --expect-no-changes, an update that"
-            " changes nothing leaves it there; a plain `pulumi up` hands over."
+        return Text(
+            "Cluster {name}: {leader} is the leader, outside zone {leader_zone}. With a plan or"
+            " --expect-no-changes, an update that changes nothing leaves it there; a plain"
+            " {pulumi:up} hands over.",
+            name=cluster.name,
+            leader=leader,
+            leader_zone=cluster.settings.leader_zone,
         )
     return (
         f"Cluster {cluster.name}: {leader} is the leader; the update hands over to a voter in zone"

@@ -197,8 +197,8 @@ def _connecting(agent: Agent) -> Iterator[None]:
         yield
     except InspectionError as error:
         raise CallError(agent, error.args[0], is_lost=isinstance(error, StalledError)) from None
-    except OSError as error:
-        reason = failure(f"`ssh` cannot be started here: {error.strerror or error}")
+    except OSError as cause:
+        reason = failure(f"`ssh` cannot be started here: {cause.strerror or cause}")
         raise CallError(agent, reason) from None
 
 
@@ -223,20 +223,8 @@ def _split(stdout: str, key: str) -> tuple[dict[str, Any], str]:
         # Another program may have printed text without a newline before it.
         _, start, rest = lines[index].partition('{"')
         if key in (document := json_object(start + rest)):
-            return _with_commands(document), "\n".join(lines[:index] + lines[index + 1 :])
+            return node_output.in_document(document), "\n".join(lines[:index] + lines[index + 1 :])
     return {}, stdout
-
-
-def _with_commands(value: Any) -> Any:
-    """Return an equal document. The commands that its errors advise get the reader's stack."""
-    match value:
-        case str():
-            return node_output.with_commands(value)
-        case list():
-            return [*map(_with_commands, value)]
-        case dict():
-            return {key: _with_commands(each) for key, each in value.items()}
-    return value
 
 
 def _not_run(printed: str) -> str:

@@ -241,7 +241,7 @@ def no_proof(name: str, where: str, output: str | None) -> str:
     return Text(
         "{name}: {where} reports success, but the agent did not run there. {printed}. The SSH key"
         " may have a forced command (`command=` in authorized_keys), or the login shell runs no"
-        " commands. Fix: allow the login to run commands, and run `pulumi up` again, which repeats"
+        " commands. Fix: allow the login to run commands, and run {pulumi:up} again, which repeats"
         " this step (otherwise raise {etcd_repair} on the {host})",
         name=name,
         where=where,

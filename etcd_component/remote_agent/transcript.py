@@ -10,6 +10,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
+from etcd_component.advice import node_output
 from etcd_component.advice.message import MEMBER_DOWN, Message, Rank
 from etcd_component.model import resource_names
 from etcd_component.shared.io.output import ANNOTATION, PROGRESS, WARNING
@@ -82,7 +83,7 @@ def warnings(step: str, lines: Iterable[str]) -> Iterator[Message]:
             annotation = _RESULT.sub("", line, count=1)
         elif line.startswith(WARNING) and not _PROOF.fullmatch(line):
             headline = of_step(step, line.removeprefix(WARNING).rstrip())
-            yield _annotated(Message(headline), annotation)
+            yield _annotated(Message(node_output.with_commands(headline)), annotation)
             annotation = ""
 
 

@@ -8,6 +8,7 @@ import re
 from collections.abc import Iterable
 from typing import NamedTuple
 
+from etcd_component.advice import node_output
 from etcd_component.advice.text import Part, Text, join
 from etcd_component.model.words import join_words
 
@@ -47,9 +48,10 @@ def merged(failures: Iterable[MachineFailure]) -> list[SharedFailure]:
 
 
 def quoted(line: str, host: str) -> Text:
-    """Return another program's output or command line, with the host in it as a value."""
+    """Return another program's output or command line, with host and commands as values."""
     whole_host = rf"(?<![\w.-]){re.escape(host)}(?!\.?[\w-])"
-    return join(host, re.split(whole_host, line) if host else [line])
+    pieces = re.split(whole_host, line) if host else [line]
+    return join(host, map(node_output.with_commands, pieces))
 
 
 def _shared(group: list[MachineFailure]) -> SharedFailure:

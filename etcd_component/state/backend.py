@@ -11,6 +11,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from etcd_component.advice.text import Text
 from etcd_component.debug_log import children
 from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.errors import ReportedError
@@ -86,11 +87,14 @@ def require_at_rest(stack: str, state: Mapping[str, Any]) -> None:
     """Refuse to edit a state with pending operations. No update would clear a pending creation."""
     if state["deployment"].get("pending_operations"):
         raise ReportedError(
-            "an update is running, or was interrupted, so the state was not changed. Fix: wait for"
-            f" its end. If it has ended, run `pulumi cancel --stack {stack}` for any lock,"
-            f" then `pulumi refresh --clear-pending-creates --stack {stack}`, which runs no step,"
-            " and repeat this. If the update was creating a resource of your own, omit"
-            " --clear-pending-creates, and Pulumi asks what has become of it"
+            Text(
+                "an update is running, or was interrupted, so the state was not changed. Fix: wait"
+                " for its end. If it has ended, run {pulumi:cancel --stack {stack}} for any lock,"
+                " then {pulumi:refresh --clear-pending-creates --stack {stack}}, which runs no"
+                " step, and repeat this. If the update was creating a resource of your own, omit"
+                " --clear-pending-creates, and Pulumi asks what has become of it",
+                stack=stack,
+            )
         )
 
 

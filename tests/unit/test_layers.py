@@ -149,10 +149,8 @@ def test_only_the_reader_of_release_0_2_parses_command_lines_or_sentences():
     )
     assert parses.search((PACKAGE / "state" / "release_0_2.py").read_text())
     assert importers("", "etcd_component.state.release_0_2") == {"results"}
-    # It rewords the commands in advice for a person, and decides nothing by them.
-    rewording = PACKAGE / "cli" / "advised_commands.py"
     for folder in ("plan", "observe", "preview", "status", "resources", "cli"):
-        for file in {*(PACKAGE / folder).rglob("*.py")} - {rewording}:
+        for file in (PACKAGE / folder).rglob("*.py"):
             assert not parses.search(file.read_text()), file
 
 

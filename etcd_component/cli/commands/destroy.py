@@ -123,7 +123,9 @@ def _up_and_destroy(stack: str) -> str:
 
 
 def _say_how_to_log_in(stack: str, failed: Sequence[Login]) -> None:
-    other = Text("run {etcd-cluster:relogin {stack}} with --ssh-user or --ssh-key", stack=stack)
+    other: str = Text(
+        "run {etcd-cluster:relogin {stack}} with --ssh-user or --ssh-key", stack=stack
+    )
     if all(login.uses_openssh for login in failed):
         other = "your ~/.ssh/config"
     terminal.say(

@@ -9,7 +9,8 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Final
 
 from etcd_component.advice.message import Message, Rank, ShownMessages
-from etcd_component.cli import terminal
+from etcd_component.advice.text import join
+from etcd_component.cli import advised_commands, terminal
 from etcd_component.cli.engine import changes
 from etcd_component.cli.engine.changes import ResourceChange
 from etcd_component.cli.engine.messages import Messages
@@ -149,7 +150,8 @@ class ProgressReport:
 
     def _warn(self, of_nodes: Iterable[Message]) -> None:
         for each in of_nodes:
-            self._messages.add(each)
+            # The program repeats these with the same commands, so that each is shown once.
+            self._messages.add(each.rendered(advised_commands.typed().render))
 
     def conclude(
         self, status: int, *, with_diff: bool, on_success: Callable[[], None] | None = None
@@ -164,7 +166,7 @@ class ProgressReport:
         listed = changes.without_repeats(self._changes)
         if with_diff:
             for diff in changes.diffs(listed):
-                terminal.quote(diff + "\n")
+                terminal.show(diff + "\n")
             for line in changes.own_resources(listed, is_preview=self._is_preview):
                 terminal.paragraphs(line)
         if self._is_preview:
@@ -177,7 +179,7 @@ class ProgressReport:
         if on_success and not (status or self._is_preview):
             on_success()
         closing = [self._messages.closing(has_succeeded=not status), *self._errors.lines(status)]
-        if text := "\n\n".join(filter(None, closing)):
+        if text := join("\n\n", filter(None, closing)):
             terminal.paragraphs(("\n" if outcome or not self._is_preview else "") + text)
 
     def _outcome(self, status: int) -> Iterator[str]:

@@ -4,11 +4,12 @@ import contextlib
 import os
 import sys
 from collections.abc import Callable, Sequence
+from dataclasses import asdict
 from pathlib import Path
 from typing import Final
 
 from etcd_component.advice.message import ShownMessages
-from etcd_component.cli import progress, terminal
+from etcd_component.cli import advised_commands, progress, terminal
 from etcd_component.cli.engine import flag_advice, process
 from etcd_component.cli.engine.report import ProgressReport
 from etcd_component.cli.prompts import dialog, passphrase
@@ -133,7 +134,11 @@ def _reported(
                 [*words, "--stack", stack],
                 report.read_event,
                 report.read_error,
-                Request(update_follows=is_preview and command == "up", is_confirmed=is_confirmed),
+                Request(
+                    **asdict(advised_commands.typed()),
+                    update_follows=is_preview and command == "up",
+                    is_confirmed=is_confirmed,
+                ),
             )
         with contextlib.suppress(OSError):  # Nobody reads any more; the exit status counts.
             with_diff = bool(flags.get("diff") and (is_preview or flags.get("skip_preview")))

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from etcd_component.cli import terminal
+from etcd_component.cli import advised_commands, terminal
 from etcd_component.cli.engine import flag_advice, lost_connections
 from etcd_component.cli.engine.running_step import RunningStep, subject_of
 from etcd_component.model import resource_names
@@ -41,7 +41,7 @@ class RunErrors:
         else:
             self._has_complained |= line.startswith("error: ")
             advice = backend.missing_access(line)
-            terminal.say(f"error: {advice}" if advice else flag_advice.reworded(line, self._stack))
+            terminal.say("error: " + advice if advice else flag_advice.reworded(line, self._stack))
 
     def add(self, text: str) -> None:
         """Take an error that is shown as it is."""
@@ -54,7 +54,7 @@ class RunErrors:
     def add_failed_command(self, urn: str, cause: str, output: str) -> None:
         """Take the failure of a step's command, which is shown with all of its lines."""
         if error := launcher_log.password_error(output):  # All steps have it.
-            self.add(f"{error[0]}. Fix: {error[1]}")
+            self.add(advised_commands.of_node(f"{error[0]}. Fix: {error[1]}"))
             return
         lines = RunningStep(urn, output=output.split("\n")).sentences
         heading = "failed:" + ("" if lines and cause in _REFUSED else f" {cause}")

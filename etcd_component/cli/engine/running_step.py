@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from etcd_component.advice.message import Message
+from etcd_component.cli import advised_commands
 from etcd_component.cli.engine import changes
 from etcd_component.model import resource_names
 from etcd_component.remote_agent import transcript
@@ -82,7 +83,8 @@ class RunningStep:
     @property
     def sentences(self) -> list[str]:
         """The lines for people, except warnings and failed dials, which were shown at once."""
-        return transcript.sentences(line for line in self.output if not _DIAL.fullmatch(line))
+        said = transcript.sentences(line for line in self.output if not _DIAL.fullmatch(line))
+        return [*map(advised_commands.of_node, said)]
 
     @property
     def latest(self) -> str:

@@ -95,7 +95,7 @@ class StepDisplay:
 
 def _show(lines: list[str]) -> None:
     if lines:
-        terminal.paragraphs(*lines)
+        terminal.show(*lines)  # A line break would spoil a command that a node has printed.
 
 
 def _new_output(metadata: Mapping[str, Any]) -> str:

@@ -52,6 +52,6 @@ def view(
             return seen
         try:
             access = reader.users_and_roles()
-        except ApiError as error:
-            return PatroniView(ScopesReading(error=f"its users cannot be listed ({error})"))
+        except ApiError as refusal:
+            return PatroniView(ScopesReading(error=f"its users cannot be listed ({refusal})"))
         return replace(seen, users=access.users, roles=access.roles)

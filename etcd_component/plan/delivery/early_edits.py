@@ -7,7 +7,7 @@ from etcd_component.advice import clients as table
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, by_hand
-from etcd_component.advice.text import join
+from etcd_component.advice.text import Text, join
 from etcd_component.model import Client
 from etcd_component.model.words import join_words
 from etcd_component.plan.delivery import coverage, invalidations, lockouts, verification
@@ -71,9 +71,10 @@ def warnings(stack: StackPlan) -> Iterator[Problem]:
         seen = Evidence(stack, plan)
         for invalidation in seen.invalidations:
             if found := seen.endangered(invalidation):
-                steps = (
-                    "Correct that, and run `pulumi up` until it names no server. Until then Patroni"
-                    f" demotes its primary there unless it is paused. {RESUME}."
+                steps = Text(
+                    "Correct that, and run {pulumi:up} until it names no server. Until then Patroni"
+                    " demotes its primary there unless it is paused. {resume}.",
+                    resume=RESUME,
                 )
                 lines = by_hand(Action.DECIDE, join(_NEXT_LINE, [*map(str, found), steps]))
                 text = Coded(
@@ -198,8 +199,10 @@ def _ways(
     if not invalidation.first_step and all(each.reason is Reason.UNKNOWN_SERVERS for each in found):
         yield "If that takes an update, leave this edit out of it"
     else:
-        steps = filter(None, ("take back this edit", invalidation.first_step, "run `pulumi up`"))
-        yield f"To deliver what they lack, {join_words(steps)}. Then repeat the edit"
+        steps = filter(
+            None, ("take back this edit", invalidation.first_step, Text("run {pulumi:up}"))
+        )
+        yield "To deliver what they lack, " + join_words(steps) + ". Then repeat the edit"
     yield from without_edit(plan)
     if all(each.prefixes for each in found):
         names = {each.prefix: each.name for each in seen.view.reading.scopes}

@@ -93,7 +93,7 @@ def warnings(stack: StackPlan) -> Iterator[Problem]:
             )
             demotion = "A Patroni whose login fails demotes its primary. "
             harm = demotion if _is_at_risk(stack, plan) else ""
-            check = "`etcd-cluster status` tries the logins on the servers in `hosts`"
+            check = Text("{etcd-cluster:status} tries the logins on the servers in `hosts`")
             advice = by_hand(Action.LOOK, harm + check)
             rank = Rank.URGENT if harm else Rank.WARNING
             yield Problem(plan.place, text, advice, is_warning=True, rank=rank, separator=". ")
@@ -178,11 +178,14 @@ def _correction(seen: LoginsView, trial: Trial) -> str:
     if trial.login.renamed_to:
         return f"Put the namespace, scope and name of {trial.login.member} back into {file}"
     if program.is_foreign:
-        return (
-            f"The settings in {file} do not lead to this cluster, and were left alone. Put the"
-            f" endpoints {', '.join(seen.bundles[client].endpoints)} and the login of {client}"
-            " (`etcd-cluster outputs --show-secrets` has it) back into its `etcd3` section, delete"
-            " that of any other DCS, and reload Patroni"
+        return Text(
+            "The settings in {file} do not lead to this cluster, and were left alone. Put the"
+            " endpoints {endpoints} and the login of {client}"
+            " ({etcd-cluster:outputs --show-secrets} has it) back into its `etcd3` section, delete"
+            " that of any other DCS, and reload Patroni",
+            file=file,
+            endpoints=", ".join(seen.bundles[client].endpoints),
+            client=client,
         )
     correct = f"Correct {file} and the files that it names, and reload Patroni"
     if client not in seen.deliverable:

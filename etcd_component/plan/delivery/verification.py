@@ -319,7 +319,7 @@ def _of_keys(
 ) -> Iterator[ServerObstacle]:
     """The whole prefix depends on this obstacle, because it may have more scopes than `known`."""
     if reading.error or reading.is_stale:
-        fix = "correct what `etcd-cluster status` reports"
+        fix: str = Text("correct what {etcd-cluster:status} reports")
     elif _may_hide_scopes(keys, reading):
         fix = "give each scope a client with its exact prefix"
     else:

@@ -196,7 +196,7 @@ class Logins:
         is_pending = (
             plan.previous.access.is_root_changing if name == ROOT else name in self._pending
         )
-        way = Text(
+        way: str = Text(
             "take back this edit, run {pulumi:up} until it names no server, and repeat the edit"
         )
         if name in self._settings.deliveries:

@@ -75,8 +75,11 @@ def former_stack(cluster: Cluster, waiting: Mapping[str, Found]) -> Iterator[str
         yield f"Cluster {cluster.name}: {restarts}, which ends a half-done change of the version."
     if first.is_full:
         yield (
-            f"Cluster {cluster.name}: the alarm NOSPACE is disarmed once all members run with the"
-            " declared quota. Afterwards, `etcd-cluster defrag` can shrink the database."
+            Text(
+                "Cluster {name}: the alarm NOSPACE is disarmed once all members run with the"
+                " declared quota. Afterwards, {etcd-cluster:defrag} can shrink the database.",
+                name=cluster.name,
+            )
         )
     if first.access.enabled:
         yield Text(

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 from etcd_component.advice import clients as table
 from etcd_component.advice.database_servers import AFTER_LEADER, PREPARE
+from etcd_component.advice.remedy import mention
 from etcd_component.advice.text import Text, join
 from etcd_component.model.words import join_words
 from etcd_component.plan.access.client_commands import ClientCommands, clients_of_kind
@@ -163,7 +164,7 @@ def _file_commands(
     for kind in dict.fromkeys(c.kind for c in plan.cluster.settings.clients if c.name in names):
         first, *others = (each for each in clients_of_kind(plan, kind) if each in names)
         likewise = f", and likewise for {join_words(others)}" if others else ""
-        yield f"    `{commands.write(first, kind)}`{likewise}"
+        yield "    " + mention(commands.write(first, kind)) + likewise
 
 
 def _own(

@@ -64,7 +64,8 @@ def catching_up(plan: ClusterPlan, seen: Mapping[str, Reports]) -> str:
         for client in plan.delivery.clients
         for clause in _behind(plan, client, seen.get(client.name, {}))
     ]
-    return f"Cluster {plan.cluster.name}: {'; '.join(dict.fromkeys(clauses))}." if clauses else ""
+    listed = join("; ", dict.fromkeys(clauses))
+    return f"Cluster {plan.cluster.name}: " + listed + "." if clauses else ""
 
 
 def unreached(plan: ClusterPlan, seen: Mapping[str, Reports]) -> Iterator[str]:
@@ -158,7 +159,7 @@ def _behind(plan: ClusterPlan, client: Client, reports: Reports) -> Iterator[str
     planned = _receiving(plan, client)
     for address, report in reports.items():
         if report.error and report.has_answered:
-            yield f"{address} may not get the files of {client.name} ({report.error})"
+            yield f"{address} may not get the files of {client.name} (" + report.error + ")"
         elif report.outdated and address not in planned:
             paths = some_of(report.outdated)
             yield f"{address} gets the files of {client.name} again, to correct {paths}"

@@ -63,11 +63,11 @@ def warnings(done: Procedure) -> Iterator[Message]:
     reading = done.site.read_scopes() if done.deployer.written or done.finished else ScopesReading()
     rotations = done.left.unfinished
     if stuck := [each for each in rotations if not done.obstacles.get(each.client)]:
-        errors = f" ({'; '.join(dict.fromkeys(done.errors))})" if done.errors else ""
+        errors = " (" + join("; ", dict.fromkeys(done.errors)) + ")" if done.errors else ""
         yield _warning(
             "rotation-unfinished",
             *(_open_rotation(done, each) for each in stuck),
-            f"The change is not finished on all members{errors}",
+            "The change is not finished on all members" + errors,
             remedy=Remedy("Run {up} again when all members answer", up=UP),
         )
     yield from _of_servers(done, [each for each in rotations if each not in stuck], reading)
@@ -85,7 +85,7 @@ def warnings(done: Procedure) -> Iterator[Message]:
 def notes(done: Procedure) -> Iterator[str]:
     """Yield what else the servers have remarked."""
     for place, report in done.deployer.reports.items():
-        yield from (f"client {place.client} on {place.address}: {note}" for note in report.notes)
+        yield from (f"client {place.client} on {place.address}: " + note for note in report.notes)
 
 
 def _addresses(client: Client, places: Collection[ClientOnServer]) -> list[str]:

@@ -5,12 +5,13 @@ import pulumi
 from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.text import in_both
 from etcd_component.model import message_protocol
+from etcd_component.model.invocation import Invocation
 from etcd_component.shared.io.printable import printable_message
 
 
 def show(message: Message) -> None:
     """Show a note or a warning. `etcd-cluster` also gets its fields."""
-    message = message.rendered(printable_message)
+    message = message.rendered(_printed)
     text = message_protocol.encode(message) if message_protocol.request() else str(message)
     if message.rank is Rank.NOTE:
         pulumi.info(text)
@@ -35,9 +36,18 @@ def summary(text: str, rank: Rank = Rank.NOTE, *, on_success: str | None = None)
 
 def progress(text: str) -> None:
     """Show what the program is doing. Pulumi leaves this out of its final diagnostics."""
-    pulumi.info(printable_message(text), ephemeral=True)
+    pulumi.info(_printed(text), ephemeral=True)
 
 
 def run_error(text: str, kind: type[pulumi.RunError] = pulumi.RunError) -> pulumi.RunError:
     """The error that ends the program with this message, which keeps both its vocabularies."""
-    return kind(in_both(printable_message, text))
+    return kind(in_both(printable_message, _with_typed_commands(text)))
+
+
+def _printed(text: str) -> str:
+    return printable_message(_with_typed_commands(text))
+
+
+def _with_typed_commands(text: str) -> str:
+    request = message_protocol.request()
+    return Invocation(request.stack, request.asks_sudo).render(text) if request else text

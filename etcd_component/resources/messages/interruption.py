@@ -9,12 +9,13 @@ import subprocess
 from collections.abc import Callable
 from typing import Final
 
+from etcd_component.advice.text import Text
 from etcd_component.resources import sdk
 
 # The failure of a resource that is no step ends the program in the same way.
-_ADVICE: Final = (
-    "The update has stopped early. If you interrupted it, run `pulumi up` again: it goes on"
-    " safely, and repeats any unfinished step."
+_ADVICE: Final = Text(
+    "The update has stopped early. If you interrupted it, run {pulumi:up} again: it goes on safely,"
+    " and repeats any unfinished step."
 )
 
 

@@ -15,6 +15,7 @@ import pulumi
 
 from etcd_component.advice import clients
 from etcd_component.advice.message import Rank
+from etcd_component.advice.text import join
 from etcd_component.model import Cluster
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import sdk
@@ -63,7 +64,7 @@ def report(
             if is_package and not is_warning and _deletes_later(plan):
                 text = unproven(updated.name, "users and members are removed after its last look")
             lines = text, protection(plan, before, joined, time.time())
-            return "\n  ".join(filter(None, lines)), is_warning
+            return join("\n  ", filter(None, lines)), is_warning
 
         if is_package:
             text, is_warning = await asyncio.to_thread(compare)

@@ -16,7 +16,7 @@ from urllib.parse import urlsplit
 import pulumi
 
 from etcd_component.advice.message import MEMBER_DOWN, Message
-from etcd_component.advice.text import render
+from etcd_component.advice.text import Text, render
 from etcd_component.model import Cluster, Instance, Login
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.plan.types import ClusterPlan
@@ -108,7 +108,7 @@ def silent(cluster: Cluster) -> dict[str, Message]:
     return {
         instance.name: Message(
             f"{instance.name} does not answer at {instance.endpoint} ({problem})",
-            remedy="`etcd-cluster status` shows why, and what to do; " + NEW_ADDRESS,
+            remedy=Text("{etcd-cluster:status} shows why, and what to do; ") + NEW_ADDRESS,
             code=MEMBER_DOWN,
             subjects=(instance.name,),
             separator=". ",

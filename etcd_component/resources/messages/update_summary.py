@@ -5,7 +5,7 @@ from typing import Any
 
 import pulumi
 
-from etcd_component.advice.text import render
+from etcd_component.advice.text import Text, render
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.engine import run
 from etcd_component.resources.engine.transport import StepCommand
@@ -48,8 +48,12 @@ def report(
         ]
         if unfinished:
             display.warn(
-                f"Not finished in cluster {cluster.name}: {', '.join(unfinished)}. Fix: correct the"
-                " errors and run `pulumi up` again"
+                Text(
+                    "Not finished in cluster {name}: {unfinished}. Fix: correct the errors and run"
+                    " {pulumi:up} again",
+                    name=cluster.name,
+                    unfinished=", ".join(unfinished),
+                )
             )
 
     pulumi.Output.all(outputs, *finished).apply(summarise)

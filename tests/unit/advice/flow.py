@@ -2,6 +2,8 @@
 
 import ast
 import re
+from collections import defaultdict
+from functools import cached_property
 
 _MAKERS = {"Text", "Coded", "Remedy", "by_hand", "aside", "either", "parameter", "join", "mention"}
 _RENDERERS = {"render", "rendered", "flatten"}
@@ -150,9 +152,9 @@ class CommandFlow(Flow):
             case ast.Call(ast.Attribute(first, "otherwise" | "as_partial"), values):
                 for value in (first, *values):
                     yield from self._sources(value, module, scope)
-            case ast.Attribute(attr="remedy" | "advice"):
-                yield _OWN_TEXT
-            case ast.Call(ast.Attribute(attr=name)):
+            case ast.Attribute(attr=name) if name in _MESSAGE_FIELDS:
+                pass  # `Flow` has these.
+            case ast.Call(ast.Attribute(attr=name) as at) if not any(self._key(at, module, scope)):
                 yield "", "", name
                 yield from super()._sources(node, module, scope)
             case _:
@@ -165,6 +167,17 @@ class CommandFlow(Flow):
                 yield (module, scope, name), ast.Constant("{pulumi:up}")
             case ast.FunctionDef(name, ast.arguments(args=[ast.arg("self"), *_])):
                 yield ("", "", name), ast.Name(name)
+            case ast.Call(ast.Attribute(attr=name), values) if len(self._functions[name]) == 1:
+                (key,) = self._functions[name]
+                for argument, value in zip(self._arguments[key], values, strict=False):
+                    yield (key[0], name, argument), value
+
+    @cached_property
+    def _functions(self):
+        by_name = defaultdict(list)
+        for key in self._arguments:
+            by_name[key[2]].append(key)
+        return by_name
 
 
 def _scoped(node, scope):

@@ -9,7 +9,7 @@ import pytest
 from etcd_component.advice.terms import Terms, argument_name
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import KEYS
-from tests.unit.advice.flow import Flow
+from tests.unit.advice.flow import CommandFlow, Flow
 from tests.unit.helpers.source_code import PACKAGE, called, faults, sources, walk
 
 DECLARED = {*PARAMETERS, *KEYS}
@@ -160,14 +160,12 @@ def flattened(flow, module):
             yield f"{module}:{value.lineno}: {ast.unparse(value)[:60]}"
 
 
+def module(path):
+    return f"{PACKAGE.name}/{path}".removesuffix(".py").removesuffix("/__init__").replace("/", ".")
+
+
 def test_no_text_loses_its_parts_before_it_is_rendered():
     """Use `Text`, `+` or `advice.text.join` there, or render the text first."""
-
-    def module(path):
-        return (
-            f"{PACKAGE.name}/{path}".removesuffix(".py").removesuffix("/__init__").replace("/", ".")
-        )
-
     flow = Flow({module(path): tree for path, tree in sources().items()})
     assert [each for path in for_all_readers() for each in flattened(flow, module(path))] == []
 
@@ -186,3 +184,72 @@ def test_no_text_loses_its_parts_before_it_is_rendered():
 def test_a_flattened_text_is_found(code, count):
     tree = ast.parse(f"from etcd_component.advice.text import Text\n{code}")
     assert len([*flattened(Flow({"a": tree}), "a")]) == count
+
+
+ON_NODES = ("agent/", "guest/")
+"""What they print is read by `advice/node_output.py`."""
+PLAIN_COMMANDS = {
+    "cli/arguments.py": "help, for which no stack was typed",
+    "cli/command_table.py": "help",
+    "cli/suggestions.py": "the command line was not understood",
+    "cli/commands/init/state.py": "`init` selects its stack",
+    "cli/engine/flag_advice.py": "the command names the stack",
+    "model/deprecated.py": "a warning of Python, for the author of a program",
+    "model/stored_servers.py": "stored in the state, and read like a node's output",
+    "monitoring/dashboards/panels.py": "the text of a dashboard",
+    "remote_agent/command_line.py": "an input of steps, which a node prints",
+    "ssh/client.py": "added to the output of `ssh`, and read with it",
+}
+STACK_COMMAND = re.compile(
+    r"(?<!the last )(?<!last successful )(?<!No )"  # These are about an earlier run.
+    r"`(pulumi (?!login|stack (init|ls|select))|etcd-cluster (?!help|checksums))[a-z]"
+)
+
+
+def plain_commands(node):
+    """The advised commands that would not get the stack that the user has typed."""
+    is_docstring = isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)
+    if is_docstring or called(node) == "FindingType":
+        return
+    if isinstance(node, ast.Constant) and STACK_COMMAND.search(str(node.value)):
+        yield node, "write the command as a field of a Text, such as {pulumi:up}"
+    for child in ast.iter_child_nodes(node):
+        yield from plain_commands(child)
+
+
+def test_a_message_advises_commands_only_as_values():
+    paths = [path for path in sources() if not path.startswith((*ON_NODES, *PLAIN_COMMANDS))]
+    assert faults(plain_commands, paths) == []
+    assert all(faults(plain_commands, [path]) for path in PLAIN_COMMANDS)
+
+
+@pytest.mark.parametrize(
+    ("code", "count"),
+    [
+        ('warn("run `pulumi state unprotect --all`")', 1),
+        ('warn(f"{name}: run `etcd-cluster status`")', 1),
+        ('warn(Text("run {pulumi:up}; see `etcd-cluster help restore`"))', 0),
+    ],
+)
+def test_a_plain_command_is_found(code, count):
+    assert len([*plain_commands(ast.parse(code))]) == count
+
+
+def test_no_command_becomes_plain_words_before_it_has_the_stack():
+    """Use `Text`, `+` or `advice.text.join` there. `render` does not add the stack."""
+    skipped = (*ON_NODES, "advice/text.py")
+    trees = {module(path): tree for path, tree in sources().items() if not path.startswith(skipped)}
+    flow = CommandFlow(trees)
+    assert [each for name in trees for each in flattened(flow, name)] == []
+
+
+@pytest.mark.parametrize(
+    ("code", "count"),
+    [
+        ('A = Text("{pulumi:up}")\nb = f"b: {render(A, terms)}"', 1),
+        ('A = Text("{line}")\nb = f"b: {render(A, terms)}"', 0),
+        ('try: a()\nexcept ReportedError as error: say(f"b: {error}")', 1),
+    ],
+)
+def test_a_flattened_command_is_found(code, count):
+    assert len([*flattened(CommandFlow({"a": ast.parse(code)}), "a")]) == count

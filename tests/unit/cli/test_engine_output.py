@@ -300,7 +300,8 @@ def test_a_backup_shows_progress_on_a_terminal_and_its_result_once(cluster, monk
 
 def test_wrapping_keeps_commands_whole():
     assert terminal.wrapped("then run `pulumi up` now", 18) == "then run\n  `pulumi up` now"
-    assert "\n" not in terminal.wrapped("  etcd-node uninstall --cluster etcd", 18)
+    assert "\n" not in terminal.wrapped("    etcd-node uninstall --cluster etcd", 18)
+    assert terminal.wrapped("then set {a: 1, b: 2}", 18) == "then set\n  {a: 1, b: 2}"
 
 
 @pytest.mark.parametrize(

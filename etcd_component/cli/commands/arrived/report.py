@@ -34,7 +34,7 @@ def report(
     """The lines to print, and whether Patroni may be resumed."""
     if blind := [*_of_old(old, question), *_of_new(new)]:
         return ["It is not known where Patroni is:", *map(_item, blind), _STAY_PAUSED], False
-    lines = [
+    lines: list[str] = [
         Text("{address} was not asked: {error}.", address=each.node.address, error=each.error)
         for each in old
         if each.error

@@ -15,7 +15,7 @@ from typing import Any, BinaryIO
 
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text, either, join, render
-from etcd_component.cli import progress, terminal
+from etcd_component.cli import advised_commands, progress, terminal
 from etcd_component.cli.commands.backups.s3_access import OWN_CREDENTIALS, S3Access
 from etcd_component.cli.project import require_cluster
 from etcd_component.cli.stack import Stack, checked
@@ -109,7 +109,8 @@ def _take_on(voter: Instance, flags: list[str]) -> None:
     """Have a voter take a backup, and print what it says. Raises CallError."""
     with progress.shown(f"Taking a backup of the cluster {voter.cluster}"):
         answer = Agent.of(voter).call("backup", *flags)
-    terminal.paragraphs(*transcript.for_people(answer.output.split("\n")))
+    output = advised_commands.of_node(answer.output)
+    terminal.paragraphs(*transcript.for_people(output.split("\n")))
 
 
 def verify(

@@ -185,7 +185,7 @@ def _set_up(blueprint: Blueprint, answers: _Answers) -> None:
 
 
 def _show_plain_pulumi() -> None:
-    if advised_commands.sudo_flag("up"):  # Pulumi cannot ask for sudo's password.
+    if advised_commands.typed().sudo_flag("up"):  # Pulumi cannot ask for sudo's password.
         return
     dialog.explain(
         "Pulumi's own command does the same, and lists every resource and output:",

@@ -32,7 +32,7 @@ def reading_findings(view: PostgresView) -> Iterator[Finding]:
     """Report keys that could not be read, or were not searched."""
     reading = view.reading
     if view.etcd.has_quorum and (reading.error or reading.is_stale):
-        problem = Text(
+        problem: str = Text(
             "Patroni's keys cannot be read: {reason}",
             reason=reading.error or "no quorum has confirmed them",
         )
