@@ -29,6 +29,8 @@ def test_cluster_is_created_used_changed_grown_restored_and_destroyed(
     variables = {"etcd_clients": CLIENTS, "etcd_backup": True, "etcd_rm_pkg": True}
     variables["etcd_version"] = RECOMMENDED
     stack = project.stack(inventory(nodes, 3, **variables))
+    log = project.new_file("log")  # The closing search for secrets covers this file.
+    stack.environment["ETCD_CLUSTER_LOG"] = str(log)
     assert "Cluster etcd: a new cluster" in stack.save_plan().text
     assert "etcd-1, etcd-2 and etcd-3 formed a new cluster." in stack.up().text
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
@@ -72,6 +74,9 @@ def test_cluster_is_created_used_changed_grown_restored_and_destroyed(
     # The steps of the restore are frozen now, so that it never runs again.
     changed = changes_without_an_edit(stack)
     assert [name for name in changed if not re.search("-restore-|-backup-replaced", name)] == []
+
+    for logged in ("etcd-4-member: ", "(etcd-node backup): exit status 0", ": HTTP 200 after"):
+        assert logged in log.read_text()
 
     stack.destroy()
     for number in range(FIRST, FIRST + 5):
