@@ -142,7 +142,7 @@ def _of_builtin(login: Login, log: str) -> Failure | None:
     if denied := _DENIED.search(log):
         bastion = login.bastion if _CLOSED_TUNNEL.search(log) else None
         said = quoted(denied[0].strip().rstrip("."), login.host)
-        problem = "the bastion refuses the login: " + said if bastion else said
+        problem: str = "the bastion refuses the login: " + said if bastion else said
         remedy = (_no_password if _ONLY_PASSWORDS.search(said) else _other_key)(bastion or login)
         failed = failure(problem, remedy, Kind.DENIED, at_bastion=bool(bastion))
         # Its log names only our copies of the keys.
