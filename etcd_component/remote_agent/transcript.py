@@ -6,12 +6,12 @@ Agents of all releases write it, but those up to 0.8 mark no progress and annota
 import json
 import re
 from collections.abc import Iterable, Iterator
-from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
 from etcd_component.advice import node_output
 from etcd_component.advice.message import MEMBER_DOWN, Message, Rank
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.model import resource_names
 from etcd_component.shared.io.output import ANNOTATION, PROGRESS, WARNING
 from etcd_component.shared.machine.node_services import SERVICES
@@ -89,7 +89,7 @@ def warnings(step: str, lines: Iterable[str]) -> Iterator[Message]:
 
 def _annotated(plain: Message, annotation: str) -> Message:
     # Another program of the login may have written into the annotation.
-    with suppress(ValueError, TypeError, KeyError):
+    with ignoring(ValueError, TypeError, KeyError):
         fields = json.loads(annotation)["warning"]
         down = tuple(map(str, fields["down"]))
         rank = Rank.URGENT if fields["urgent"] else Rank.WARNING

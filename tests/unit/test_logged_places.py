@@ -25,7 +25,6 @@ WITHOUT_LOG = (
     *("inventory/checks/", "inventory/schema/", "inventory/values/", "state/values.py"),
     *("debug_log/", "cli/verbose.py", "cli/terminal.py", "cli/progress.py"),  # They print the log.
     "cli/prompts/askpass.py",  # It polls with a timeout.
-    *("cli/engine/", "resources/messages/", "remote_agent/transcript.py"),
 )
 
 

@@ -1,9 +1,9 @@
 """The explanations of steps that had no connection. Under `pulumi`, a hook gives them."""
 
 from collections.abc import Mapping
-from contextlib import suppress
 from functools import cache, partial
 
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.model import resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.remote_agent import transcript
@@ -32,7 +32,7 @@ def explained(errors: Mapping[str, str], stack: str) -> list[str]:
 
 def _record(stack: str) -> StackRecord:
     if stack:
-        with suppress(ReportedError):
+        with ignoring(ReportedError):
             return from_export(backend.export_state(stack), resource_types.PACKAGE)
     return UNAVAILABLE
 

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 
 from etcd_component.debug_log import children, handlers
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.message_protocol import Request
 from etcd_component.state import backend
@@ -84,6 +85,7 @@ def _read(lines: Iterable[str], read: Reader) -> None:
         try:
             read(line.rstrip("\n"))
         except OSError:
+            log_ignored()
             continue  # The terminal is gone, or the reader of our output, such as `head`.
         except Exception as error:  # noqa: BLE001 - raised below
             failure = failure or error

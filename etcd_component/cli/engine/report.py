@@ -18,6 +18,7 @@ from etcd_component.cli.engine.run_errors import RunErrors
 from etcd_component.cli.engine.running_step import is_our_step, subject_of
 from etcd_component.cli.engine.step_display import StepDisplay
 from etcd_component.cli.progress import Progress
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import message_protocol, resource_names, resource_types
 from etcd_component.model.words import join_words
 
@@ -58,6 +59,7 @@ class ProgressReport:
         try:
             event = json.loads(line)
         except ValueError:
+            log_ignored()
             event = None
         match event:
             case {"diagnosticEvent": diagnostic}:

@@ -13,6 +13,7 @@ from etcd_component.cli import advised_commands, progress, terminal
 from etcd_component.cli.engine import flag_advice, process
 from etcd_component.cli.engine.report import ProgressReport
 from etcd_component.cli.prompts import dialog, passphrase
+from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.inventory import stack_file
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.message_protocol import Request
@@ -91,6 +92,7 @@ def _answer_in_advance(stack: str, context: contextlib.ExitStack) -> bool:
     try:
         deployment = backend.export_state(stack, secrets=False, any_format=True)["deployment"]
     except ReportedError:
+        log_ignored()
         return False
     if passphrase.is_in_shell():
         return True
@@ -99,6 +101,7 @@ def _answer_in_advance(stack: str, context: contextlib.ExitStack) -> bool:
         try:
             context.enter_context(passphrase.provided(stack, None, is_new=False))
         except passphrase.PaddedError:
+            log_ignored()
             return False
         except EOFError:
             raise ReportedError(backend.NO_PASSPHRASE) from None
@@ -140,7 +143,7 @@ def _reported(
                     is_confirmed=is_confirmed,
                 ),
             )
-        with contextlib.suppress(OSError):  # Nobody reads any more; the exit status counts.
+        with ignoring(OSError):  # Nobody reads any more; the exit status counts.
             with_diff = bool(flags.get("diff") and (is_preview or flags.get("skip_preview")))
             report.conclude(exited.status, with_diff=with_diff, on_success=on_success)
         return exited

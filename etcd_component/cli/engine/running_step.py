@@ -10,6 +10,7 @@ from typing import Final
 from etcd_component.advice.message import Message
 from etcd_component.cli import advised_commands
 from etcd_component.cli.engine import changes
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import resource_names
 from etcd_component.remote_agent import transcript
 from etcd_component.shared.protocol.result import Result
@@ -78,6 +79,7 @@ class RunningStep:
         try:
             return results.decode("\n".join(self.output))
         except ValueError:
+            log_ignored()
             return None
 
     @property

@@ -212,7 +212,10 @@ def _faults(
             for fault in filter(None, (report.error, *(e.problem for e in report.programs))):
                 yield address, join(": ", [address, fault]), fault
     for address in _addresses(client, done.deployer.spared):
-        line = f"the primary on {address} was not reloaded, because that failed on a replica"
+        line = Text(
+            "the primary on {address} was not reloaded, because that failed on a replica",
+            address=address,
+        )
         yield address, line, line
 
 

@@ -5,6 +5,7 @@ from datetime import UTC, datetime, timedelta
 
 import pulumi
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.expiry import EXPIRY_DAYS
 from etcd_component.resources.messages import display
 
@@ -25,6 +26,7 @@ def warn_pem(subject: str, pem: str, fix: str) -> None:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.load_verify_locations(cadata=pem)
     except (ssl.SSLError, ValueError):
+        log_ignored()
         return
     for certificate in context.get_ca_certs():
         end = ssl.cert_time_to_seconds(str(certificate["notAfter"]))

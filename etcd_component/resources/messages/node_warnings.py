@@ -6,13 +6,14 @@ all of its output, so only the steps that succeed are treated here.
 
 from collections import deque
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from contextvars import copy_context
 from functools import partial
 from pathlib import Path
 
 import pulumi
 
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.model import Login, message_protocol
 from etcd_component.remote_agent import transcript
 from etcd_component.resources import sdk
@@ -107,7 +108,7 @@ def _following(current: EngineRun) -> Iterator[None]:
             recent.append(line)
             in_context(show, current, login.host, "\n".join(recent))
 
-        with suppress(InspectionError, OSError):  # The deletions must run nevertheless.
+        with ignoring(InspectionError, OSError):  # The deletions must run nevertheless.
             return Follower(login, keys, take)
         return None
 
