@@ -6,26 +6,26 @@ from collections.abc import Iterator
 
 from etcd_component.advice import node_output
 from etcd_component.cli.command_table import PROGRAM
-from etcd_component.model.invocation import Invocation
+from etcd_component.model.typed_arguments import TypedArguments
 
 
 class _Running:
-    invocation = Invocation()
+    arguments = TypedArguments()
 
 
 @contextlib.contextmanager
 def with_arguments(stack: str, *, asks_sudo: bool) -> Iterator[None]:
     """Meanwhile, advice repeats these arguments. `stack` is empty for the selected one."""
-    _Running.invocation = Invocation(stack, asks_sudo)
+    _Running.arguments = TypedArguments(stack, asks_sudo)
     try:
         yield
     finally:
-        _Running.invocation = Invocation()
+        _Running.arguments = TypedArguments()
 
 
-def typed() -> Invocation:
+def typed() -> TypedArguments:
     """Return the arguments of the running command that advice repeats."""
-    return _Running.invocation
+    return _Running.arguments
 
 
 def line(name: str, *words: str) -> str:

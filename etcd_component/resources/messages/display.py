@@ -5,7 +5,7 @@ import pulumi
 from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.text import in_both
 from etcd_component.model import message_protocol
-from etcd_component.model.invocation import Invocation
+from etcd_component.model.typed_arguments import TypedArguments
 from etcd_component.shared.io.printable import printable_message
 
 
@@ -50,4 +50,4 @@ def _printed(text: str) -> str:
 
 def _with_typed_commands(text: str) -> str:
     request = message_protocol.request()
-    return Invocation(request.stack, request.asks_sudo).render(text) if request else text
+    return TypedArguments(request.stack, request.asks_sudo).render(text) if request else text

@@ -10,9 +10,9 @@ from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, aside, capitalised, either, in_both, join, render
 from etcd_component.cli import arguments
 from etcd_component.cli.command_table import COMMANDS
-from etcd_component.model.invocation import Invocation
+from etcd_component.model.typed_arguments import TypedArguments
 
-TYPED = Invocation("acme/test", asks_sudo=True)
+TYPED = TypedArguments("acme/test", asks_sudo=True)
 
 
 @pytest.mark.parametrize(
@@ -41,7 +41,9 @@ def test_advice_has_the_stack_and_the_password_of_this_run(written, printed):
 def test_each_command_gets_the_arguments_that_it_takes(name):
     taken = COMMANDS[name][1].split()
     operands = [each for each in taken if each in {"name", "directory"}]
-    line = Invocation("stack", asks_sudo=True).spell(" ".join(["etcd-cluster", name, *operands]))
+    line = TypedArguments("stack", asks_sudo=True).spell(
+        " ".join(["etcd-cluster", name, *operands])
+    )
     assert line.split()[2:] == [each for each in taken if each in {"stack", *operands, "-K"}]
 
 
@@ -60,7 +62,7 @@ def test_each_command_gets_the_arguments_that_it_takes(name):
 )
 def test_what_only_pulumi_can_do_addresses_the_same_stack(line):
     assert TYPED.spell(line.format("")) == line.format(" --stack acme/test")
-    assert Invocation().spell(line.format("")) == line.format("")
+    assert TypedArguments().spell(line.format("")) == line.format("")
 
 
 @pytest.mark.parametrize("text", [Text("{pulumi:up}"), Remedy("{up}", up=UP), mention("pulumi up")])

@@ -26,7 +26,7 @@ _WITH_SUDO: Final = (
 
 
 @dataclass(frozen=True, slots=True)
-class Invocation:
+class TypedArguments:
     """The arguments of `etcd-cluster` that its advice repeats."""
 
     stack: str = ""
