@@ -88,6 +88,8 @@ def warnings(step: str, lines: Iterable[str]) -> Iterator[Message]:
 
 
 def _annotated(plain: Message, annotation: str) -> Message:
+    if not annotation:
+        return plain
     # Another program of the login may have written into the annotation.
     with ignoring(ValueError, TypeError, KeyError):
         fields = json.loads(annotation)["warning"]

@@ -31,8 +31,8 @@ def user(*permissions):
 
 def warnings(site, version="3.6.16", **variables):
     """Return the warnings of bugs that a review shows."""
-    show = Reporter.warn_minor
-    with mock.patch.object(Reporter, "warn_minor", autospec=True, side_effect=show) as shown:
+    show = Reporter.warn
+    with mock.patch.object(Reporter, "warn", autospec=True, side_effect=show) as shown:
         site.review(**{"etcd_version": version, **variables})
     messages = (each for call in shown.call_args_list for each in call.args[1:])
     return [each for each in messages if each == Code("release-has-bugs")]
