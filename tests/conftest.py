@@ -19,9 +19,9 @@ from pathlib import Path
 import pytest
 
 from dev.lab import check, lean
-from etcd_component.ssh import config as ssh_config
-from etcd_component.ssh import denials
-from tests.progress import Progress
+from etcd_component.ssh.connections import denials
+from etcd_component.ssh.settings import config as ssh_config
+from tests.support.plugins.progress import Progress
 
 # Many images set it, and then each of some thousand programs compiles all modules again.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
@@ -42,7 +42,11 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 # Pulumi's mocks need an event loop, which Python 3.14 no longer creates on demand.
 asyncio.set_event_loop(asyncio.new_event_loop())
 
-pytest_plugins = ["tests.features", "tests.quick", "tests.sampling"]
+pytest_plugins = [
+    "tests.support.plugins.features",
+    "tests.support.plugins.quick",
+    "tests.support.plugins.sampling",
+]
 # Failed assertions in helper modules then show their values, as those in tests do.
 pytest.register_assert_rewrite(
     "tests.backup", "tests.live", "tests.monitoring", "tests.node", "tests.scripts", "tests.unit"
@@ -180,7 +184,7 @@ def live_unit(file: Path) -> str:
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> object:
-    from tests.scheduling import FileByFile  # xdist may not be installed
+    from tests.support.plugins.scheduling import FileByFile  # xdist may not be installed
 
     config.option.loadscopereorder = False
     return FileByFile(config, log)

@@ -16,8 +16,10 @@ from etcd_component.model.errors import Diagnostics, ReportedError
 from etcd_component.model.login import Transport
 from etcd_component.model.text import decode
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh import LoginError, paths, sudo_password
+from etcd_component.ssh import LoginError
 from etcd_component.ssh.errors import USE_OPENSSH
+from etcd_component.ssh.sudo import sudo_password
+from etcd_component.ssh.workstation import paths
 
 
 def machines(

@@ -27,8 +27,9 @@ from etcd_component.inventory.values.network import address
 from etcd_component.model import Cluster, Instance, resource_types
 from etcd_component.model.errors import Diagnostics, InvalidValue, ReportedError
 from etcd_component.plan.adoption import adopted_cluster
-from etcd_component.ssh import DEFAULT_USER, Login, LoginError, LoginSettings, keys
-from etcd_component.ssh.config import AGENT_VARIABLE, HostConfig
+from etcd_component.ssh import DEFAULT_USER, Login, LoginError, LoginSettings
+from etcd_component.ssh.credentials import keys
+from etcd_component.ssh.settings.config import AGENT_VARIABLE, HostConfig
 from etcd_component.state import backend
 from etcd_component.state.clusters import clusters, exports
 from etcd_component.state.decoding.stack import from_export

@@ -9,23 +9,15 @@ from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
-from etcd_component.guest import (
-    accounts,
-    changes,
-    file_set,
-    installations,
-    memory,
-    placement,
-    reporting,
-    safe_files,
-    survey,
-    systemd,
-    writing,
-)
-from etcd_component.guest.changes import Changes
-from etcd_component.guest.configuration import ProgramConfiguration
-from etcd_component.guest.installations import PATRONI
-from etcd_component.guest.survey import ProgramSurvey
+from etcd_component.guest.files import file_set, safe_files
+from etcd_component.guest.patroni import memory
+from etcd_component.guest.programs import installations, survey
+from etcd_component.guest.programs.configuration import ProgramConfiguration
+from etcd_component.guest.programs.installations import PATRONI
+from etcd_component.guest.programs.survey import ProgramSurvey
+from etcd_component.guest.steps import changes, placement, reporting, writing
+from etcd_component.guest.steps.changes import Changes
+from etcd_component.guest.system import accounts, systemd
 from etcd_component.shared.io.output import Refusal, rendered
 from etcd_component.shared.protocol.delivery import (
     LOOK,
@@ -159,7 +151,7 @@ class Visit:
             )
         if found and found.is_patroni and found.installation.process:
             # Few visits need it, and a Python that was built by hand may lack ctypes.
-            from etcd_component.guest import reloading
+            from etcd_component.guest.patroni import reloading
 
             reloading.reload(found, found.installation.process)
             return

@@ -9,8 +9,8 @@ import sys
 from collections.abc import Sequence
 from dataclasses import asdict, replace
 
-from etcd_component.guest import stored_logins
 from etcd_component.guest.delivery import Visit
+from etcd_component.guest.patroni import stored_logins
 from etcd_component.shared.io import crashes
 from etcd_component.shared.io.output import Refusal, print_json
 from etcd_component.shared.protocol.delivery import (

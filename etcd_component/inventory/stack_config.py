@@ -30,8 +30,9 @@ from etcd_component.model.login import Transport
 from etcd_component.model.monitor import RUNBOOK_URL
 from etcd_component.model.suggestions import hint
 from etcd_component.model.text import ascii_lines
-from etcd_component.ssh import openssh_logins, paths
-from etcd_component.ssh.keys import SET_KEY_FROM_FILE
+from etcd_component.ssh.credentials.keys import SET_KEY_FROM_FILE
+from etcd_component.ssh.settings import openssh_logins
+from etcd_component.ssh.workstation import paths
 from etcd_component.state.records.stack import UNAVAILABLE, StackRecord
 
 NAMESPACE: Final = "etcd"

@@ -13,8 +13,11 @@ from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ReportedError
 from etcd_component.shared.protocol.facts import Facts
-from etcd_component.ssh import client, route, sharing, sudo_password
+from etcd_component.ssh import client
+from etcd_component.ssh.connections import sharing
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.settings import route
+from etcd_component.ssh.sudo import sudo_password
 from etcd_component.state.records.stack import StackRecord
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired, members, nodes, relay

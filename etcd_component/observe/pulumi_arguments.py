@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from etcd_component.model.pulumi_command_line import PulumiCommandLine
-from etcd_component.ssh.processes import children, nearest_pulumi, parents
+from etcd_component.ssh.workstation.processes import children, nearest_pulumi, parents
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,8 +11,8 @@ from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.shared.protocol.delivery import DeliveryReport
 from etcd_component.shared.protocol.endpoint import Endpoint
-from etcd_component.ssh.failures import Failure
-from etcd_component.ssh.probe import Answer
+from etcd_component.ssh.connections.probe import Answer
+from etcd_component.ssh.diagnosis.failures import Failure
 
 Occupants = Mapping[tuple[str, str], str]
 """A machine was seen to hold this instance of the stack. The key is its cluster and address."""

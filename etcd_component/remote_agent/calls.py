@@ -23,12 +23,14 @@ from etcd_component.remote_agent.call_table import CALLS, GUEST, UPLOADS, Call
 from etcd_component.shared.io.output import AskAnother
 from etcd_component.shared.protocol.delivery import NOT_ROOT_STATUS
 from etcd_component.shared.values.json_object import json_object
-from etcd_component.ssh import client, route, sudoers
+from etcd_component.ssh import client
 from etcd_component.ssh.client import SshClient
-from etcd_component.ssh.command_failures import failure_reason
-from etcd_component.ssh.equal_failures import MachineFailure, merged
+from etcd_component.ssh.diagnosis.command_failures import failure_reason
+from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merged
+from etcd_component.ssh.diagnosis.failures import Kind, failure, kind_of
 from etcd_component.ssh.errors import InspectionError, StalledError
-from etcd_component.ssh.failures import Kind, failure, kind_of
+from etcd_component.ssh.settings import route
+from etcd_component.ssh.sudo import sudoers
 
 _T = TypeVar("_T")
 _Ended = tuple[int, str, str]

@@ -5,10 +5,10 @@ default keys.
 """
 
 from etcd_component.model.login import Login
-from etcd_component.ssh.config import DEFAULT_PORT, DEFAULT_USER, Bastion
+from etcd_component.ssh.credentials.identities import agent_answers
 from etcd_component.ssh.errors import LoginError
-from etcd_component.ssh.identities import agent_answers
-from etcd_component.ssh.login_settings import LoginSettings
+from etcd_component.ssh.settings.config import DEFAULT_PORT, DEFAULT_USER, Bastion
+from etcd_component.ssh.settings.login_settings import LoginSettings
 
 __all__ = [
     "DEFAULT_PORT",

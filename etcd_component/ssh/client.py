@@ -27,11 +27,14 @@ from etcd_component.advice.text import Text
 from etcd_component.debug_log import children
 from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.login import Login
-from etcd_component.ssh import denials, launcher, paths, sharing, sudo_password
+from etcd_component.ssh import launcher
+from etcd_component.ssh.connections import denials, sharing
+from etcd_component.ssh.diagnosis.failures import NO_AGENT, Failure, Kind, failure
 from etcd_component.ssh.errors import InspectionError, NoLoginError, StalledError
-from etcd_component.ssh.failures import NO_AGENT, Failure, Kind, failure
-from etcd_component.ssh.host_keys import HOST_KEY_TYPES
 from etcd_component.ssh.launcher_log import GREETED
+from etcd_component.ssh.sudo import sudo_password
+from etcd_component.ssh.trust.host_keys import HOST_KEY_TYPES
+from etcd_component.ssh.workstation import paths
 
 UNREACHABLE = 255
 """Exit status of `ssh` if it cannot log in."""

@@ -14,8 +14,8 @@ from typing import BinaryIO
 
 from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.login import Login
-from etcd_component.ssh import tools
 from etcd_component.ssh.errors import LoginError
+from etcd_component.ssh.workstation import tools
 
 _GREETING = b"SSH-2.0-etcd_component\r\n"
 """The client's first line. Some proxies forward a connection only after they have received it."""

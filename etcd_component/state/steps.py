@@ -16,7 +16,8 @@ from etcd_component.model.login import DIAL_ATTEMPTS, DIAL_SECONDS, KnownMachine
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import receive, with_sudo
 from etcd_component.shared.machine.node_services import SERVICES
-from etcd_component.ssh import DEFAULT_PORT, Login, launcher, sudo_password
+from etcd_component.ssh import DEFAULT_PORT, Login, launcher
+from etcd_component.ssh.sudo import sudo_password
 from etcd_component.state.values import as_file_asset, as_secret, is_revealed, revealed
 
 REMOTE_COMMAND: Final = "command:remote:Command"

@@ -9,7 +9,7 @@ from etcd_component.shared.members.gate import LAG
 from etcd_component.shared.members.sides import Side, side_of
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.ssh import DEFAULT_PORT
-from etcd_component.ssh.failures import Failure
+from etcd_component.ssh.diagnosis.failures import Failure
 from etcd_component.status.collect.desired import DesiredMember
 from etcd_component.status.collect.reachability import peers_reaching, with_silent_machines
 from etcd_component.status.findings.backups.outdated import newest_backups

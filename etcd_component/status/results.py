@@ -20,7 +20,7 @@ from etcd_component.shared.protocol import delivery
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, BackupFacts, Facts, FormerMember
 from etcd_component.shared.values import times
 from etcd_component.ssh import DEFAULT_PORT
-from etcd_component.ssh.failures import Failure
+from etcd_component.ssh.diagnosis.failures import Failure
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
 from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.collect.servers import ServerReports

@@ -19,8 +19,9 @@ from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.patroni import reader
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.facts import Facts, FormerMember
-from etcd_component.ssh import Login, client, route
+from etcd_component.ssh import Login, client
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.settings import route
 from etcd_component.state import backend
 from etcd_component.status.analysis import analyze
 from etcd_component.status.clients import with_clients

@@ -11,10 +11,10 @@ from pathlib import Path
 import pytest
 
 from dev.authority import Authority
-from tests import sshd
 from tests.backup import seaweedfs
 from tests.backup.s3_server import S3Server
-from tests.sshd import Sshd
+from tests.support.servers import sshd
+from tests.support.servers.sshd import Sshd
 
 ROOT = Path(__file__).parents[2]
 

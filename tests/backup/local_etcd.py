@@ -9,7 +9,7 @@ import pytest
 
 from dev.lab import releases
 from dev.waiting import eventually
-from tests.ports import free_port
+from tests.support.servers.ports import free_port
 
 LOGIN = {"name": "root", "password": "secret"}
 

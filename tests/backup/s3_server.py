@@ -13,7 +13,7 @@ from cryptography import x509
 from dev.authority import Authority
 from etcd_component.shared.backups.stores import s3
 from etcd_component.shared.backups.stores.s3.client import S3Request
-from tests.ports import free_port, wait_for
+from tests.support.servers.ports import free_port, wait_for
 
 ACCESS_KEY, SECRET_KEY, REGION = "backup", "not-to-be-shown", "eu-central-1"
 

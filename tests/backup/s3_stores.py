@@ -15,7 +15,7 @@ from etcd_component.shared.backups.stores.s3 import S3Store
 from etcd_component.shared.backups.stores.s3.client import Bucket, Patience, S3Request
 from etcd_component.shared.backups.stores.s3.errors import S3Answer
 from tests.backup.s3_server import S3Server
-from tests.waiting import NEVER
+from tests.support.running.waiting import NEVER
 
 MIB = 1 << 20
 QUICK = Patience(connect=NEVER, answer=NEVER, pause=0.01, new_role=NEVER)

@@ -20,7 +20,7 @@ from dev.authority import Authority
 from dev.waiting import anything, eventually
 from etcd_component.shared.backups.stores import StoreError, s3
 from etcd_component.shared.backups.stores.s3.client import Body, S3Request
-from tests.ports import wait_for
+from tests.support.servers.ports import wait_for
 
 PACKAGE = "seaweedfs=4.18"
 ADMIN = "admin"

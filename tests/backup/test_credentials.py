@@ -11,9 +11,9 @@ from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.backups.stores.s3 import instance_role
 from etcd_component.shared.io.output import Refusal
 from tests.backup.s3_stores import QUICK, bucket, intercepted, opened, source, unfinished_uploads
-from tests.cloud import TOKEN, Role, serving
-from tests.loopback import only_loopback
-from tests.waiting import NEVER
+from tests.support.running.waiting import NEVER
+from tests.support.servers.cloud import TOKEN, Role, serving
+from tests.support.servers.loopback import only_loopback
 
 __all__ = ["bucket", "only_loopback", "source"]
 

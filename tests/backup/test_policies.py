@@ -15,10 +15,11 @@ import pytest
 from etcd_component.agent.backup import trial
 from etcd_component.shared.backups.stores import StoreError, s3
 from etcd_component.shared.backups.stores.s3.client import Patience, S3Request
-from tests import documented, proxy
 from tests.backup import seaweedfs
 from tests.backup.job import back_up
 from tests.backup.seaweedfs import ADMIN, SeaweedFs
+from tests.support.instructions import documented
+from tests.support.servers import proxy
 
 MIB = 1 << 20
 DOCUMENTED = documented.s3_policy("backups")

@@ -16,12 +16,12 @@ from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.io.mirror import Address, DownloadFailed
 from etcd_component.shared.io.proxy import Proxy
 from tests.backup.s3_stores import bucket, opened, source
-from tests.cloud import Role, serving
-from tests.loopback import only_loopback
-from tests.ports import free_port
-from tests.proxy import LOGIN, PASSWORD, running
+from tests.support.running.waiting import NEVER
+from tests.support.servers.cloud import Role, serving
+from tests.support.servers.loopback import only_loopback
+from tests.support.servers.ports import free_port
+from tests.support.servers.proxy import LOGIN, PASSWORD, running
 from tests.unit.helpers.program.recording import node
-from tests.waiting import NEVER
 
 __all__ = ["bucket", "only_loopback", "source"]
 

@@ -17,9 +17,9 @@ import pytest
 from etcd_component.shared.backups.stores import AlreadyThere, StoreError, sftp, sftp_session
 from etcd_component.shared.backups.stores.sftp import SftpStore
 from tests.backup.job import back_up
-from tests.ports import free_port
-from tests.sshd import Sshd, make_key
-from tests.waiting import NEVER
+from tests.support.running.waiting import NEVER
+from tests.support.servers.ports import free_port
+from tests.support.servers.sshd import Sshd, make_key
 
 
 @pytest.fixture

@@ -17,7 +17,7 @@ import pytest
 from etcd_component.agent.backup.targets import open_store
 from etcd_component.shared.backups.stores import AlreadyThere, Store, StoreError
 from tests.backup.s3_server import S3Server
-from tests.sshd import Sshd
+from tests.support.servers.sshd import Sshd
 
 NAME = "pg-main-20261218T140500Z-r81234-0123abcd.db"
 

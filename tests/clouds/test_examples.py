@@ -10,8 +10,8 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from tests import documented
 from tests.clouds.examples import ROOT, SECRETS, Run, boot_checkers, created, python
+from tests.support.instructions import documented
 
 pytestmark = [pytest.mark.feature("clouds"), pytest.mark.slow]
 

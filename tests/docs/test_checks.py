@@ -9,9 +9,9 @@ from etcd_component.manual.pages import ROOT
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired
 from etcd_component.status.output import formats
-from tests import documented
 from tests.live import checks
 from tests.live.readme import follow, missing_lines, steps
+from tests.support.instructions import documented
 from tests.unit.helpers.program.recording import cluster
 from tests.unit.status.observations import exported, healthy, plain_certificates
 

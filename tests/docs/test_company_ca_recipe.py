@@ -3,8 +3,8 @@
 import pytest
 
 from etcd_component.plan.pki.ca_renewal import is_renewal
-from tests import documented
-from tests.company_ca import Company
+from tests.support.certificates.company_ca import Company
+from tests.support.instructions import documented
 
 
 def issued(home, **options):

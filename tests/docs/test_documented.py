@@ -14,14 +14,15 @@ from dev.pairs import cert_logins
 from etcd_component.manual import pages, topics
 from etcd_component.manual.pages import ROOT
 from etcd_component.shared.backups.backup_names import NAME
-from tests import documented
 from tests.docs.pages import strings
 from tests.live.readme import steps
+from tests.support.instructions import documented
 
 SUBNET = "10.10.77"
 LEFT_OUT = (
     *(f"tests/{part}/**/*.py" for part in ("lab", "live", "node", "vm", "clouds", "backup")),
     "tests/*.py",
+    "tests/support/**/*.py",
     "dev/pairs/**/*.py",
 )
 
@@ -51,11 +52,13 @@ def test_no_such_test_reads_a_page_by_itself():
             names = [text for text in strings(source) if re.search(r"(?<!\*)\.md\b|^docs/", text)]
             names += re.findall(r"etcd_component\.manual|tests\.docs|documented\._\w+", source)
             found += [f"{file.relative_to(ROOT)}: {name}" for name in names]
-    assert found == [], "add a function to tests/documented.py"
+    assert found == [], "add a function to tests/support/instructions/documented.py"
 
 
 def test_each_function_is_checked_here():
-    functions = re.findall(r"(?m)^def ([a-z]\w+)", (ROOT / "tests/documented.py").read_text())
+    functions = re.findall(
+        r"(?m)^def ([a-z]\w+)", (ROOT / "tests/support/instructions/documented.py").read_text()
+    )
     checks = (ROOT / __file__).read_text()
     assert [name for name in functions if f"documented.{name}(" not in checks] == []
 

@@ -11,7 +11,7 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.manual import pages
-from tests.features import FEATURES
+from tests.support.plugins.features import FEATURES
 
 ROOT = Path(__file__).parents[2]
 ON_NODES = ("tests/lab", "tests/live", "tests/node", "tests/vm")
@@ -20,7 +20,8 @@ import json, pathlib, sys, pytest
 
 class Recorder:
     def pytest_collection_finish(self, session):
-        from tests.features import features_of  # pytest must be the first to import its plugin
+        # pytest must be the first to import its plugin.
+        from tests.support.plugins.features import features_of
 
         tests = [
             {
@@ -54,7 +55,9 @@ def test_each_test_on_nodes_declares_known_features(on_nodes):
     wrong = [
         test.name for test in on_nodes if not test.features or set(test.features) - FEATURES.keys()
     ]
-    assert wrong == [], "add `pytest.mark.feature` with names from tests/features.py"
+    assert wrong == [], (
+        "add `pytest.mark.feature` with names from tests/support/plugins/features.py"
+    )
 
 
 def test_each_feature_has_a_core_scenario(on_nodes):
@@ -74,7 +77,7 @@ def test_each_benefit_of_the_readme_and_task_of_the_index_has_a_feature():
     benefits = re.findall(r"(?m)^- (?:\*\*)?([^*.\n]+)", section)
     tasks = [page.topic for page in pages.by_path().values() if page.part in parts]
     covered = {words for feature in FEATURES.values() for words in feature.in_readme}
-    assert {*benefits, *tasks} == covered, "update `in_readme` in tests/features.py"
+    assert {*benefits, *tasks} == covered, "update `in_readme` in tests/support/plugins/features.py"
 
 
 def test_each_release_has_a_feature():
@@ -96,7 +99,7 @@ def test_features_select_their_core_scenarios_and_their_slow_tests(on_nodes, tmp
     ("names", "problem"), [("fence,fense", "There is no feature fense."), ("", "No feature is")]
 )
 def test_a_wrong_name_gets_the_list_of_features(names, problem):
-    command = [sys.executable, "-m", "tests.features", names]
+    command = [sys.executable, "-m", "tests.support.plugins.features", names]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     first, *rows = done.stderr.splitlines()
     assert (done.returncode, first.startswith(problem)) == (1, True)

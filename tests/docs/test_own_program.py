@@ -13,9 +13,9 @@ from etcd_component import EtcdCluster
 from etcd_component.inventory.arguments.table import CLUSTER
 from etcd_component.resources.components.provider_names import python_arguments
 from etcd_component.testing import EtcdMocks
-from tests import documented
 from tests.docs.pages import ROOT
 from tests.live.readme import follow
+from tests.support.instructions import documented
 from tests.unit.cli.stacks import run
 
 PAGE = (Path(__file__).parents[2] / "docs/programs/own-program.md").read_text()

@@ -1,8 +1,8 @@
 """The page on Patroni agrees with the previews, and with the commands that run on nodes."""
 
 from etcd_component.advice.clients import FIXED_PATRONI
-from tests import documented
 from tests.docs.pages import ROOT
+from tests.support.instructions import documented
 
 PAGE = (ROOT / "docs/clients/patroni.md").read_text()
 

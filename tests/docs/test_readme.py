@@ -12,8 +12,8 @@ import yaml
 from dev.driver.stack import lab_stack_text
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.manual import topics
-from tests import documented
 from tests.live.readme import Step, follow, missing_output, script, steps
+from tests.support.instructions import documented
 from tests.unit.helpers.model.loading import load_clusters
 
 ROOT = Path(__file__).parents[2]

@@ -6,7 +6,7 @@ import pytest
 
 from etcd_component.manual import entries, log_lines, pages, passages, topics, typos, words
 from etcd_component.manual.search import definitions, search
-from tests.questions import FIRST, LOG_LINES, TYPOS, json_line
+from tests.support.instructions.questions import FIRST, LOG_LINES, TYPOS, json_line
 
 
 @pytest.fixture(scope="module")

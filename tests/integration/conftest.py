@@ -10,9 +10,10 @@ import pytest
 
 from dev.waiting import eventually
 from etcd_component import ssh
-from etcd_component.ssh import client, trial
-from tests.loopback import only_loopback  # noqa: F401 - a fixture
-from tests.waiting import NEVER
+from etcd_component.ssh import client
+from etcd_component.ssh.credentials import trial
+from tests.support.running.waiting import NEVER
+from tests.support.servers.loopback import only_loopback  # noqa: F401 - a fixture
 
 
 @functools.cache

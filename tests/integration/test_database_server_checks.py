@@ -8,8 +8,8 @@ import pytest
 
 from dev.clients.patroni_layouts import LAYOUTS
 from etcd_component.advice import database_servers
-from tests.database_servers import is_as_demanded
 from tests.docs.pages import ROOT
+from tests.support.instructions.database_servers import is_as_demanded
 from tests.unit.helpers.model.models import with_all
 from tests.unit.helpers.plan.demotions import PG, SECOND, planned, said, used
 

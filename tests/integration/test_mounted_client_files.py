@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from etcd_component.guest import mounts, processes
+from etcd_component.guest.system import mounts, processes
 from etcd_component.shared.protocol.delivery import RELOAD
 from tests.unit.guest.conftest import etcd, server
 from tests.unit.guest.database_server import OWN, connected

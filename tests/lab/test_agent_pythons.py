@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from etcd_component.remote_agent import agent_file
-from tests.debian_python import NEWEST, OLDEST, command
+from tests.support.packages.debian_python import NEWEST, OLDEST, command
 
 pytestmark = pytest.mark.feature("install")
 

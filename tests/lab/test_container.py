@@ -10,7 +10,7 @@ import pytest
 from dev.lab import base, cache, check, mounts, naming, releases, sysctls
 from dev.lab.shell import run
 from tests.live.readme import copy_checkout
-from tests.terminal import converse
+from tests.support.running.terminal import converse
 
 pytestmark = [pytest.mark.feature("lab"), pytest.mark.slow, pytest.mark.timeout(3600)]
 

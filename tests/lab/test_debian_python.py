@@ -9,7 +9,7 @@ import pytest
 
 from dev.lab import mounts
 from dev.lab.cache import cache_home
-from tests.debian_python import NEWEST, OLDEST, command
+from tests.support.packages.debian_python import NEWEST, OLDEST, command
 
 pytestmark = pytest.mark.feature("lab")
 

@@ -10,7 +10,7 @@ from dev.clients.etcdctl import EtcdctlClient
 from dev.nodes.cleaning import clean_nodes, remember_as_clean
 from dev.nodes.inspection import FIRST, logins
 from dev.nodes.proxied import INNER, OUTER, Proxy, behind_proxies
-from tests.waiting import NEVER
+from tests.support.running.waiting import NEVER
 
 pytestmark = [pytest.mark.feature("lab"), pytest.mark.slow]
 

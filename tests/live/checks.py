@@ -8,8 +8,8 @@ from contextlib import contextmanager
 
 from dev.driver.run import Run
 from dev.driver.stack import COMMITTED_SUBNET
-from tests import documented
 from tests.live.readme import missing_lines
+from tests.support.instructions import documented
 
 
 def in_project(stack, etcdctl=None):

@@ -24,7 +24,7 @@ from dev.nodes.cleaning import clean_nodes, remember_as_clean
 from dev.nodes.inspection import processes
 from dev.nodes.proxied import ProxiedLab, behind_proxies
 from tests.conftest import lab_of_this_process, live_unit
-from tests.elections import election_timeout
+from tests.support.clusters.elections import election_timeout
 
 __all__ = ["election_timeout"]
 

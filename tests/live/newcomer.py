@@ -9,7 +9,7 @@ import pytest
 
 from dev.driver.stack import engine_environment
 from tests.live.readme import follow, user_environment
-from tests.terminal import converse
+from tests.support.running.terminal import converse
 
 PASSPHRASE = "plum anvil seven otters"
 STATE = ("Place of the state", "")

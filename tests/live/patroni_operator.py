@@ -10,10 +10,10 @@ import yaml
 from dev.clients.patroni import CERTIFICATES, SHORT_TIMES, VIP_CERTIFICATES
 from dev.nodes.inspection import processes
 from etcd_component.advice.database_servers import PREPARE
-from tests.database_servers import is_as_demanded
 from tests.live.hosts import NODES
 from tests.live.patroni_pair import leader_and_replica
 from tests.live.runs import assert_refused
+from tests.support.instructions.database_servers import is_as_demanded
 
 DEMOTES = "Patroni demotes its primary in scope main"
 UNTOUCHED = "1 PostgreSQL cluster has the same primary and timeline as before"

@@ -4,7 +4,7 @@ The scripts of all packages start and restart etcd.service, each kind in its own
 """
 
 from dev.nodes.inspection import shell
-from tests import apt
+from tests.support.packages import apt
 
 _UNPACK = """
 mkdir -p /srv/repository /srv/build/programs; cd /srv/build

@@ -6,7 +6,7 @@ from dev.driver.run import Run
 from dev.lab import node
 from dev.nodes.inspection import shell
 from dev.waiting import eventually
-from tests import documented
+from tests.support.instructions import documented
 
 
 def in_project(stack, block, status=0):

@@ -6,7 +6,7 @@ import sys
 from dev.driver.patience import PATIENT
 from dev.driver.stack import NO_CHECKPOINTS
 from tests.screens import golden
-from tests.terminal import converse
+from tests.support.running.terminal import converse
 
 _QUESTION = "[y/N] "
 

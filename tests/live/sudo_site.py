@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from dev.nodes.inspection import shell
-from tests import apt
+from tests.support.packages import apt
 
 CORE = "Qx7-sesame-Zv9"
 """It is part of each password, and no quoting changes it, so it is what the searches look for."""

@@ -3,7 +3,7 @@
 from dev.driver.stack import CHECKOUT, NO_CHECKPOINTS
 from dev.nodes.sudo_passwords import askpass
 from tests.live.sudo_site import CORE, PASSWORD, WRONG
-from tests.terminal import converse
+from tests.support.running.terminal import converse
 
 PROMPT = "Password for sudo:"
 

@@ -14,11 +14,11 @@ from dev.nodes import foreign
 from etcd_component.advice.clients import STRICTER_LOGINS
 from etcd_component.etcd_api import minors
 from etcd_component.model import releases
-from tests import debian_etcd
-from tests.debian_etcd import Debian
 from tests.live.runs import words
 from tests.live.status import assert_status_is_healthy
 from tests.node.adoption import inspect
+from tests.support.clusters import debian_etcd
+from tests.support.clusters.debian_etcd import Debian
 
 pytestmark = [pytest.mark.feature("adoption", "versions"), pytest.mark.slow]
 

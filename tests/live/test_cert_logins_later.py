@@ -4,7 +4,6 @@ import pytest
 
 from dev.lab.releases import VERSIONS
 from dev.nodes.inspection import FIRST, processes, shell
-from tests import documented
 from tests.live.adoptions import inspected
 from tests.live.cert_logins import (
     TOOL,
@@ -24,6 +23,7 @@ from tests.live.patroni_pair import (
     switch_over,
 )
 from tests.live.runs import words
+from tests.support.instructions import documented
 
 __all__ = ["client_of", "pair"]
 

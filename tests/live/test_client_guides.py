@@ -4,10 +4,10 @@ import pytest
 
 from dev.clients.patroni import SHORT_TIMES
 from dev.clients.patroni_layouts import DEBIAN
-from tests import documented
 from tests.live import checks
 from tests.live.conftest import inventory
 from tests.live.patroni_pair import pair, same_primary
+from tests.support.instructions import documented
 
 __all__ = ["pair"]
 

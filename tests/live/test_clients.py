@@ -13,8 +13,8 @@ from dev.clients.etcdctl import EtcdctlClient
 from dev.driver.stack import CHECKOUT, Project
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, process
-from tests import documented
 from tests.live.conftest import inventory
+from tests.support.instructions import documented
 
 pytestmark = pytest.mark.feature("clients")
 

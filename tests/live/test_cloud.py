@@ -19,12 +19,12 @@ from dev.driver.stack import CHECKOUT, Project
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, processes, shell
 from tests.backup.s3_server import REGION, SECRET_KEY, S3Server
-from tests.cloud import TOKEN, Role, serving
 from tests.live.conftest import Connect, inventory
 from tests.live.data import keys
 from tests.live.hosts import names
 from tests.live.status import read_status
-from tests.proxy import LOGIN, PASSWORD, ProxyServer, running
+from tests.support.servers.cloud import TOKEN, Role, serving
+from tests.support.servers.proxy import LOGIN, PASSWORD, ProxyServer, running
 
 pytestmark = pytest.mark.feature("clouds")
 

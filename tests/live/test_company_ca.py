@@ -6,11 +6,11 @@ import pytest
 
 from dev.clients.etcdctl import served_certificate
 from dev.driver.run import Run
-from tests import documented
-from tests.company_ca import Company
 from tests.live import checks
 from tests.live.conftest import inventory
 from tests.live.patroni_pair import CLIENTS, install_client_files, pair, same_primary
+from tests.support.certificates.company_ca import Company
+from tests.support.instructions import documented
 
 __all__ = ["pair"]
 

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from dev.lab import Lab
-from tests import documented
 from tests.live.readme import clone_with_lab, follow
+from tests.support.instructions import documented
 
 pytestmark = [pytest.mark.feature("disaster-recovery"), pytest.mark.slow]
 

@@ -7,7 +7,6 @@ from dev.clients.patroni import FAILOVER_SECONDS, SHORT_TIMES
 from dev.clients.patroni_layouts import DIRECTORY
 from dev.nodes.inspection import FIRST, shell
 from etcd_component.shared.backups.backup_names import NAME
-from tests import documented
 from tests.live import checks
 from tests.live.adoptions import inspected
 from tests.live.conftest import inventory
@@ -15,6 +14,7 @@ from tests.live.data import WIPE, back_up
 from tests.live.hosts import write_hosts
 from tests.live.patroni_pair import client_with_hosts, leader_and_replica, pair, same_primary
 from tests.live.person import person
+from tests.support.instructions import documented
 
 pytestmark = [pytest.mark.feature("on-call", "restore", "lost-members"), pytest.mark.slow]
 

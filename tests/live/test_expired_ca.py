@@ -11,11 +11,11 @@ from cryptography.hazmat.primitives.serialization import load_pem_private_key
 from dev.authority import Authority, unlocked
 from dev.nodes.inspection import FIRST, processes, shell
 from etcd_component.state.values import revealed
-from tests.expiry import redated
 from tests.live.certificates import signers, with_copied_files
 from tests.live.conftest import inventory
 from tests.live.hosts import NAMES
 from tests.live.runs import rejection
+from tests.support.certificates.expiry import redated
 
 pytestmark = [pytest.mark.feature("certificates"), pytest.mark.slow]
 

@@ -8,11 +8,11 @@ import pytest
 
 from dev.nodes.inspection import FIRST, readdress, shell
 from dev.waiting import eventually
-from tests.dependents import start_dependent
 from tests.live.addresses import address, network
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.status import apply_edits, read_status
+from tests.support.instructions.dependents import start_dependent
 
 pytestmark = pytest.mark.feature("fence")
 

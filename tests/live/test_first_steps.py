@@ -7,9 +7,9 @@ import yaml
 
 from dev.driver.stack import CHECKOUT, COMMITTED_SUBNET
 from dev.nodes.inspection import FIRST, processes, shell
-from tests import documented
 from tests.live import checks
 from tests.live.newcomer import NEW, STATE, TRUST, user
+from tests.support.instructions import documented
 
 __all__ = ["user"]
 

@@ -18,9 +18,9 @@ from dev.nodes import foreign
 from dev.nodes.inspection import traces
 from etcd_component.model.releases import published
 from etcd_component.render.client_files import CA, CERTIFICATE, KEY
-from tests import documented
 from tests.live.patroni_pair import pair, same_primary
 from tests.live.readme import Step, follow
+from tests.support.instructions import documented
 
 pytestmark = [pytest.mark.feature("adoption"), pytest.mark.slow]
 

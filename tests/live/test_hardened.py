@@ -13,8 +13,8 @@ from dev.lab import hardened
 from dev.nodes.inspection import shell, traces
 from dev.waiting import eventually
 from etcd_component.agent.system import tcp
-from tests.firewalls import advised_commands, open_ports
 from tests.live.hosts import names
+from tests.support.instructions.firewalls import advised_commands, open_ports
 
 pytestmark = [pytest.mark.feature("preflight", "ssh"), pytest.mark.slow]
 

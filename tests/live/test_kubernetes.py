@@ -7,12 +7,12 @@ import yaml
 
 from dev.clients.gateway import Member, encoded
 from dev.nodes.inspection import FIRST, shell
-from tests import documented
 from tests.live.conftest import inventory
 from tests.live.data import back_up
 from tests.live.kubernetes import ApiServer, program
 from tests.live.runs import words
 from tests.node.defragmentation import JOURNAL, spans_in
+from tests.support.instructions import documented
 
 pytestmark = pytest.mark.feature("kubernetes")
 

@@ -15,7 +15,7 @@ from etcd_component.observe.connections import logins
 from etcd_component.ssh import LoginError, LoginSettings
 from tests.integration.conftest import agent  # noqa: F401 - a fixture
 from tests.live.conftest import inventory
-from tests.sshd import make_key
+from tests.support.servers.sshd import make_key
 
 pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
 

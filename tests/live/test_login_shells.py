@@ -10,8 +10,8 @@ import pytest
 from dev.driver.stack import Project
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, shell, traces
-from tests import apt
 from tests.live.conftest import Connect, inventory
+from tests.support.packages import apt
 
 pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
 

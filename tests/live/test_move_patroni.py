@@ -12,10 +12,11 @@ import pytest
 
 from dev.clients.patroni import NUMBERS, TTL
 from dev.nodes.inspection import shell
-from tests import debian_etcd, documented
-from tests.dependents import follow_fixes
 from tests.live.patroni_pair import pair, postgres_processes
 from tests.live.readme import Step, copy_checkout, follow, user_environment
+from tests.support.clusters import debian_etcd
+from tests.support.instructions import documented
+from tests.support.instructions.dependents import follow_fixes
 
 pytestmark = pytest.mark.feature("patroni-move")
 

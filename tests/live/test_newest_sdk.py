@@ -2,12 +2,12 @@
 
 import pytest
 
-from tests import sdks
 from tests.scripts.private_interfaces import (
     Project,
     assert_a_failed_source_harms_nothing_else,
     assert_a_protected_preview_leaves_secrets_open,
 )
+from tests.support.packages import sdks
 
 pytestmark = [pytest.mark.feature("programs"), pytest.mark.slow]
 

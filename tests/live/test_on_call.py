@@ -3,12 +3,12 @@
 import pytest
 
 from dev.nodes.inspection import FIRST, shell
-from tests import documented
 from tests.live import checks
 from tests.live.conftest import inventory
 from tests.live.hosts import NODES
 from tests.live.readme import script
 from tests.live.space import fill
+from tests.support.instructions import documented
 
 pytestmark = pytest.mark.feature("on-call")
 

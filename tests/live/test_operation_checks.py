@@ -7,11 +7,11 @@ import pytest
 from dev.lab.releases import RECOMMENDED
 from dev.nodes.inspection import FIRST, processes, readdress, shell
 from dev.waiting import eventually
-from tests import documented
 from tests.live import checks
 from tests.live.conftest import inventory
 from tests.live.hosts import write_hosts
 from tests.live.space import fill
+from tests.support.instructions import documented
 
 pytestmark = pytest.mark.slow
 

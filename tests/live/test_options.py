@@ -8,10 +8,10 @@ from dev.driver.run import Outcome
 from dev.driver.stack import Project
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, process, processes
-from tests import documented
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names
 from tests.live.runs import up
+from tests.support.instructions import documented
 
 pytestmark = [pytest.mark.feature("guards"), pytest.mark.slow]
 

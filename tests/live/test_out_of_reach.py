@@ -9,9 +9,9 @@ import pytest
 
 from dev.nodes.inspection import FIRST, readdress, shell
 from dev.nodes.login_faults import changed, follow_sudo_advice
-from tests import apt
 from tests.live.conftest import inventory
 from tests.live.status import read_status
+from tests.support.packages import apt
 
 pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
 

@@ -9,7 +9,6 @@ from dev.clients.patroni import LINK, SHORT_TIMES
 from dev.clients.rows import writing_rows
 from dev.nodes import foreign
 from dev.nodes.inspection import shell
-from tests import documented
 from tests.live.adoptions import described
 from tests.live.hosts import NAMES, NODES
 from tests.live.patroni_operator import DEMOTES, UNTOUCHED, Operator, advice_in
@@ -22,6 +21,7 @@ from tests.live.patroni_pair import (
     start_cluster_and_pair,
     switch_over,
 )
+from tests.support.instructions import documented
 
 __all__ = ["pair"]
 

@@ -8,7 +8,6 @@ from dev.clients.gateway import Access
 from dev.clients.patroni import CERTIFICATES, SHORT_TIMES
 from dev.clients.patroni_layouts import AUTOBASE, PIGSTY
 from etcd_component.advice.database_servers import TRY_LOGIN
-from tests.database_servers import is_as_demanded
 from tests.live.patroni_operator import UNTOUCHED, Operator
 from tests.live.patroni_pair import (
     CLIENTS,
@@ -17,6 +16,7 @@ from tests.live.patroni_pair import (
     same_primary,
     start_cluster_and_pair,
 )
+from tests.support.instructions.database_servers import is_as_demanded
 
 __all__ = ["pair"]
 

@@ -10,7 +10,6 @@ import pytest
 from dev.clients.patroni import NUMBERS, PATRONI
 from dev.clients.rows import writing_rows
 from dev.nodes.inspection import FIRST, shell
-from tests import documented
 from tests.live.conftest import inventory
 from tests.live.hosts import write_hosts
 from tests.live.patroni_pair import (
@@ -21,6 +20,7 @@ from tests.live.patroni_pair import (
     pair,
     switch_over,
 )
+from tests.support.instructions import documented
 
 pytestmark = pytest.mark.feature("patroni", "restore")
 

@@ -7,8 +7,8 @@ import yaml
 
 from dev.driver.stack import CHECKOUT
 from dev.nodes.inspection import shell
-from tests import documented
 from tests.live.patroni_pair import client_with_hosts, pair, start_with_hosts
+from tests.support.instructions import documented
 
 __all__ = ["pair"]
 

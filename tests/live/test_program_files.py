@@ -18,7 +18,12 @@ from tests.live.patroni_pair import (
     same_primary,
     switch_over,
 )
-from tests.vip_manager_files import FORMER, SAMPLE, drop_in, without_named_lines
+from tests.support.instructions.vip_manager_files import (
+    FORMER,
+    SAMPLE,
+    drop_in,
+    without_named_lines,
+)
 
 __all__ = ["pair"]
 

@@ -8,10 +8,10 @@ import pytest
 
 from dev.driver.stack import CHECKOUT
 from dev.lab.releases import DEFAULT
-from tests import documented
 from tests.live.newcomer import NEW, PASSPHRASE, STATE, TRUST, UNLOCK, user
 from tests.live.readme import Step, clone_with_lab, copy_checkout, follow
-from tests.terminal import CTRL_C
+from tests.support.instructions import documented
+from tests.support.running.terminal import CTRL_C
 
 __all__ = ["user"]
 

@@ -11,13 +11,13 @@ import yaml
 
 from dev.nodes.inspection import FIRST, shell
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
-from tests import documented
 from tests.live.adoptions import inspected
 from tests.live.certificates import signers
 from tests.live.conftest import inventory
 from tests.live.hosts import names
 from tests.live.runs import words
 from tests.live.space import fill
+from tests.support.instructions import documented
 
 pytestmark = pytest.mark.slow
 

@@ -5,12 +5,12 @@ import pytest
 from dev.clients.patroni import SHORT_TIMES
 from dev.clients.patroni_layouts import DIRECTORY
 from dev.nodes.inspection import FIRST, processes
-from tests import documented
 from tests.live.conftest import inventory
 from tests.live.delivery_story import Story
 from tests.live.patroni_pair import client_with_hosts, pair, same_primary
 from tests.live.runbooks import in_project, reboot_as_documented
 from tests.live.status import read_status
+from tests.support.instructions import documented
 
 __all__ = ["pair"]
 

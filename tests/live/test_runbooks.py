@@ -8,11 +8,11 @@ import yaml
 from dev.nodes.inspection import FIRST, processes, shell
 from dev.waiting import eventually
 from etcd_component.shared.backups.backup_names import NAME
-from tests import documented
 from tests.live import checks
 from tests.live.runbooks import in_project, reboot_as_documented
 from tests.live.space import FILL, SMALL_DISK
 from tests.live.status import assert_status_is_healthy
+from tests.support.instructions import documented
 
 pytestmark = [pytest.mark.feature("on-call"), pytest.mark.slow]
 

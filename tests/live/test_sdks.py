@@ -5,7 +5,7 @@ import sys
 import pytest
 
 from dev.nodes.inspection import FIRST, process, traces
-from tests import sdks
+from tests.support.packages import sdks
 
 pytestmark = [pytest.mark.feature("programs"), pytest.mark.slow]
 

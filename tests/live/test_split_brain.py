@@ -8,7 +8,7 @@ from tests.live import checks
 from tests.live.conftest import inventory
 from tests.live.hosts import names
 from tests.live.status import read_status, type_in
-from tests.split_brain import FORCE_NEW_CLUSTER, restore_by_hand
+from tests.support.clusters.split_brain import FORCE_NEW_CLUSTER, restore_by_hand
 
 pytestmark = [pytest.mark.feature("status", "lost-members"), pytest.mark.slow]
 

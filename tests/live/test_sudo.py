@@ -5,7 +5,7 @@ import pytest
 from dev.nodes.inspection import FIRST
 from dev.nodes.login_faults import changed, follow_sudo_advice, sudo_rules
 from etcd_component.ssh import Login
-from etcd_component.ssh.failures import NOT_ROOT, Kind, kind_of
+from etcd_component.ssh.diagnosis.failures import NOT_ROOT, Kind, kind_of
 from etcd_component.status.collect import nodes
 from tests.live.conftest import inventory
 

@@ -6,10 +6,11 @@ from dev.driver.secrets import secret_patterns
 from dev.nodes.inspection import FIRST, shell
 from dev.nodes.login_faults import follow_sudo_advice, sudo_rules
 from etcd_component.remote_agent.command_line import with_sudo
-from etcd_component.ssh import Login, client, sudo_listing
-from tests import documented
+from etcd_component.ssh import Login, client
+from etcd_component.ssh.sudo import sudo_listing
 from tests.live.conftest import inventory
-from tests.waiting import NEVER
+from tests.support.instructions import documented
+from tests.support.running.waiting import NEVER
 
 pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
 

@@ -6,13 +6,14 @@ from dev.lab.monitor import NUMBER as MONITOR
 from dev.nodes.inspection import processes, shell, traces
 from dev.nodes.sudo_passwords import logs, require_password, take_attempts
 from etcd_component.shared.backups.backup_names import NAME
-from tests import apt, documented
 from tests.live.conftest import inventory
 from tests.live.hosts import NAMES, NODES
 from tests.live.person import person
 from tests.live.runs import words
 from tests.live.sudo_site import CORE, PASSWORD, REFUSED, WRONG, stack_of, use_sudo_rs
 from tests.live.sudo_user import program, typed
+from tests.support.instructions import documented
+from tests.support.packages import apt
 
 __all__ = ["person"]
 

@@ -10,7 +10,8 @@ import pytest
 from dev.nodes.inspection import FIRST, shell
 from dev.nodes.sudo_passwords import askpass, require_password, take_attempts
 from etcd_component.model.login import Login, Transport
-from etcd_component.ssh import launcher, sudo_password
+from etcd_component.ssh import launcher
+from etcd_component.ssh.sudo import sudo_password
 from tests.live.person import person
 from tests.live.sudo_site import PASSWORD, REFUSED, WRONG, use_sudo_rs
 

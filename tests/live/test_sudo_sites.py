@@ -6,11 +6,11 @@ import pytest
 
 from dev.nodes.inspection import FIRST, shell, traces
 from dev.nodes.sudo_passwords import require_password
-from tests.conda import OLDEST_BASH, conda
 from tests.live.conftest import inventory
 from tests.live.person import person
 from tests.live.sudo_site import PASSWORD, stack_of
 from tests.live.sudo_user import program
+from tests.support.packages.conda import OLDEST_BASH, conda
 
 __all__ = ["person"]
 

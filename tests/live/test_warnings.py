@@ -11,7 +11,7 @@ from dev.nodes.inspection import FIRST, shell
 from dev.nodes.login_faults import printing_start_file
 from tests.live.conftest import inventory
 from tests.live.hosts import write_hosts
-from tests.terminal import converse
+from tests.support.running.terminal import converse
 
 pytestmark = [pytest.mark.feature("previews"), pytest.mark.slow]
 

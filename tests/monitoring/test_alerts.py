@@ -17,7 +17,7 @@ from etcd_component.monitoring import bundle
 from tests.monitoring.cases import CASES, SPARED, Firing
 from tests.monitoring.series import MINUTES, Series
 from tests.monitoring.tools import run
-from tests.sampling import sample
+from tests.support.plugins.sampling import sample
 
 RULES = {name: yaml.safe_load(bundle.rules(name))["groups"] for name in bundle.RULES}
 GROUPS = {rule["alert"]: group["name"] for group in RULES["alerting"] for rule in group["rules"]}

@@ -13,9 +13,9 @@ from dev.lab import Lab
 from dev.lab.cache import locked
 from dev.nodes.cleaning import remember_as_clean
 from tests.conftest import lab_of_this_process
-from tests.elections import election_timeout
 from tests.node.members import Members
 from tests.node.reuse import NODES, WatchedLab, clean_all, reused
+from tests.support.clusters.elections import election_timeout
 
 __all__ = ["election_timeout"]
 

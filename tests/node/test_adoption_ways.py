@@ -22,8 +22,8 @@ from etcd_component.etcd_api.errors import ApiError
 from etcd_component.observe.existing_etcd.adoption import inspected
 from etcd_component.shared.adoption import adoption_ways
 from etcd_component.shared.adoption.adoption_ways import MOVE
-from tests.advised_ways import pattern_of
 from tests.node.adoption import NEW, inspect, losing_no_write, planned
+from tests.support.instructions.advised_ways import pattern_of
 from tests.unit.helpers.plan.plans import plan_of
 
 pytestmark = [pytest.mark.feature("adoption"), pytest.mark.slow]

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from dev.waiting import eventually
-from tests.dependents import follow_fixes
+from tests.support.instructions.dependents import follow_fixes
 
 pytestmark = pytest.mark.feature("other-units")
 

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from tests import apt
+from tests.support.packages import apt
 
 pytestmark = [pytest.mark.feature("preflight"), pytest.mark.slow]
 

@@ -5,9 +5,10 @@ import re
 import pytest
 
 from dev.lab import hardened
-from tests import apt, documented
-from tests.firewalls import advised_commands, open_ports
 from tests.node.members import Members
+from tests.support.instructions import documented
+from tests.support.instructions.firewalls import advised_commands, open_ports
+from tests.support.packages import apt
 
 pytestmark = [pytest.mark.feature("preflight"), pytest.mark.slow]
 

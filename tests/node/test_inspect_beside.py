@@ -8,9 +8,9 @@ import yaml
 from dev.nodes import foreign
 from dev.nodes.inspection import shell
 from etcd_component.shared.patroni.search import PAGE
-from tests import debian_etcd
-from tests.debian_etcd import ETCDCTL, NUMBERS
 from tests.node.adoption import inspect, planned
+from tests.support.clusters import debian_etcd
+from tests.support.clusters.debian_etcd import ETCDCTL, NUMBERS
 
 pytestmark = [pytest.mark.feature("patroni-move"), pytest.mark.slow]
 

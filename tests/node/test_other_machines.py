@@ -18,10 +18,14 @@ from dev.lab import Lab
 from dev.waiting import eventually
 from etcd_component.model import Login
 from etcd_component.remote_agent import agent_file, command_line
-from etcd_component.ssh import client, config, dial, host_keys, probe, trial
+from etcd_component.ssh import client, dial
+from etcd_component.ssh.connections import probe
+from etcd_component.ssh.credentials import trial
 from etcd_component.ssh.errors import LoginError
-from tests.conda import conda
+from etcd_component.ssh.settings import config
+from etcd_component.ssh.trust import host_keys
 from tests.node.members import OWNER, PASSWORD, Members, in_parallel, program
+from tests.support.packages.conda import conda
 
 pytestmark = [pytest.mark.feature("install"), pytest.mark.slow]
 

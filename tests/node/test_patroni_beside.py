@@ -6,9 +6,9 @@ import pytest
 
 from dev.clients.patroni import NUMBERS, Pair
 from dev.nodes import foreign
-from tests.dependents import follow_fixes
 from tests.node.adoption import prepare, switch
 from tests.node.members import PASSWORD, Members, in_parallel
+from tests.support.instructions.dependents import follow_fixes
 
 pytestmark = [pytest.mark.feature("patroni", "other-units"), pytest.mark.slow]
 

@@ -4,7 +4,7 @@ import pytest
 
 from dev.waiting import eventually
 from tests.node.members import in_parallel
-from tests.split_brain import restore_by_hand
+from tests.support.clusters.split_brain import restore_by_hand
 
 pytestmark = pytest.mark.feature("lost-members")
 

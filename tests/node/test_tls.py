@@ -15,10 +15,10 @@ import pytest
 from dev.authority import Authority
 from dev.lab.releases import VERSIONS
 from dev.waiting import eventually
-from tests.expiry import redated
 from tests.node.authentication import PKI, assert_refuses_only_revoked_certificates
 from tests.node.conftest import Cluster
 from tests.node.members import Done, Members, delivery, in_parallel
+from tests.support.certificates.expiry import redated
 
 pytestmark = pytest.mark.feature("certificates")
 

@@ -14,7 +14,7 @@ from standin.output import Output
 from standin.wire import UNKNOWN, secret
 
 from dev.waiting import eventually
-from tests.ports import free_port
+from tests.support.servers.ports import free_port
 
 from .commands import COPY, LOCAL, REMOTE, create, failure, run, urn
 from .support import Host, Served, black_hole, running, served, with_sorted_output

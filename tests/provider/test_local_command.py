@@ -11,7 +11,7 @@ from standin.command import CommandProvider
 from standin.wire import UNKNOWN, secret
 
 from dev.waiting import eventually
-from tests.waiting import has_ended
+from tests.support.running.waiting import has_ended
 
 from .commands import COPY, LOCAL, REMOTE, create, failure, run, urn
 from .support import served

@@ -12,7 +12,7 @@ import pytest
 from standin.command import CommandProvider
 
 from dev.waiting import eventually
-from tests import sshd
+from tests.support.servers import sshd
 
 from .support import served, with_sorted_output
 

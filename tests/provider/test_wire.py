@@ -21,7 +21,7 @@ from standin.command import CommandProvider
 from standin.times import nanoseconds
 from standin.tls import TlsProvider
 
-from tests.ports import free_port
+from tests.support.servers.ports import free_port
 
 from .support import (
     Host,

@@ -8,9 +8,9 @@ import sys
 from pulumi.runtime.rpc import UNKNOWN
 
 from dev.driver import vault
-from tests.ports import free_port
 from tests.scripts.host import ROOT
 from tests.scripts.silent_machines import inventory
+from tests.support.servers.ports import free_port
 
 UP = "up --yes --skip-preview"
 PROGRAM = """

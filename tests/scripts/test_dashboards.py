@@ -19,10 +19,10 @@ from etcd_component.state import backend, clusters
 from etcd_component.state.clusters import DeployedMonitor as Monitor
 from etcd_component.state.steps import REMOTE_COMMAND
 from etcd_component.state.values import as_secret
-from tests.ports import free_port
-from tests.ssh_server import Server
-from tests.sshd import make_key
-from tests.waiting import NEVER
+from tests.support.running.waiting import NEVER
+from tests.support.servers.ports import free_port
+from tests.support.servers.ssh_server import Server
+from tests.support.servers.sshd import make_key
 
 MONITOR = "etcd-component:index:Monitor"
 

@@ -3,9 +3,9 @@
 import subprocess
 import sys
 
-from tests.ports import free_port
 from tests.scripts.host import ROOT
 from tests.scripts.silent_machines import inventory
+from tests.support.servers.ports import free_port
 
 PROGRAM = """
 import sys

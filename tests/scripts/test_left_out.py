@@ -32,15 +32,8 @@ def test_a_skipped_test_is_a_failure_only_on_a_build_machine(
 ) -> None:
     part = tmp_path / "tests/unit"
     part.mkdir(parents=True)
-    for name in (
-        "conftest.py",
-        "features.py",
-        "progress.py",
-        "quick.py",
-        "sampling.py",
-        "scheduling.py",
-    ):
-        shutil.copy(ROOT / "tests" / name, tmp_path / "tests")
+    shutil.copy(ROOT / "tests/conftest.py", tmp_path / "tests")
+    shutil.copytree(ROOT / "tests/support/plugins", tmp_path / "tests/support/plugins")
     for name in parts:
         (part / f"test_{name}.py").write_text(TESTS[name])
     done = subprocess.run(

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.ports import free_port
 from tests.scripts.host import ROOT, STACK, OfficialHost
 from tests.scripts.silent_machines import inventory, listener
+from tests.support.servers.ports import free_port
 
 REPORTED = 32
 """The exit status after which the language host prints no error of its own."""

@@ -11,9 +11,12 @@ from pathlib import Path
 import pytest
 
 from dev.lab.postgres import locked_patroni
-from etcd_component.guest import accounts, configuration, patroni_defects, texts
-from etcd_component.guest.installations import Installation
-from etcd_component.guest.systemd import Unit
+from etcd_component.guest.patroni import patroni_defects
+from etcd_component.guest.programs import configuration
+from etcd_component.guest.programs.installations import Installation
+from etcd_component.guest.steps import texts
+from etcd_component.guest.system import accounts
+from etcd_component.guest.system.systemd import Unit
 from etcd_component.shared.patroni.compatibility import reads_any_login_variable
 
 CASES = 300

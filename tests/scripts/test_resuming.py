@@ -43,7 +43,8 @@ def run(tmp_path, capfd):
         "HOME": str(Path.home()),
         "PYTHONPATH": str(Path(__file__).parents[2]),
         "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
-        "PYTEST_ADDOPTS": "-p xdist -n1 --dist=loadfile -p tests.resuming --results=cache/results",
+        "PYTEST_ADDOPTS": "-p xdist -n1 --dist=loadfile"
+        " -p tests.support.plugins.resuming --results=cache/results",
     }
 
     def run(*options, **fates):

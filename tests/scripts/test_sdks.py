@@ -2,7 +2,6 @@
 
 import pytest
 
-from tests import sdks
 from tests.scripts.host import ROOT
 from tests.scripts.private_interfaces import (
     UP,
@@ -10,6 +9,7 @@ from tests.scripts.private_interfaces import (
     assert_a_failed_source_harms_nothing_else,
     assert_a_protected_preview_leaves_secrets_open,
 )
+from tests.support.packages import sdks
 
 # The second update removes one resource and replaces another.
 FAILED_STEP = """

@@ -13,7 +13,7 @@ import pytest
 from dev.driver.release import with_release
 from dev.driver.stack import Project
 from etcd_component.ssh import launcher
-from tests import sshd
+from tests.support.servers import sshd
 
 pytestmark = pytest.mark.root
 

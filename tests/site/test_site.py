@@ -12,7 +12,7 @@ import pytest
 from etcd_component.manual import entries, former_pages, index, pages, topics
 from etcd_component.manual.pages import ROOT
 from etcd_component.manual.search import search
-from tests.questions import FIRST, LOG_LINES, TYPOS, json_line
+from tests.support.instructions.questions import FIRST, LOG_LINES, TYPOS, json_line
 
 PHONE = {"width": 375, "height": 700}
 BUILD_OTHER_PAGES = """\

@@ -18,8 +18,10 @@ from etcd_component.inventory.values import age_keys
 from etcd_component.model import Cluster
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.shared.io import output
+from etcd_component.ssh.credentials import identities
+from etcd_component.ssh.settings import config as ssh_config
 from etcd_component.status.collect import signs_of_life
-from tests.loopback import only_loopback  # noqa: F401 - a fixture
+from tests.support.servers.loopback import only_loopback  # noqa: F401 - a fixture
 from tests.unit.helpers.model.loading import load_clusters
 
 PRIVATE_KEY = (
@@ -52,7 +54,7 @@ def no_probes(monkeypatch):
 @pytest.fixture(autouse=True)
 def no_locked_keys(monkeypatch):
     """The advice for a refused login would name the developer's own keys."""
-    monkeypatch.setattr(ssh.identities, "locked", lambda *_: None)
+    monkeypatch.setattr(identities, "locked", lambda *_: None)
 
 
 @pytest.fixture(autouse=True)
@@ -75,7 +77,7 @@ def no_traces(monkeypatch):
 def context(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> BuildContext:
     """A configuration with complete logins, so that no tool runs. Key derivation is made fast."""
     monkeypatch.setattr(age_keys, "_COST", 2**10)
-    monkeypatch.setattr(ssh.config, "SYSTEM_FILE", tmp_path / "absent")
+    monkeypatch.setattr(ssh_config, "SYSTEM_FILE", tmp_path / "absent")
     login_settings = ssh.LoginSettings(
         private_key=PRIVATE_KEY, check_host_keys=False, home=tmp_path
     )

@@ -27,7 +27,7 @@ from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.finding import MachineFinding, Remark
 from etcd_component.status.analysis import analyze
 from etcd_component.status.output.formats import as_text
-from tests.dependents import patroni
+from tests.support.instructions.dependents import patroni
 from tests.unit.agent.adopting import join, switched
 from tests.unit.agent.fake_machine import machine
 from tests.unit.agent.fake_system import system

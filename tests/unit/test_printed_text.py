@@ -19,7 +19,7 @@ from etcd_component.shared.io import output
 from etcd_component.shared.io.printable import printable, printable_message
 from etcd_component.shared.protocol.result import Result
 from etcd_component.ssh import Login
-from etcd_component.ssh.command_failures import failure_reason
+from etcd_component.ssh.diagnosis.command_failures import failure_reason
 from etcd_component.state import results
 from tests.unit.helpers.nodes.hostile_text import ESCAPED, HOSTILE, IMITATIONS
 
@@ -156,7 +156,7 @@ def test_nothing_prints_past_the_filter(having):
         "agent/first_contact/relay.py",
         "agent/first_contact/uploads.py",
         "resources/provider.py",
-        "ssh/host_keys.py",
+        "ssh/trust/host_keys.py",
     }
     assert having(r"(?<!def )\bverbatim\(") == {
         f"cli/commands/{name}.py"

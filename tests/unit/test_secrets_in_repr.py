@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator
 
 import etcd_component
-from etcd_component.ssh.keys import Key
+from etcd_component.ssh.credentials.keys import Key
 
 SECRET = re.compile(r"(.*_)?(passwords?|passphrase|private_key|secret_key|ca_key|identity|secrets)")
 

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from dev.vm import machine
-from tests import documented
+from tests.support.instructions import documented
 from tests.vm.client import SECONDS, etcdctl
 from tests.vm.timers import POSTPONE_TIMERS
 

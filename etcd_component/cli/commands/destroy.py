@@ -30,8 +30,11 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.scope import ScopesReading
-from etcd_component.ssh import Login, failures, route, sudo_password, sudoers
-from etcd_component.ssh.failures import Kind
+from etcd_component.ssh import Login
+from etcd_component.ssh.diagnosis import failures
+from etcd_component.ssh.diagnosis.failures import Kind
+from etcd_component.ssh.settings import route
+from etcd_component.ssh.sudo import sudo_password, sudoers
 from etcd_component.state import backend, editing
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.editing import Uninstall

@@ -29,10 +29,12 @@ from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.render.services import preflight_flags
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh import DEFAULT_USER, client, route, sudo_listing, sudo_password
-from etcd_component.ssh.equal_failures import MachineFailure, merged, quoted
+from etcd_component.ssh import DEFAULT_USER, client
+from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merged, quoted
+from etcd_component.ssh.diagnosis.failures import Failure
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.ssh.failures import Failure
+from etcd_component.ssh.settings import route
+from etcd_component.ssh.sudo import sudo_listing, sudo_password
 from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.status.collect import nodes
 

@@ -24,10 +24,11 @@ from etcd_component.observe.connections import logins
 from etcd_component.observe.connections.changed_host_keys import trusted_keys
 from etcd_component.plan.engine import transport_switch
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh import Login, LoginError, trial
-from etcd_component.ssh.failures import Failure, of_other_machine
-from etcd_component.ssh.host_keys import replace_keys
-from etcd_component.ssh.key_format import fingerprint
+from etcd_component.ssh import Login, LoginError
+from etcd_component.ssh.credentials import trial
+from etcd_component.ssh.credentials.key_format import fingerprint
+from etcd_component.ssh.diagnosis.failures import Failure, of_other_machine
+from etcd_component.ssh.trust.host_keys import replace_keys
 from etcd_component.state import backend, editing
 from etcd_component.state.decoding.stack import from_export
 

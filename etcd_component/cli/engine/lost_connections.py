@@ -8,8 +8,8 @@ from etcd_component.model import resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.remote_agent import transcript
 from etcd_component.ssh import DEFAULT_PORT
-from etcd_component.ssh.equal_failures import MachineFailure, merged
-from etcd_component.ssh.plugin_errors import explanation
+from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merged
+from etcd_component.ssh.diagnosis.plugin_errors import explanation
 from etcd_component.state import backend
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.records.stack import UNAVAILABLE, StackRecord

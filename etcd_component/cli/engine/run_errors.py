@@ -10,7 +10,7 @@ from etcd_component.cli.engine.running_step import RunningStep, subject_of
 from etcd_component.model import resource_names
 from etcd_component.model.words import join_words
 from etcd_component.ssh import launcher_log
-from etcd_component.ssh.plugin_errors import KILLED
+from etcd_component.ssh.diagnosis.plugin_errors import KILLED
 from etcd_component.state import backend
 
 _CONSEQUENCE: Final = re.compile(

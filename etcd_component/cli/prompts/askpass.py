@@ -15,7 +15,7 @@ from typing import Final
 from etcd_component.cli.variables import exported
 from etcd_component.model.errors import ReportedError
 from etcd_component.ssh import launcher
-from etcd_component.ssh.sudo_password import ASKPASS, RUN
+from etcd_component.ssh.sudo.sudo_password import ASKPASS, RUN
 
 _PROGRAM: Final = str(Path(__file__).absolute().with_suffix(".sh"))
 """It is part of the package, because the temporary directory may be mounted with noexec."""

@@ -43,7 +43,7 @@ from etcd_component.inventory.values.network import address
 from etcd_component.inventory.values.rbac import entry_name
 from etcd_component.model import Cluster, Delivery, InvalidInventory, Monitor, resource_names
 from etcd_component.model.errors import Diagnostics
-from etcd_component.ssh import host_keys
+from etcd_component.ssh.trust import host_keys
 from etcd_component.state.records.stack import StackRecord
 
 _BOOT_SECONDS: Final = 300

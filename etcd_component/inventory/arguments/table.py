@@ -17,7 +17,7 @@ from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import SETTINGS
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.login import AUTHORITY
-from etcd_component.ssh.host_keys import HOST_KEY_TYPES, RSA
+from etcd_component.ssh.trust.host_keys import HOST_KEY_TYPES, RSA
 
 Container = Literal["list", "map"]
 

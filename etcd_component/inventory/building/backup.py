@@ -23,7 +23,7 @@ from etcd_component.model.words import join_words
 from etcd_component.shared.backups import backup_names, s3_endpoint
 from etcd_component.shared.restore.kept_data import kept_name_in
 from etcd_component.shared.restore.sources import LATEST
-from etcd_component.ssh import paths
+from etcd_component.ssh.workstation import paths
 
 _SECRETS: Final = {field.name for field in TARGET_FIELDS if field.type.is_secret}
 _INSTANCE_NAME: Final = re.compile(r"[a-z0-9.-]+-\d+")

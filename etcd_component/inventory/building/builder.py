@@ -30,7 +30,7 @@ from etcd_component.inventory.values.network import MAX_PORT, address, ssh_host
 from etcd_component.inventory.values.quantities import TICKS_PER_ELECTION
 from etcd_component.model import Cluster, Instance, Node, Settings, releases
 from etcd_component.model.errors import Diagnostics, InvalidValue
-from etcd_component.ssh import paths
+from etcd_component.ssh.workstation import paths
 from etcd_component.state.records.cluster import ClusterRecord
 
 NO_SEQ: Final = 0

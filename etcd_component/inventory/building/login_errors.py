@@ -6,7 +6,7 @@ from etcd_component.advice.text import join
 from etcd_component.inventory.building.builder import InstanceBuilder
 from etcd_component.model.errors import Diagnostics
 from etcd_component.model.words import join_words
-from etcd_component.ssh.equal_failures import MachineFailure, merged
+from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merged
 
 
 def report(

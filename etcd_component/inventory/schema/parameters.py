@@ -10,7 +10,7 @@ from etcd_component.inventory.schema.declarations import Level, Parameter
 from etcd_component.inventory.schema.parameter_table import GROUPS
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.suggestions import closest
-from etcd_component.ssh import sudoers
+from etcd_component.ssh.sudo import sudoers
 
 
 def read(parameter: Parameter, value: Any) -> Any:

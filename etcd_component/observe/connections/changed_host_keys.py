@@ -6,10 +6,11 @@ from dataclasses import replace
 from etcd_component.debug_log.errors import log_ignored
 from etcd_component.observe.connections import logins
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh import Login, probe
+from etcd_component.ssh import Login
+from etcd_component.ssh.connections import probe
+from etcd_component.ssh.credentials.key_format import fingerprint
+from etcd_component.ssh.diagnosis.failures import Kind, kind_of
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.ssh.failures import Kind, kind_of
-from etcd_component.ssh.key_format import fingerprint
 
 
 def trusted_keys(known: Iterable[Login], trusted: Collection[str]) -> dict[tuple[str, int], str]:

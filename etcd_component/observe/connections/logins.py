@@ -10,9 +10,11 @@ from dataclasses import replace
 from subprocess import TimeoutExpired
 from typing import Final
 
-from etcd_component.ssh import Login, client, dial, failures, sudoers
+from etcd_component.ssh import Login, client, dial
+from etcd_component.ssh.diagnosis import failures
+from etcd_component.ssh.diagnosis.failures import Kind
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.ssh.failures import Kind
+from etcd_component.ssh.sudo import sudoers
 from etcd_component.status.collect import nodes
 
 SECONDS = 9

@@ -7,7 +7,7 @@ from etcd_component.observe.connections import logins
 from etcd_component.plan.observations import OutdatedLogin
 from etcd_component.plan.types import StackPlan
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh import sudo_password
+from etcd_component.ssh.sudo import sudo_password
 
 
 def of_deletions(plan: StackPlan) -> list[OutdatedLogin]:

@@ -10,9 +10,9 @@ from etcd_component.plan.observations import HostingMachine
 from etcd_component.plan.types import StackPlan
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import client
+from etcd_component.ssh.connections.probe import RUNS_CLOUD_INIT
+from etcd_component.ssh.diagnosis.failures import Failure, Kind, kind_of
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.ssh.failures import Failure, Kind, kind_of
-from etcd_component.ssh.probe import RUNS_CLOUD_INIT
 
 
 def observed(plan: StackPlan, names: Collection[str]) -> StackPlan:

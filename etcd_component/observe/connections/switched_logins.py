@@ -5,9 +5,11 @@ from typing import Final
 
 from etcd_component.observe.connections.logins import SECONDS
 from etcd_component.remote_agent.command_line import labelled, with_sudo
-from etcd_component.ssh import Login, client, route, sudo_password, sudoers
-from etcd_component.ssh.command_failures import failure_reason
+from etcd_component.ssh import Login, client
+from etcd_component.ssh.diagnosis.command_failures import failure_reason
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.settings import route
+from etcd_component.ssh.sudo import sudo_password, sudoers
 
 # Containers share the boot ID of their host, but not its network namespace.
 _SCRIPT: Final = (

@@ -19,8 +19,8 @@ from etcd_component.remote_agent import agent_file, calls
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import Login, client
 from etcd_component.ssh.client import SshClient
+from etcd_component.ssh.diagnosis.failures import Kind, kind_of
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.ssh.failures import Kind, kind_of
 from etcd_component.state.records.machine import MachineRecord
 
 _SECONDS: Final = 15

@@ -8,7 +8,8 @@ from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.adoption.adoption import is_in_the_way
 from etcd_component.shared.adoption.found import Found, InspectionRequest
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh import dial, route
+from etcd_component.ssh import dial
+from etcd_component.ssh.settings import route
 from etcd_component.status.discovery.inspection import inspect
 
 _CONNECT_SECONDS, _INSPECT_SECONDS = 0.5, 15

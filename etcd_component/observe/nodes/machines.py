@@ -19,9 +19,9 @@ from etcd_component.plan.types import StackPlan
 from etcd_component.remote_agent.command_line import with_sudo
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.machine.paths import Paths
-from etcd_component.ssh import probe
+from etcd_component.ssh.connections import probe
+from etcd_component.ssh.connections.probe import PAUSE_AFTER_DENIAL, RUNS_CLOUD_INIT, Answer
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.ssh.probe import PAUSE_AFTER_DENIAL, RUNS_CLOUD_INIT, Answer
 
 _PAUSE_SECONDS = 2.0
 

@@ -8,7 +8,7 @@ from etcd_component.model import Instance, Monitor
 from etcd_component.remote_agent.command_line import with_sudo
 from etcd_component.shared.machine import monitor_paths
 from etcd_component.shared.machine.owner_file import OWNER_FILE
-from etcd_component.ssh import probe
+from etcd_component.ssh.connections import probe
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.records.stack import StackRecord
 

@@ -12,8 +12,8 @@ from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.protocol.space import decode_member
-from etcd_component.ssh import sudoers
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.sudo import sudoers
 from etcd_component.status.collect import nodes
 
 _NO_LOGIN = '{"name": "root"}\n'

@@ -8,7 +8,7 @@ from etcd_component.plan.observations import SnapshotFile
 from etcd_component.plan.types import StackPlan
 from etcd_component.shared.backups.age import is_encrypted
 from etcd_component.shared.restore import database_file
-from etcd_component.ssh import paths
+from etcd_component.ssh.workstation import paths
 
 
 def observed(stack: StackPlan) -> dict[str, SnapshotFile]:

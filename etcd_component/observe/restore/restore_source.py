@@ -24,9 +24,10 @@ from etcd_component.shared.restore.kept_data import TIME_SUFFIX
 from etcd_component.shared.restore.restoring import over_quota
 from etcd_component.shared.restore.sources import LATEST, Entry, unreadable
 from etcd_component.shared.values.times import agreed_time, how_old, utc
-from etcd_component.ssh import client, sudoers
+from etcd_component.ssh import client
+from etcd_component.ssh.diagnosis.failures import Failure
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.ssh.failures import Failure
+from etcd_component.ssh.sudo import sudoers
 from etcd_component.state.records.cluster import ClusterRecord
 
 

@@ -18,8 +18,8 @@ from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol import delivery
 from etcd_component.shared.protocol.delivery import ClientProgram, DeliveryReport, FoundSettings
-from etcd_component.ssh.equal_failures import MachineFailure, merged
-from etcd_component.ssh.failures import Failure, Kind
+from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merged
+from etcd_component.ssh.diagnosis.failures import Failure, Kind
 
 Reports = Mapping[str, DeliveryReport]
 """What one client has on its servers, by their addresses."""

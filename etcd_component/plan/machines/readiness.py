@@ -16,9 +16,11 @@ from etcd_component.plan.observations import NO_CLAIM, NO_DATA, HostingMachine
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.machine.owner_file import names_instance
-from etcd_component.ssh import Login, failures, key_format
-from etcd_component.ssh.equal_failures import MachineFailure, merged
-from etcd_component.ssh.probe import Answer
+from etcd_component.ssh import Login
+from etcd_component.ssh.connections.probe import Answer
+from etcd_component.ssh.credentials import key_format
+from etcd_component.ssh.diagnosis import failures
+from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merged
 from etcd_component.state.records.cluster import ClusterRecord
 
 

@@ -10,8 +10,8 @@ from etcd_component.model.words import join_words
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import StackPlan
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.ssh.equal_failures import MachineFailure, merged
-from etcd_component.ssh.failures import Kind
+from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merged
+from etcd_component.ssh.diagnosis.failures import Kind
 
 _RECOVERIES = frozenset(
     {Operation.RESTORE, Operation.REMOVE_LOST, Operation.REJOIN, Operation.RAISE_QUOTA}

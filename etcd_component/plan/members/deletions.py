@@ -12,8 +12,8 @@ from etcd_component.plan.machines import ssh_logins
 from etcd_component.plan.observations import OutdatedLogin
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import StackPlan
-from etcd_component.ssh import sudoers
-from etcd_component.ssh.failures import RELOGIN, kind_of
+from etcd_component.ssh.diagnosis.failures import RELOGIN, kind_of
+from etcd_component.ssh.sudo import sudoers
 
 
 def last_sound_data(stack: StackPlan) -> Iterator[Problem]:

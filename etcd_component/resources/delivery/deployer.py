@@ -24,7 +24,7 @@ from etcd_component.shared.protocol.delivery import (
     DeliveryRequest,
     Mode,
 )
-from etcd_component.ssh import route
+from etcd_component.ssh.settings import route
 from etcd_component.status.collect.visit import Visit
 
 _MOST_VISITS = 32

@@ -8,7 +8,8 @@ from concurrent.futures import Future
 from typing import Final
 
 from etcd_component.debug_log.errors import log_ignored
-from etcd_component.ssh import Login, sharing
+from etcd_component.ssh import Login
+from etcd_component.ssh.connections import sharing
 from etcd_component.ssh.errors import InspectionError
 
 _DIAL_SECONDS: Final = 5

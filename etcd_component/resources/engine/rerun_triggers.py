@@ -30,7 +30,8 @@ from etcd_component.inventory.arguments.assumptions import has_placeholder
 from etcd_component.remote_agent.command_line import proves, with_sudo, without_sudo
 from etcd_component.resources.engine import local_files, ordering, run
 from etcd_component.resources.engine.transport import DEFAULT_LOGGING, KeptLogin, StepCommand
-from etcd_component.ssh import Login, launcher, own_values
+from etcd_component.ssh import Login, launcher
+from etcd_component.ssh.settings import own_values
 from etcd_component.state.former_inputs import CommandInputs, FormerInputs, UploadInputs
 from etcd_component.state.steps import SCRIPTS
 from etcd_component.state.values import has_ciphertext, replace_secrets, revealed

@@ -12,7 +12,7 @@ import pulumi
 from etcd_component.resources.engine import run
 from etcd_component.resources.messages import display
 from etcd_component.ssh import DEFAULT_PORT
-from etcd_component.ssh.plugin_errors import explanation
+from etcd_component.ssh.diagnosis.plugin_errors import explanation
 from etcd_component.status.collect import signs_of_life
 
 _CANCELLED = "context canceled"

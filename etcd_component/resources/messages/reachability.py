@@ -24,7 +24,7 @@ from etcd_component.resources import sdk
 from etcd_component.resources.engine import run
 from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.messages import display
-from etcd_component.ssh import route
+from etcd_component.ssh.settings import route
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.collect import signs_of_life
 

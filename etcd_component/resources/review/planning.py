@@ -16,7 +16,7 @@ from etcd_component.plan.types import StackPlan
 from etcd_component.resources import sdk
 from etcd_component.resources.engine.run import EngineRun, stack_name
 from etcd_component.resources.messages import display
-from etcd_component.ssh import sudo_password
+from etcd_component.ssh.sudo import sudo_password
 from etcd_component.state.records.cluster import ClusterRecord
 
 

@@ -20,7 +20,7 @@ from etcd_component.resources.engine import placeholders, rerun_triggers, run, s
 from etcd_component.resources.engine.rerun_triggers import RerunTriggers, Scripts
 from etcd_component.resources.engine.transport import Mark, Route, StepCommand
 from etcd_component.resources.messages import display, lost_connections, node_warnings
-from etcd_component.ssh import sharing
+from etcd_component.ssh.connections import sharing
 
 
 class Machine:

@@ -21,7 +21,7 @@ from etcd_component.resources import sdk
 from etcd_component.resources.engine import run
 from etcd_component.resources.messages import display
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh import server_logins
+from etcd_component.ssh.connections import server_logins
 
 LateServers: TypeAlias = Callable[[], Awaitable[dict[str, Delivery]]]
 """Waits for the Outputs in `hosts`, and returns the deliveries of all clients."""

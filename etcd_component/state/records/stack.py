@@ -7,7 +7,7 @@ from typing import Final, Self
 
 from etcd_component.model import Instance, Login, Node, resource_names
 from etcd_component.model.login import KnownMachine, Transport
-from etcd_component.ssh.history import History
+from etcd_component.ssh.trust.history import History
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.state.records.machine import MachineRecord

@@ -8,8 +8,8 @@ from etcd_component.etcd_api.errors import UnexpectedAnswer
 from etcd_component.etcd_api.members import parse_members
 from etcd_component.model.decoding import from_json
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, SCHEMA, Facts
+from etcd_component.ssh.diagnosis.failures import failure
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.ssh.failures import failure
 
 _TYPES = {field.name: field.type for field in fields(Facts)}
 _OPTIONAL = {

@@ -7,10 +7,12 @@ from etcd_component.model.login import Login
 from etcd_component.remote_agent import command_line
 from etcd_component.remote_agent.calls import Agent
 from etcd_component.shared.protocol.facts import Facts
-from etcd_component.ssh import client, route, sudoers
+from etcd_component.ssh import client
 from etcd_component.ssh.client import SshClient
-from etcd_component.ssh.command_failures import failure_reason
+from etcd_component.ssh.diagnosis.command_failures import failure_reason
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.settings import route
+from etcd_component.ssh.sudo import sudoers
 from etcd_component.status.collect.facts import decode
 
 SECONDS = 9

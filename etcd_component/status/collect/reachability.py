@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from etcd_component.shared.diagnosis.links import ANSWERED, BLOCKED, OPEN
 from etcd_component.shared.protocol.facts import Facts
-from etcd_component.ssh.failures import Failure, Kind
+from etcd_component.ssh.diagnosis.failures import Failure, Kind
 
 
 def with_silent_machines(facts: Mapping[str, Facts | str]) -> dict[str, Facts | str]:

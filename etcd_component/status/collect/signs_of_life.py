@@ -9,8 +9,9 @@ from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.etcd_api.errors import Unreachable
 from etcd_component.model import Login
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh import client, route
+from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.settings import route
 from etcd_component.state.records.stack import StackRecord
 from etcd_component.status.collect import relay
 from etcd_component.status.collect.relay import NoRelayError

@@ -16,7 +16,7 @@ from etcd_component.shared.protocol.delivery import (
     DeliveryReport,
     DeliveryRequest,
 )
-from etcd_component.ssh import sudo_password
+from etcd_component.ssh.sudo import sudo_password
 
 Visit = Callable[[Login, Sequence[DeliveryRequest]], Sequence[DeliveryReport]]
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from etcd_component.advice.remedy import NO_REMEDY, Manual, Remedy, Step
 from etcd_component.shared.diagnosis.finding_type import Trait
-from etcd_component.ssh.equal_failures import MachineFailure, merged
+from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merged
 from etcd_component.status.results import Finding, Report
 
 

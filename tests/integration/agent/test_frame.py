@@ -10,8 +10,8 @@ import pytest
 
 from dev.waiting import eventually
 from etcd_component.agent.system import process
+from tests.support.running.waiting import NEVER, has_ended, written_pid
 from tests.unit.agent.fake_machine import IMPORT_AGENT
-from tests.waiting import NEVER, has_ended, written_pid
 
 
 def run(script: str, **more: str) -> subprocess.CompletedProcess[str]:
@@ -111,7 +111,7 @@ def test_child_processes_end_before_the_cleanup(tmp_path: Path, child: str) -> N
     line = f"{child} echo $! >{pid_file}; cat; kill -ALRM $PPID; wait"
     statements = f"""
     from etcd_component.agent.system import process
-    from tests.waiting import has_ended
+    from tests.support.running.waiting import has_ended
     frame._GRACE, process._GRACE, process._LAST_GRACE = {NEVER}, 0.3, 5
     try:
         process.run("sh", "-c", {line!r})

@@ -9,8 +9,8 @@ import pytest
 from dev.lab import cache
 from etcd_component.model.login import OWN_PORT, OWN_USER, Login, Transport
 from etcd_component.ssh import launcher
-from tests import sshd
-from tests.waiting import NEVER
+from tests.support.running.waiting import NEVER
+from tests.support.servers import sshd
 
 
 def public(path):

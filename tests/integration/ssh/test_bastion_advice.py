@@ -9,12 +9,13 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.ssh import config, failures
+from etcd_component.ssh.diagnosis import failures
 from etcd_component.ssh.errors import LoginError
-from etcd_component.ssh.history import History
-from etcd_component.ssh.pins import PersonalTrust
+from etcd_component.ssh.settings import config
+from etcd_component.ssh.trust.history import History
+from etcd_component.ssh.trust.pins import PersonalTrust
 from tests.integration.ssh.openssh import configure, folder, login, server
-from tests.waiting import NEVER
+from tests.support.running.waiting import NEVER
 
 __all__ = ["configure", "folder", "login", "server"]
 

@@ -10,11 +10,12 @@ import pytest
 from etcd_component.model import Node
 from etcd_component.observe.nodes import machines
 from etcd_component.plan.observations import HostingMachine
-from etcd_component.ssh import Bastion, LoginError, LoginSettings, client, probe
-from etcd_component.ssh.login_settings import History
-from tests.ports import closed_port
-from tests.ssh_server import Server
-from tests.waiting import NEVER
+from etcd_component.ssh import Bastion, LoginError, LoginSettings, client
+from etcd_component.ssh.connections import probe
+from etcd_component.ssh.settings.login_settings import History
+from tests.support.running.waiting import NEVER
+from tests.support.servers.ports import closed_port
+from tests.support.servers.ssh_server import Server
 
 HOST = "127.0.0.1"
 NEW = History(is_complete=True, is_new=True)

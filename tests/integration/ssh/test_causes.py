@@ -15,15 +15,17 @@ from pathlib import Path
 import pytest
 
 from etcd_component.model.login import Login
-from etcd_component.ssh import LoginSettings, client, denials, plugin_errors, probe, sharing
-from etcd_component.ssh.command_failures import failure_reason
+from etcd_component.ssh import LoginSettings, client
+from etcd_component.ssh.connections import denials, probe, sharing
+from etcd_component.ssh.diagnosis import plugin_errors
+from etcd_component.ssh.diagnosis.command_failures import failure_reason
+from etcd_component.ssh.diagnosis.failures import Kind, kind_of
 from etcd_component.ssh.errors import InspectionError, NoLoginError
-from etcd_component.ssh.failures import Kind, kind_of
 from etcd_component.status.collect import nodes
-from tests import sshd
 from tests.integration.ssh.openssh import configure, folder, login, public, server, step
-from tests.ports import closed_port
-from tests.waiting import NEVER
+from tests.support.running.waiting import NEVER
+from tests.support.servers import sshd
+from tests.support.servers.ports import closed_port
 
 __all__ = ["configure", "folder", "login", "server"]
 

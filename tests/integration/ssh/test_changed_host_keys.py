@@ -10,10 +10,11 @@ from etcd_component.cli.commands import relogin
 from etcd_component.cli.stack import Stack
 from etcd_component.model.errors import ReportedError
 from etcd_component.observe.connections import logins
-from etcd_component.ssh import Login, LoginError, host_keys
+from etcd_component.ssh import Login, LoginError
+from etcd_component.ssh.trust import host_keys
 from etcd_component.state import backend
 from etcd_component.state.decoding.stack import from_export
-from tests.ssh_server import Server
+from tests.support.servers.ssh_server import Server
 from tests.unit.cli.stacks import state_of
 from tests.unit.helpers.program.recording import cluster, recorded
 

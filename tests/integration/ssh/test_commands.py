@@ -4,10 +4,11 @@ import pytest
 
 from etcd_component.advice.text import in_argument_terms
 from etcd_component.remote_agent.calls import Agent
-from etcd_component.ssh import Login, client, probe
+from etcd_component.ssh import Login, client
+from etcd_component.ssh.connections import probe
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.collect import nodes
-from tests.ssh_server import Server
+from tests.support.servers.ssh_server import Server
 
 pytestmark = pytest.mark.usefixtures("patient_logins")
 

@@ -11,10 +11,12 @@ from pathlib import Path
 import pytest
 
 from etcd_component.inventory.stack_config import BuildContext
-from etcd_component.ssh import Bastion, Login, LoginError, LoginSettings, config, dial, tools
+from etcd_component.ssh import Bastion, Login, LoginError, LoginSettings, dial
+from etcd_component.ssh.settings import config
+from etcd_component.ssh.workstation import tools
+from tests.support.running.waiting import NEVER
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.model.loading import load_clusters
-from tests.waiting import NEVER
 
 MakeKey = Callable[..., Path]
 Configured = Callable[..., LoginSettings]

@@ -9,7 +9,7 @@ from etcd_component.cli.stack import Stack
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.login import Transport
 from etcd_component.ssh import Bastion, Login, LoginError, LoginSettings, client
-from tests.ssh_server import Server
+from tests.support.servers.ssh_server import Server
 
 pytestmark = pytest.mark.usefixtures("patient_logins")
 

@@ -4,8 +4,8 @@ import subprocess
 
 import pytest
 
-from etcd_component.ssh import host_keys
-from etcd_component.ssh.config import HostConfig
+from etcd_component.ssh.settings.config import HostConfig
+from etcd_component.ssh.trust import host_keys
 
 
 @pytest.mark.parametrize(

@@ -12,10 +12,11 @@ import pytest
 
 from dev.waiting import eventually
 from etcd_component.model.login import AUTHORITY
-from etcd_component.ssh import client, launcher, sharing
+from etcd_component.ssh import client, launcher
+from etcd_component.ssh.connections import sharing
 from tests.integration.ssh.openssh import configure, folder, login, public, server, step
-from tests.ports import closed_port
-from tests.waiting import NEVER
+from tests.support.running.waiting import NEVER
+from tests.support.servers.ports import closed_port
 
 __all__ = ["configure", "folder", "login", "server"]
 

@@ -9,7 +9,7 @@ import pytest
 from etcd_component.model.login import OWN_PORT, OWN_USER, Login
 from etcd_component.ssh import launcher
 from etcd_component.ssh.errors import InspectionError
-from tests.waiting import NEVER
+from tests.support.running.waiting import NEVER
 
 
 @pytest.fixture

@@ -12,12 +12,13 @@ from pathlib import Path
 import pytest
 
 from dev import released
-from etcd_component.ssh import client, launcher, sharing
-from etcd_component.ssh.sudo_password import ASKPASS
-from tests import sshd
+from etcd_component.ssh import client, launcher
+from etcd_component.ssh.connections import sharing
+from etcd_component.ssh.sudo.sudo_password import ASKPASS
 from tests.integration.ssh.openssh import configure, folder, login, public, server, step
-from tests.ports import closed_port
-from tests.waiting import NEVER
+from tests.support.running.waiting import NEVER
+from tests.support.servers import sshd
+from tests.support.servers.ports import closed_port
 
 __all__ = ["configure", "folder", "login", "server"]
 

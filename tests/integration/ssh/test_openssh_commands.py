@@ -17,15 +17,17 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.model.login import AUTHORITY
 from etcd_component.observe.connections import logins
 from etcd_component.resources.engine.open_connections import OpenConnections
-from etcd_component.ssh import client, forwarding, launcher, route, sharing
-from etcd_component.ssh.command_failures import failure_reason
+from etcd_component.ssh import client, launcher
+from etcd_component.ssh.connections import forwarding, sharing
+from etcd_component.ssh.diagnosis.command_failures import failure_reason
+from etcd_component.ssh.diagnosis.failures import Kind, kind_of
 from etcd_component.ssh.errors import InspectionError, NoLoginError
-from etcd_component.ssh.failures import Kind, kind_of
+from etcd_component.ssh.settings import route
 from etcd_component.state.clusters import DeployedMonitor
 from etcd_component.status.collect import journal, nodes, relay
 from tests.integration.ssh.openssh import configure, folder, login, public, server, step
-from tests.ports import closed_port, free_port
-from tests.waiting import NEVER
+from tests.support.running.waiting import NEVER
+from tests.support.servers.ports import closed_port, free_port
 
 __all__ = ["configure", "folder", "login", "server"]
 

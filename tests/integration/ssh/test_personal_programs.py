@@ -9,10 +9,13 @@ from functools import partial
 
 import pytest
 
-from etcd_component.ssh import config, failures, launcher, tools
+from etcd_component.ssh import launcher
+from etcd_component.ssh.diagnosis import failures
 from etcd_component.ssh.errors import LoginError
+from etcd_component.ssh.settings import config
+from etcd_component.ssh.workstation import tools
 from tests.integration.ssh.openssh import configure, folder, login, server, step
-from tests.waiting import NEVER
+from tests.support.running.waiting import NEVER
 
 __all__ = ["configure", "folder", "login", "server"]
 

@@ -15,12 +15,13 @@ from etcd_component.cli.commands.init import trust
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.login import AUTHORITY, Transport
 from etcd_component.observe.connections.changed_host_keys import trusted_keys
-from etcd_component.ssh import Bastion, LoginError, LoginSettings, client, probe
+from etcd_component.ssh import Bastion, LoginError, LoginSettings, client
+from etcd_component.ssh.connections import probe
+from etcd_component.ssh.credentials.key_format import fingerprint
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.ssh.history import History
-from etcd_component.ssh.key_format import fingerprint
-from tests import sshd
-from tests.waiting import NEVER
+from etcd_component.ssh.trust.history import History
+from tests.support.running.waiting import NEVER
+from tests.support.servers import sshd
 
 pytestmark = pytest.mark.root
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from etcd_component.ssh import LoginError, LoginSettings
-from tests.ssh_server import Server
+from tests.support.servers.ssh_server import Server
 
 pytestmark = pytest.mark.usefixtures("patient_logins")
 

@@ -13,11 +13,14 @@ import pytest
 
 from etcd_component.cli.commands.init import trust
 from etcd_component.model.login import Transport
-from etcd_component.ssh import LoginError, LoginSettings, config, handshake, key_format, launcher
-from etcd_component.ssh.history import History
+from etcd_component.ssh import LoginError, LoginSettings, launcher
+from etcd_component.ssh.credentials import key_format
+from etcd_component.ssh.settings import config
+from etcd_component.ssh.trust import handshake
+from etcd_component.ssh.trust.history import History
 from etcd_component.status.collect import nodes
 from tests.integration.ssh.openssh import configure, folder, login, public, server, step
-from tests.waiting import NEVER
+from tests.support.running.waiting import NEVER
 
 __all__ = ["configure", "folder", "login", "server"]
 

@@ -9,8 +9,8 @@ import pytest
 
 from etcd_component.model.login import Login, Transport
 from etcd_component.ssh import launcher
-from etcd_component.ssh.sudo_password import ASKPASS, RUN
-from tests.waiting import NEVER
+from etcd_component.ssh.sudo.sudo_password import ASKPASS, RUN
+from tests.support.running.waiting import NEVER
 
 PASSWORD = ' it\'s "sésame" $HOME `id` \\n %s * '
 RIGHT, WRONG = 'cat "$SITE/password"', "echo wrong"

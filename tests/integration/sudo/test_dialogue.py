@@ -12,12 +12,13 @@ import pytest
 
 from dev.waiting import eventually
 from etcd_component.manual import topics
-from etcd_component.ssh import launcher, launcher_log, sharing
-from etcd_component.ssh.sudo_password import ASKPASS, RUN
-from tests.conda import OLDEST_BASH, conda
+from etcd_component.ssh import launcher, launcher_log
+from etcd_component.ssh.connections import sharing
+from etcd_component.ssh.sudo.sudo_password import ASKPASS, RUN
 from tests.integration.sudo.fake_site import RIGHT, WRONG, login, site, step
-from tests.terminal import converse
-from tests.waiting import NEVER, has_ended, written_pid
+from tests.support.packages.conda import OLDEST_BASH, conda
+from tests.support.running.terminal import converse
+from tests.support.running.waiting import NEVER, has_ended, written_pid
 
 __all__ = ["site"]
 

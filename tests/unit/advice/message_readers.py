@@ -13,7 +13,7 @@ from tests.unit.helpers.source_code import called, walk
 DISPLAYING = (
     *("advice/", "cli/advised_commands", "cli/engine/", "cli/terminal"),
     *("remote_agent/transcript", "resources/delivery/closing_lines", "resources/messages/"),
-    *("ssh/equal_failures", "status/output/"),
+    *("ssh/diagnosis/equal_failures", "status/output/"),
 )
 """The modules in which any string may be a message."""
 COMPOSING = (*DISPLAYING, "plan/", "preview/", "resources/", "status/")

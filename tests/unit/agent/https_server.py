@@ -13,7 +13,7 @@ from cryptography import x509
 
 from dev.authority import Authority
 from etcd_component.etcd_api.connection import client_context
-from tests.listeners import stop_listening
+from tests.support.servers.listeners import stop_listening
 
 OK = b"200 OK"
 ERROR = b"400 Bad Request"

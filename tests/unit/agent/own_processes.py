@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from tests.processes import state_and_parent
+from tests.support.running.processes import state_and_parent
 
 
 def is_foreign(pid):

@@ -24,7 +24,7 @@ from etcd_component.model.message_protocol import Request
 from etcd_component.resources.messages import display
 from etcd_component.shared.diagnosis.network_causes import CUT_OFF
 from etcd_component.ssh.client import WENT_AWAY
-from etcd_component.ssh.command_failures import failure_reason
+from etcd_component.ssh.diagnosis.command_failures import failure_reason
 from etcd_component.status.analysis import analyze
 from etcd_component.status.results import Finding
 from tests.unit.helpers.program.recording import cluster

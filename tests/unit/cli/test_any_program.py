@@ -23,7 +23,7 @@ from etcd_component.state import last_update
 from etcd_component.state.clusters import clusters, exports
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.values import as_secret, revealed
-from tests.dependents import patroni
+from tests.support.instructions.dependents import patroni
 from tests.unit.cli.stacks import FOREIGN, run, state_of
 from tests.unit.conftest import PRIVATE_KEY
 from tests.unit.helpers.clients.moving import keys

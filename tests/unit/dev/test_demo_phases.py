@@ -13,7 +13,7 @@ from dev.demo import prepare
 from dev.lab import LabError, check
 from etcd_component.cli import progress
 from etcd_component.remote_agent import transcript
-from tests.waiting import NEVER
+from tests.support.running.waiting import NEVER
 
 ROOT = Path(__file__).parents[3]
 

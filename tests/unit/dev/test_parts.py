@@ -11,7 +11,7 @@ import pytest
 
 from dev.lab.releases import RECOMMENDED
 from tests.live.conftest import systems_for
-from tests.quick import layers
+from tests.support.plugins.quick import layers
 
 ROOT = Path(__file__).parents[3]
 STUBS = {
@@ -123,7 +123,7 @@ def test_the_slow_tests_and_those_of_a_build_machine_are_the_rest(run, monkeypat
     rest = run("rest").stdout
     assert run("more").stdout == rest.replace("pytest", "pytest -m not slow")
     rest = f"{rest.strip()} tests/unit\n"
-    resuming = "pytest -p tests.resuming --results=/cache/slow/results.jsonl"
+    resuming = "pytest -p tests.support.plugins.resuming --results=/cache/slow/results.jsonl"
     assert run("slow").stdout == rest.replace("pytest", resuming)
     assert run("slow", "--shard=2/3").stdout == rest.replace("pytest", f"{resuming} --shard=2/3")
 

@@ -8,7 +8,7 @@ import tomllib
 
 import pytest
 
-from tests import quick
+from tests.support.plugins import quick
 
 FILES = {
     "pytest.ini": "[pytest]\ntestpaths = tests\nmarkers =\n core\n root",

@@ -5,7 +5,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from tests import sampling
+from tests.support.plugins import sampling
 
 CASES = [*"abcdefghij"]
 

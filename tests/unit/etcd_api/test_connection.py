@@ -34,9 +34,9 @@ from etcd_component.etcd_api.errors import (
     Unreachable,
 )
 from etcd_component.shared.pki import certificates
-from tests.ports import closed_port
+from tests.support.running.waiting import NEVER
+from tests.support.servers.ports import closed_port
 from tests.unit.agent.https_server import ERROR, HANG_UP, OK, Server
-from tests.waiting import NEVER
 
 # ---- the connection
 

@@ -5,9 +5,11 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.guest import etcd_login, installations, memory, processes, systemd
+from etcd_component.guest.patroni import memory
+from etcd_component.guest.programs import etcd_login, installations
+from etcd_component.guest.system import processes, systemd
+from tests.support.running.waiting import NEVER
 from tests.unit.guest.database_server import Etcd, Server
-from tests.waiting import NEVER
 
 
 @pytest.fixture

@@ -14,9 +14,10 @@ import yaml
 from cryptography import x509
 
 from dev.authority import Authority
-from etcd_component.guest import accounts, main
-from etcd_component.guest.processes import Process
-from etcd_component.guest.systemd import Unit
+from etcd_component.guest import main
+from etcd_component.guest.system import accounts
+from etcd_component.guest.system.processes import Process
+from etcd_component.guest.system.systemd import Unit
 from etcd_component.model import Delivery
 from etcd_component.render.client_files import ClientBundle, config_files
 from etcd_component.render.delivery import request

@@ -6,8 +6,11 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.guest import accounts, configuration, file_set, reloading, safe_files
-from etcd_component.guest.installations import PATRONI, Installation
+from etcd_component.guest.files import file_set, safe_files
+from etcd_component.guest.patroni import reloading
+from etcd_component.guest.programs import configuration
+from etcd_component.guest.programs.installations import PATRONI, Installation
+from etcd_component.guest.system import accounts
 from etcd_component.shared.io.output import Refusal
 from tests.unit.guest.database_server import OTHER_USER, OWN
 

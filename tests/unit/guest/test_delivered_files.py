@@ -11,8 +11,11 @@ from dataclasses import replace
 import pytest
 
 from dev.authority import Authority
-from etcd_component.guest import accounts, delivery, file_set, main, memory, safe_files
-from etcd_component.guest.safe_files import File
+from etcd_component.guest import delivery, main
+from etcd_component.guest.files import file_set, safe_files
+from etcd_component.guest.files.safe_files import File
+from etcd_component.guest.patroni import memory
+from etcd_component.guest.system import accounts
 from etcd_component.remote_agent import guest_file
 from etcd_component.render.client_files import config_files
 from etcd_component.shared.io.output import Refusal
@@ -193,7 +196,7 @@ def test_kubeadms_own_settings_stay(server, etcd):
 
 @pytest.mark.root
 def test_the_packed_guest_needs_only_the_standard_library():
-    program = guest_file.guest() + b"import etcd_component.guest.reloading"
+    program = guest_file.guest() + b"import etcd_component.guest.patroni.reloading"
     argv = [sys.executable, "-ISc", f"import sys;exec(sys.stdin.buffer.read({len(program)}))"]
     assert subprocess.check_output(argv, input=program + b"[]") == b'{"reports": []}\n'
 

@@ -6,16 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.guest import (
-    delivery,
-    file_edit,
-    file_set,
-    memory,
-    mounts,
-    placement,
-    reloading,
-    systemd,
-)
+from etcd_component.guest import delivery
+from etcd_component.guest.files import file_edit, file_set
+from etcd_component.guest.patroni import memory, reloading
+from etcd_component.guest.steps import placement
+from etcd_component.guest.system import mounts, systemd
 from etcd_component.shared.protocol.delivery import LOOK, RELOAD
 from tests.unit.guest.database_server import OWN, Etcd, connected
 

@@ -5,7 +5,8 @@ import os
 import pytest
 
 from etcd_component.etcd_api import errors
-from etcd_component.guest import access, accounts, etcd_login
+from etcd_component.guest.programs import access, etcd_login
+from etcd_component.guest.system import accounts
 from tests.unit.guest.database_server import OTHER_USER
 
 

@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from etcd_component.guest import systemd
+from etcd_component.guest.system import systemd
 from etcd_component.shared.protocol.delivery import LOOK
 from tests.unit.guest.database_server import OTHER_USER, OWN, connected
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.guest import mounts
+from etcd_component.guest.system import mounts
 from etcd_component.shared.protocol.delivery import LOOK
 from tests.unit.guest.database_server import OWN, Etcd
 

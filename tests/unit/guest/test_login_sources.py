@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from etcd_component.guest import memory, reloading
+from etcd_component.guest.patroni import memory, reloading
 from etcd_component.shared.protocol.delivery import LOOK, RELOAD
 from tests.unit.guest.database_server import OWN
 

@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.guest import memory
+from etcd_component.guest.patroni import memory
 from etcd_component.shared.io.output import Refusal
 
 

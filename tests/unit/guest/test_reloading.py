@@ -8,7 +8,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.guest import accounts, file_events, processes, reloading, systemd
+from etcd_component.guest.files import file_events
+from etcd_component.guest.patroni import reloading
+from etcd_component.guest.system import accounts, processes, systemd
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.protocol.delivery import LOOK, RELOAD
 

@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from etcd_component.guest import systemd
+from etcd_component.guest.system import systemd
 from etcd_component.shared.io.output import Refusal
 
 

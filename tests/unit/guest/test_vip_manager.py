@@ -7,11 +7,18 @@ import shutil
 import pytest
 import yaml
 
-from etcd_component.guest import identity, memory, systemd
-from etcd_component.guest.vip_settings import DELIVERED
+from etcd_component.guest.patroni import memory
+from etcd_component.guest.programs import identity
+from etcd_component.guest.system import systemd
+from etcd_component.guest.vip_manager.vip_settings import DELIVERED
 from etcd_component.shared.protocol.delivery import LOOK
+from tests.support.instructions.vip_manager_files import (
+    FORMER,
+    SAMPLE,
+    drop_in,
+    without_named_lines,
+)
 from tests.unit.guest.database_server import connected
-from tests.vip_manager_files import FORMER, SAMPLE, drop_in, without_named_lines
 
 KEY, UNIT = "/pg/main/leader", "vip-manager.service"
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from etcd_component.guest.yaml_edit import edited
+from etcd_component.guest.files.yaml_edit import edited
 from etcd_component.shared.io.output import Refusal
 
 KEY, HOSTS, NO_URL = {"key": "new"}, {"hosts": ["a", "b"]}, {"url": None}

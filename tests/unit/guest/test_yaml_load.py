@@ -2,7 +2,7 @@
 
 import pytest
 
-from etcd_component.guest import yaml_load
+from etcd_component.guest.files import yaml_load
 from etcd_component.shared.io.output import Refusal
 
 

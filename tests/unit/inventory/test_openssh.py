@@ -11,7 +11,7 @@ from etcd_component.cli.stack import Stack
 from etcd_component.inventory.arguments.loading import load_arguments, load_monitor
 from etcd_component.model import InvalidInventory, Login, Node
 from etcd_component.model.login import AUTHORITY, OWN_PORT, OWN_USER, Transport
-from etcd_component.ssh import failures
+from etcd_component.ssh.diagnosis import failures
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.records.stack import UNAVAILABLE, StackRecord
 from tests.unit.conftest import PRIVATE_KEY

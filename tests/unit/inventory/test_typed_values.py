@@ -13,7 +13,7 @@ from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.values import age_keys
 from etcd_component.model.errors import InvalidInventory, InvalidValue
 from etcd_component.model.text import decode
-from etcd_component.ssh.keys import parse_key, read_key
+from etcd_component.ssh.credentials.keys import parse_key, read_key
 from tests.unit.conftest import PRIVATE_KEY
 
 READERS = {

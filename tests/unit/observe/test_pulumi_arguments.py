@@ -38,7 +38,7 @@ def test_command_lines_of_parents_are_read_with_and_without_proc(
     monkeypatch: pytest.MonkeyPatch, proc: bool
 ) -> None:
     """A child process prints the command lines of its parents. This process is the nearest."""
-    program = "import etcd_component.ssh.processes as r, json\n"
+    program = "import etcd_component.ssh.workstation.processes as r, json\n"
     if not proc:
         program += "r._process = r._process_by_ps\n"
     program += "print(json.dumps([line for _, line in r.parents()]))"

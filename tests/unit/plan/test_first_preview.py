@@ -11,9 +11,10 @@ from etcd_component.observe.connections import refused_logins
 from etcd_component.observe.nodes import machines
 from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.plan.observations import SilentPort
-from etcd_component.ssh import client, host_keys
-from etcd_component.ssh.equal_failures import quoted
-from etcd_component.ssh.probe import Answer
+from etcd_component.ssh import client
+from etcd_component.ssh.connections.probe import Answer
+from etcd_component.ssh.diagnosis.equal_failures import quoted
+from etcd_component.ssh.trust import host_keys
 from etcd_component.state.records.stack import UNAVAILABLE, StackRecord
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.plan.checking import having_seen, in_run

@@ -28,6 +28,7 @@ from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.findings.members.health import NOT_HEALTHY
 from etcd_component.status.findings.nodes.files import UNIT
 from etcd_component.status.results import Finding, Observation
+from tests.support.running.waiting import NEVER
 from tests.unit.helpers.plan.plans import plan_of, plan_with
 from tests.unit.helpers.program.recording import cluster, recorded
 from tests.unit.helpers.state.exported import state_after
@@ -41,7 +42,6 @@ from tests.unit.status.observations import (
     with_members_down,
     with_status,
 )
-from tests.waiting import NEVER
 
 __all__ = ["observation", "state"]
 

@@ -11,14 +11,14 @@ from etcd_component.remote_agent.calls import Agent
 from etcd_component.shared.io import output
 from etcd_component.shared.protocol.result import Result
 from etcd_component.ssh import client
-from etcd_component.ssh.command_failures import failure_reason
-from etcd_component.ssh.failures import Kind, kind_of
+from etcd_component.ssh.diagnosis.command_failures import failure_reason
+from etcd_component.ssh.diagnosis.failures import Kind, kind_of
 from etcd_component.state import last_update, results
 from etcd_component.status.collect import nodes
+from tests.support.running.waiting import NEVER
 from tests.unit.helpers.nodes.local_shell import NODE, with_start_file
 from tests.unit.helpers.program.recording import cluster, record, recorded
 from tests.unit.helpers.state.exported import export, record_of
-from tests.waiting import NEVER
 
 WARNING = "Your password will expire in 6 day(s).\n"
 LINES = [WARNING, "\r\n\n", '{"audit": 1}\n']

@@ -4,9 +4,9 @@ import pytest
 
 from etcd_component.advice.text import Text
 from etcd_component.model.login import Login, Transport
-from etcd_component.ssh import route
-from etcd_component.ssh.command_failures import failure_reason
-from etcd_component.ssh.equal_failures import MachineFailure, merged, quoted
+from etcd_component.ssh.diagnosis.command_failures import failure_reason
+from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merged, quoted
+from etcd_component.ssh.settings import route
 
 LIKEWISE = [("a, b", " (likewise on 10.0.0.2)")]
 APART = [("a", ""), ("b", "")]

@@ -9,8 +9,9 @@ import pytest
 
 from etcd_component.observe.connections import logins
 from etcd_component.resources.messages import lost_connections
-from etcd_component.ssh import client, plugin_errors
-from etcd_component.ssh.command_failures import failure_reason
+from etcd_component.ssh import client
+from etcd_component.ssh.diagnosis import plugin_errors
+from etcd_component.ssh.diagnosis.command_failures import failure_reason
 from etcd_component.ssh.errors import StalledError
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.nodes.local_shell import NODE, with_start_file

@@ -6,8 +6,9 @@ import pytest
 
 from etcd_component.cli.commands import relogin
 from etcd_component.model.errors import ReportedError
-from etcd_component.ssh import Login, failures
-from etcd_component.ssh.key_format import fingerprint
+from etcd_component.ssh import Login
+from etcd_component.ssh.credentials.key_format import fingerprint
+from etcd_component.ssh.diagnosis import failures
 
 A, B, NEW = (f"ssh-ed25519 {letter * 4}" for letter in "ABC")
 FIRST, SECOND = Login("one", 22, "root", host_key=A), Login("two", 22, "root", host_key=B)

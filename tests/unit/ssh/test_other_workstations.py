@@ -12,8 +12,12 @@ import pytest
 
 from etcd_component.inventory.stack_config import KEYS
 from etcd_component.model.errors import InvalidValue
-from etcd_component.ssh import Login, LoginError, client, failures, host_keys, keys, sudoers
-from etcd_component.ssh.config import HostConfig
+from etcd_component.ssh import Login, LoginError, client
+from etcd_component.ssh.credentials import keys
+from etcd_component.ssh.diagnosis import failures
+from etcd_component.ssh.settings.config import HostConfig
+from etcd_component.ssh.sudo import sudoers
+from etcd_component.ssh.trust import host_keys
 
 
 def advised(error):

@@ -7,7 +7,7 @@ from unittest import mock
 import pytest
 
 from etcd_component.model import Delivery, Login, Node, resource_types, stored_servers
-from etcd_component.ssh import probe, server_logins
+from etcd_component.ssh.connections import probe, server_logins
 from etcd_component.state import editing
 from etcd_component.state.values import as_secret, revealed
 

@@ -18,9 +18,11 @@ from etcd_component.observe.nodes import unreachable
 from etcd_component.observe.restore import restore_source
 from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.plan.observations import HostingMachine
-from etcd_component.ssh import launcher, processes, sudo_password, sudoers
-from etcd_component.ssh.probe import Answer
-from etcd_component.ssh.sudo_password import ASKPASS, RUN
+from etcd_component.ssh import launcher
+from etcd_component.ssh.connections.probe import Answer
+from etcd_component.ssh.sudo import sudo_password, sudoers
+from etcd_component.ssh.sudo.sudo_password import ASKPASS, RUN
+from etcd_component.ssh.workstation import processes
 from etcd_component.state import editing, last_update
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.plan.checking import having_seen, in_run

@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.model.login import Login, Transport
-from etcd_component.ssh import sudo_listing, sudoers
-from etcd_component.ssh.failures import Kind
-from etcd_component.ssh.plugin_errors import explanation
+from etcd_component.ssh.diagnosis.failures import Kind
+from etcd_component.ssh.diagnosis.plugin_errors import explanation
+from etcd_component.ssh.sudo import sudo_listing, sudoers
 from tests.unit.helpers.codes import Code
 
 LOGIN = Login("node", 22, "admin", sudo=True)

@@ -14,9 +14,12 @@ from etcd_component.observe.connections import logins
 from etcd_component.shared.diagnosis.links import ANSWERED, DROPPED, REFUSED, Link, Network
 from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.observation.member import ObservedMember
-from etcd_component.ssh import dial, plugin_errors, route, tools
-from etcd_component.ssh.command_failures import failure_reason
-from etcd_component.ssh.failures import Kind, kind_of
+from etcd_component.ssh import dial
+from etcd_component.ssh.diagnosis import plugin_errors
+from etcd_component.ssh.diagnosis.command_failures import failure_reason
+from etcd_component.ssh.diagnosis.failures import Kind, kind_of
+from etcd_component.ssh.settings import route
+from etcd_component.ssh.workstation import tools
 from etcd_component.state.editing import Uninstall
 from etcd_component.status import survey
 from etcd_component.status.analysis import analyze

@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from tests.sampling import sample
+from tests.support.plugins.sampling import sample
 from tests.unit.sweep.harness import EXIT, Sweep
 
 SAMPLE = 2

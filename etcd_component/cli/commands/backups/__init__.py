@@ -33,7 +33,7 @@ from etcd_component.shared.backups.stores import StoreError, open_off_site
 from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.backups.table import table
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh.equal_failures import MachineFailure, merged
+from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merged
 from etcd_component.ssh.errors import InspectionError
 
 

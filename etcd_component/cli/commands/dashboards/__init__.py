@@ -23,7 +23,10 @@ from etcd_component.cli.commands.dashboards import vmui
 from etcd_component.cli.commands.dashboards.download import vmui_files
 from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.errors import ReportedError
-from etcd_component.ssh import Login, client, failures, forwarding, launcher_log, route
+from etcd_component.ssh import Login, client, launcher_log
+from etcd_component.ssh.connections import forwarding
+from etcd_component.ssh.diagnosis import failures
+from etcd_component.ssh.settings import route
 from etcd_component.state import backend, clusters
 from etcd_component.state.clusters import DeployedMonitor as Monitor
 

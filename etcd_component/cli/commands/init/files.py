@@ -20,7 +20,7 @@ from etcd_component.model import releases, tested_versions
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.login import Transport
 from etcd_component.model.stack_name import StackName
-from etcd_component.ssh import paths
+from etcd_component.ssh.workstation import paths
 
 _EXAMPLES = ("192.0.2.10", "192.0.2.11", "192.0.2.12")
 """Reserved for documentation (RFC 5737), so that they are no real machine's."""

@@ -11,8 +11,9 @@ from etcd_component.inventory.stack_config import FlagPath, StackSettings, parse
 from etcd_component.inventory.values.network import address
 from etcd_component.model.errors import Diagnostics
 from etcd_component.model.login import Transport
-from etcd_component.ssh import Login, LoginError, sudo_password
+from etcd_component.ssh import Login, LoginError
 from etcd_component.ssh.errors import USE_OPENSSH
+from etcd_component.ssh.sudo import sudo_password
 
 
 def why_openssh(

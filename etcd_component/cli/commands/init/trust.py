@@ -9,18 +9,13 @@ from etcd_component.advice.text import Text
 from etcd_component.cli import terminal
 from etcd_component.cli.prompts import dialog
 from etcd_component.model.errors import ReportedError
-from etcd_component.ssh import (
-    DEFAULT_PORT,
-    DEFAULT_USER,
-    Login,
-    LoginError,
-    failures,
-    host_keys,
-    key_format,
-    probe,
-)
+from etcd_component.ssh import DEFAULT_PORT, DEFAULT_USER, Login, LoginError
+from etcd_component.ssh.connections import probe
+from etcd_component.ssh.credentials import key_format
+from etcd_component.ssh.diagnosis import failures
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.ssh.login_settings import Hop, LoginSettings
+from etcd_component.ssh.settings.login_settings import Hop, LoginSettings
+from etcd_component.ssh.trust import host_keys
 
 
 def establish(

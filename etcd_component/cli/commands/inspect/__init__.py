@@ -34,7 +34,7 @@ from etcd_component.shared.adoption.found import (
 )
 from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
-from etcd_component.ssh import sudoers
+from etcd_component.ssh.sudo import sudoers
 from etcd_component.status.discovery import patroni_scopes, uninstalled
 from etcd_component.status.discovery.inspection import Inspection, inspect
 

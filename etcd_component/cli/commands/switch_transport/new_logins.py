@@ -8,17 +8,11 @@ from etcd_component.advice.text import join
 from etcd_component.inventory import Configuration
 from etcd_component.model import Node
 from etcd_component.model.login import OWN_PORT, OWN_USER, Transport
-from etcd_component.ssh import (
-    DEFAULT_USER,
-    Bastion,
-    Login,
-    LoginError,
-    LoginSettings,
-    own_values,
-    trial,
-)
-from etcd_component.ssh.config import AGENT_VARIABLE
-from etcd_component.ssh.host_keys import HOST_KEY_TYPES
+from etcd_component.ssh import DEFAULT_USER, Bastion, Login, LoginError, LoginSettings
+from etcd_component.ssh.credentials import trial
+from etcd_component.ssh.settings import own_values
+from etcd_component.ssh.settings.config import AGENT_VARIABLE
+from etcd_component.ssh.trust.host_keys import HOST_KEY_TYPES
 from etcd_component.state.switching import RecordedMachine
 
 

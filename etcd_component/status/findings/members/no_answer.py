@@ -6,9 +6,8 @@ from etcd_component.advice.remedy import NO_REMEDY, Action, Manual, Remedy, by_h
 from etcd_component.advice.text import in_both
 from etcd_component.model.words import join_words
 from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
-from etcd_component.ssh.failures import open_port
+from etcd_component.ssh.diagnosis.failures import open_port
 from etcd_component.status.results import ClusterView, Finding, Row
-from etcd_component.advice.text import Text
 
 NO_ANSWER = FindingType(
     "no-answer",

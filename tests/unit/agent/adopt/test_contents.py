@@ -10,7 +10,7 @@ from etcd_component.agent.adopt import contents
 from etcd_component.agent.system import host
 from etcd_component.etcd_api import connection
 from etcd_component.shared.io.output import Refusal
-from tests.cloud import serving
+from tests.support.servers.cloud import serving
 from tests.unit.agent.adopt.foreign_member import proc
 from tests.unit.agent.fake_machine import machine
 

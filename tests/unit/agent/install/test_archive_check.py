@@ -9,7 +9,7 @@ from etcd_component.agent.commands import NODE
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.system.waits import Waits
 from etcd_component.shared.io.output import Refusal
-from tests.cloud import serving
+from tests.support.servers.cloud import serving
 from tests.unit.agent.fake_cluster import VERSION
 
 

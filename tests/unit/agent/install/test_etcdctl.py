@@ -14,8 +14,8 @@ import pytest
 from etcd_component.agent import commands
 from etcd_component.agent.install import etcdctl
 from etcd_component.agent.runtime import frame
+from tests.support.running.waiting import written_pid
 from tests.unit.agent.fake_machine import IMPORT_AGENT, Machine, machine
-from tests.waiting import written_pid
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -17,7 +17,7 @@ from etcd_component.agent.system import host
 from etcd_component.shared.adoption.adoption_record import SWITCHED, NodeAdoption
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
-from tests.processes import needs_proc
+from tests.support.running.processes import needs_proc
 from tests.unit.agent.command_lines import parsed, refusal
 from tests.unit.agent.installed import member
 from tests.unit.helpers.codes import Code, refuses

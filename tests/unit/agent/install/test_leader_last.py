@@ -6,7 +6,7 @@ import pytest
 
 from etcd_component.agent.etcd import leadership
 from etcd_component.agent.etcd.leadership import let_followers_stop
-from tests.waiting import NEVER
+from tests.support.running.waiting import NEVER
 
 
 def metrics(leads, *peers):

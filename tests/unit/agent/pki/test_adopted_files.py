@@ -21,7 +21,7 @@ from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
 from etcd_component.shared.pki import certificates
 from etcd_component.shared.protocol.sections import join_sections
-from tests.expiry import redated
+from tests.support.certificates.expiry import redated
 from tests.unit.agent.fake_machine import Machine
 from tests.unit.agent.fake_system import THEIR_UNIT
 

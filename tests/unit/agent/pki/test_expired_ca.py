@@ -16,7 +16,7 @@ from etcd_component.agent.pki import certificate_trial, expired_ca
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.etcd_api.errors import CertificateRefused, ConnectionRefused
-from tests.expiry import redated
+from tests.support.certificates.expiry import redated
 from tests.unit.agent.fake_machine import machine
 from tests.unit.agent.installed import install_tls
 

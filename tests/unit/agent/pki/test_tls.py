@@ -21,7 +21,7 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.pki import certificates
 from etcd_component.shared.pki.certificates import LOGIN_UNIT
-from tests.expiry import redated
+from tests.support.certificates.expiry import redated
 from tests.unit.agent.fake_machine import Machine
 from tests.unit.agent.installed import as_input, install_tls
 from tests.unit.helpers.codes import Code

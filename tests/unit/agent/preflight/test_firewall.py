@@ -8,7 +8,7 @@ import pytest
 from etcd_component.agent.preflight import firewall, ufw
 from etcd_component.agent.runtime.options import PreflightOptions
 from etcd_component.agent.system.process import Done
-from tests.firewalls import advised_commands
+from tests.support.instructions.firewalls import advised_commands
 
 ANYWHERE = "0.0.0.0/0 any 0.0.0.0/0"
 LIMIT = f"limit tcp 22 {ANYWHERE} OpenSSH - in"

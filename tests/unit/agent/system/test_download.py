@@ -30,7 +30,7 @@ from etcd_component.agent.system.waits import Waits
 from etcd_component.shared.io import mirror
 from etcd_component.shared.io.mirror import Address, DownloadFailed
 from etcd_component.shared.io.proxy import Proxy, ProxyError
-from tests.waiting import NEVER
+from tests.support.running.waiting import NEVER
 
 if TYPE_CHECKING:
     from pathlib import Path

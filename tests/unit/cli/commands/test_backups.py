@@ -23,8 +23,9 @@ from etcd_component.remote_agent import command_line
 from etcd_component.shared.backups.backup_names import BackupName, StoredBackup, stack_of
 from etcd_component.shared.backups.manifest import Manifest, verification
 from etcd_component.shared.io.output import AskAnother
-from etcd_component.ssh import client, sudoers
+from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.sudo import sudoers
 from tests.unit.agent.memory_store import MemoryStore
 from tests.unit.cli import stacks
 from tests.unit.helpers.agent_calls import answer_calls

@@ -10,7 +10,7 @@ from etcd_component import EtcdClusterArgs
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
 from etcd_component.model import releases
-from tests.cloud import serving
+from tests.support.servers.cloud import serving
 from tests.unit.cli.stacks import run
 
 SUMS = {"amd64": "1" * 64, "arm64": "b" * 64}

@@ -18,7 +18,9 @@ from etcd_component.cli.prompts import dialog
 from etcd_component.cli.stack import Stack
 from etcd_component.model import releases
 from etcd_component.model.errors import ReportedError
-from etcd_component.ssh import Login, LoginSettings, key_format, probe
+from etcd_component.ssh import Login, LoginSettings
+from etcd_component.ssh.connections import probe
+from etcd_component.ssh.credentials import key_format
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import backend
 from tests.unit.helpers.agent_calls import answer_calls

@@ -12,7 +12,8 @@ from etcd_component.model import Monitor
 from etcd_component.model.login import Transport
 from etcd_component.plan.engine.transport_switch import of_component
 from etcd_component.remote_agent import agent_file
-from etcd_component.ssh import client, config
+from etcd_component.ssh import client
+from etcd_component.ssh.settings import config
 from etcd_component.state.decoding.stack import from_export
 from tests.unit.cli.stacks import run
 from tests.unit.helpers.program.recording import cluster, node

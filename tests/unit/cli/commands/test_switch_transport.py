@@ -16,12 +16,13 @@ from etcd_component.model.backup import Restore
 from etcd_component.model.login import AUTHORITY, Transport
 from etcd_component.observe.connections import switched_logins
 from etcd_component.remote_agent import agent_file
-from etcd_component.ssh import LoginSettings, client, config
+from etcd_component.ssh import LoginSettings, client
+from etcd_component.ssh.settings import config
 from etcd_component.state import formats, integrity, steps
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.switching import StateConversion
 from etcd_component.state.values import as_secret, revealed
-from tests.sshd import make_key
+from tests.support.servers.sshd import make_key
 from tests.unit.cli.stacks import run
 from tests.unit.helpers.program.recording import cluster, node
 from tests.unit.helpers.state.transports import (

@@ -6,7 +6,7 @@ from dev.authority import Authority, unlocked
 from etcd_component import InvalidInventory, Review
 from etcd_component.inventory import Configuration
 from etcd_component.resources.engine import run
-from tests.expiry import redated
+from tests.support.certificates.expiry import redated
 from tests.unit.helpers.program.recording import cluster, recorded, run_after
 from tests.unit.helpers.state.exported import state_after
 

@@ -8,7 +8,7 @@ from etcd_component.advice.remedy import steps
 from etcd_component.model import Backup, Login
 from etcd_component.observe.connections import logins, outdated_logins
 from etcd_component.plan.checks import CheckStage, checked
-from etcd_component.ssh.failures import Kind, failure
+from etcd_component.ssh.diagnosis.failures import Kind, failure
 from etcd_component.state import last_update
 from etcd_component.state.steps import login_of
 from tests.unit.cli.stacks import state_of

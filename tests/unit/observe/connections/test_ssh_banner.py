@@ -17,12 +17,12 @@ from etcd_component.observe.connections import ssh_banner
 from etcd_component.observe.connections.ssh_banner import silent_ports
 from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.ssh import dial
-from tests.listeners import stop_listening
-from tests.ports import closed_port
+from tests.support.running.waiting import NEVER
+from tests.support.servers.listeners import stop_listening
+from tests.support.servers.ports import closed_port
 from tests.unit.helpers.plan.checking import having_seen
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster, node
-from tests.waiting import NEVER
 
 BANNER = b"SSH-2.0-OpenSSH_9.2p1 Debian-2+deb12u3\r\n"
 Serve = Callable[..., int]

@@ -8,7 +8,7 @@ from etcd_component.model import resource_types
 from etcd_component.observe.nodes import machines
 from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.resources.engine import rerun_triggers
-from etcd_component.ssh.probe import Answer
+from etcd_component.ssh.connections.probe import Answer
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.last_update import LastUpdate, parse
 from tests.unit.helpers.plan.checking import having_seen, in_run

@@ -18,7 +18,7 @@ from etcd_component.preview.changes import deliveries, summary
 from etcd_component.preview.changes.clients import connection_resets, notices
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import LOOK, PASSWORD, USER
-from etcd_component.ssh.failures import Kind, failure
+from etcd_component.ssh.diagnosis.failures import Kind, failure
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.model.models import with_all
 from tests.unit.helpers.pki.external_cas import EXPIRED, OTHER, RENEWED, VALID

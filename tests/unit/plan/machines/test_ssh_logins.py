@@ -9,8 +9,8 @@ from etcd_component.observe.connections import logins, outdated_logins
 from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.plan.observations import HostingMachine
 from etcd_component.plan.types import UndeclaredMember, UnfinishedDestroy
-from etcd_component.ssh.failures import Kind, failure
-from etcd_component.ssh.probe import Answer
+from etcd_component.ssh.connections.probe import Answer
+from etcd_component.ssh.diagnosis.failures import Kind, failure
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.plan.checking import having_seen, in_run
 from tests.unit.helpers.plan.plans import stack_plan_of

@@ -11,8 +11,8 @@ from etcd_component.render.client_files import ClientBundle
 from etcd_component.resources.delivery import deployer
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.shared.protocol.delivery import RELOAD, ClientProgram, DeliveryReport
+from tests.support.running.waiting import NEVER
 from tests.unit.helpers.clients.simulated_servers import MAIN, PRIMARY, REPLICA
-from tests.waiting import NEVER
 
 LEADERS = {"/pg/a/": PRIMARY, "/pg/b/": REPLICA}
 LED = ScopesReading(tuple(Scope(prefix, leader=name) for prefix, name in LEADERS.items()))

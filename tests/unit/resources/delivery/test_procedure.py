@@ -12,8 +12,8 @@ from etcd_component.resources.delivery.procedure import Procedure
 from etcd_component.resources.steps.held_access import PartlyReleasedError
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import LOOK, DeliveryReport
+from etcd_component.ssh.diagnosis.failures import Kind, failure
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.ssh.failures import Kind, failure
 from tests.unit.helpers.clients.simulated_servers import (
     HOSTS,
     MAIN,

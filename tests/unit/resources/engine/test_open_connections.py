@@ -12,12 +12,12 @@ import pytest
 from dev.waiting import eventually
 from etcd_component.resources.engine import run
 from etcd_component.resources.engine.open_connections import OpenConnections
-from etcd_component.ssh import sharing
+from etcd_component.ssh.connections import sharing
 from etcd_component.ssh.errors import NoLoginError
 from etcd_component.state.last_update import parse
+from tests.support.running.waiting import NEVER
 from tests.unit.helpers.program.recording import cluster, record
 from tests.unit.helpers.state.transports import updated, with_openssh
-from tests.waiting import NEVER
 
 MODEL = with_openssh(cluster(2))
 FIRST, SECOND = (each.node.login for each in MODEL.instances)

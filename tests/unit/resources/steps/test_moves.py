@@ -9,7 +9,7 @@ from etcd_component.observe.nodes import machines
 from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.preview.changes import instances
 from etcd_component.preview.changes.monitor import changes as monitor_changes
-from etcd_component.ssh.probe import Answer
+from etcd_component.ssh.connections.probe import Answer
 from etcd_component.state.last_update import parse
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.model.models import with_all, with_instance

@@ -10,7 +10,7 @@ from etcd_component.model import Client, Monitor, Permission
 from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE
 from etcd_component.plan.pki.wrong_clock import valid_on_nodes
 from etcd_component.preview.changes.summary import planned
-from tests.expiry import redated
+from tests.support.certificates.expiry import redated
 from tests.unit.helpers.pki.external_cas import after, refusal
 from tests.unit.helpers.plan.checking import having_seen
 from tests.unit.helpers.plan.plans import stack_plan_of

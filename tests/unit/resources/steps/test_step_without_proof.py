@@ -7,7 +7,7 @@ import pytest
 from etcd_component.advice.text import Terms
 from etcd_component.model.login import Login, Transport
 from etcd_component.resources.steps import commands
-from etcd_component.ssh import sharing
+from etcd_component.ssh.connections import sharing
 
 
 def test_the_connection_is_dropped_only_without_the_proof(monkeypatch):

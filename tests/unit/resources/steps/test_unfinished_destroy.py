@@ -11,7 +11,7 @@ from etcd_component.plan.members import removals
 from etcd_component.preview.removals import leaving
 from etcd_component.resources.review import observation
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.ssh.failures import Kind, failure
+from etcd_component.ssh.diagnosis.failures import Kind, failure
 from etcd_component.state.last_update import parse
 from tests.unit.helpers.model.models import with_instance
 from tests.unit.helpers.plan.checking import refused

@@ -15,7 +15,7 @@ from etcd_component.shared.adoption import (
     adoption_ways,
 )
 from etcd_component.shared.adoption.adoption_ways import MOVE
-from tests.advised_ways import pattern_of
+from tests.support.instructions.advised_ways import pattern_of
 from tests.unit.helpers.source_code import PACKAGE, called, parsed, walk
 
 WAYS = [

@@ -16,8 +16,8 @@ from etcd_component.shared.backups.stores.s3 import command, instance_role, temp
 from etcd_component.shared.backups.stores.s3.client import Patience
 from etcd_component.shared.backups.stores.s3.signature import S3Credentials
 from etcd_component.shared.machine import scratch
-from tests.cloud import ROLES, TOKEN, Role, serving
-from tests.ports import closed_port
+from tests.support.servers.cloud import ROLES, TOKEN, Role, serving
+from tests.support.servers.ports import closed_port
 
 KEYS = {"Version": 1, "AccessKeyId": "a", "SecretAccessKey": "hunter2"}
 

@@ -16,7 +16,7 @@ from etcd_component.shared.backups.stores import AlreadyThere, StoreError, s3
 from etcd_component.shared.backups.stores.s3 import S3Store
 from etcd_component.shared.backups.stores.s3.signature import S3Credentials
 from etcd_component.shared.backups.stores.s3.temporary import TemporaryCredentials
-from tests.cloud import serving
+from tests.support.servers.cloud import serving
 from tests.unit.agent.https_server import HANG_UP, OK, Server
 from tests.unit.shared.backups.stores import open_store
 

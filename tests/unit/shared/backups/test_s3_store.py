@@ -11,7 +11,7 @@ from etcd_component.shared.backups.stores import AlreadyThere, DeleteDenied, Loc
 from etcd_component.shared.backups.stores.s3.client import Patience
 from etcd_component.shared.backups.stores.s3.signature import S3Credentials
 from etcd_component.shared.backups.stores.s3.temporary import NoRole, TemporaryCredentials
-from tests.cloud import serving
+from tests.support.servers.cloud import serving
 from tests.unit.shared.backups.stores import open_store
 
 

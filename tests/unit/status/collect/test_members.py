@@ -11,9 +11,9 @@ from dev.authority import Authority
 from etcd_component.etcd_api.connection import dial
 from etcd_component.status.collect import members
 from etcd_component.status.collect.members import query_cluster, query_member
-from tests.ports import closed_port
+from tests.support.running.waiting import NEVER
+from tests.support.servers.ports import closed_port
 from tests.unit.agent.https_server import ERROR, HANG_UP, OK, Server
-from tests.waiting import NEVER
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

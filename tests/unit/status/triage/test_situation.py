@@ -17,7 +17,7 @@ from etcd_component.status.analysis import analyze
 from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.output import formats
 from etcd_component.status.triage import fix
-from tests.expiry import redated
+from tests.support.certificates.expiry import redated
 from tests.unit.status.observations import (
     NO_LEADER,
     NOW,

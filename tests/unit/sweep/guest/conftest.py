@@ -7,17 +7,11 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.guest import (
-    delivery,
-    etcd_login,
-    installations,
-    memory,
-    mounts,
-    processes,
-    reloading,
-    systemd,
-    yaml_edit,
-)
+from etcd_component.guest import delivery
+from etcd_component.guest.files import yaml_edit
+from etcd_component.guest.patroni import memory, reloading
+from etcd_component.guest.programs import etcd_login, installations
+from etcd_component.guest.system import mounts, processes, systemd
 from tests.unit.guest.conftest import public_server, server
 from tests.unit.sweep.guest.host import Host
 from tests.unit.sweep.guest.members import Members, tls_of

@@ -11,7 +11,7 @@ import yaml
 
 from etcd_component import render
 from etcd_component.agent.member.process import relay
-from tests.processes import needs_proc
+from tests.support.running.processes import needs_proc
 from tests.unit.agent.fake_cluster import PID
 from tests.unit.helpers.program.recording import cluster
 

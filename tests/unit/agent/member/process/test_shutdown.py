@@ -13,8 +13,8 @@ import pytest
 
 from etcd_component.agent.member.process import shutdown
 from etcd_component.agent.system import systemd
+from tests.support.running.waiting import NEVER
 from tests.unit.agent.fake_machine import machine
-from tests.waiting import NEVER
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

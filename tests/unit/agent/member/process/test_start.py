@@ -21,7 +21,7 @@ from etcd_component.agent.runtime.options import NodeOptions
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.service import ALONE
-from tests.processes import HAS_PROC
+from tests.support.running.processes import HAS_PROC
 from tests.unit.agent.fake_machine import IMPORT_AGENT, Machine, machine
 from tests.unit.agent.installed import HAS_JOINED, stamp
 

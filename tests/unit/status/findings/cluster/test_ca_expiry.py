@@ -8,7 +8,7 @@ from cryptography.hazmat.primitives import hashes
 
 from dev.authority import Authority, dated, named, pem_of
 from etcd_component.status.analysis import analyze
-from tests.expiry import redated
+from tests.support.certificates.expiry import redated
 
 ROOT, MIDDLE, OTHER = (Authority(name=name) for name in ("root", "middle", "other"))
 

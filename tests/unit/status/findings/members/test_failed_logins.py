@@ -8,8 +8,8 @@ from etcd_component.advice.remedy import Action
 from etcd_component.shared.diagnosis.links import ANSWERED, DROPPED, Link, Network
 from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.ssh import Login
-from etcd_component.ssh.command_failures import failure_reason
-from etcd_component.ssh.failures import Kind, kind_of
+from etcd_component.ssh.diagnosis.command_failures import failure_reason
+from etcd_component.ssh.diagnosis.failures import Kind, kind_of
 from etcd_component.status.analysis import analyze
 from etcd_component.status.output import formats
 from etcd_component.status.triage import fix

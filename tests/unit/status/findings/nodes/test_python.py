@@ -7,7 +7,7 @@ import pytest
 from etcd_component.advice.remedy import UP
 from etcd_component.remote_agent import agent_file
 from etcd_component.shared.machine.python import INSTALL_PYTHON
-from etcd_component.ssh.command_failures import failure_reason
+from etcd_component.ssh.diagnosis.command_failures import failure_reason
 from etcd_component.status.analysis import analyze
 from etcd_component.status.triage.fix import steps_of
 from tests.unit.status.observations import plain_certificates, three, with_facts

@@ -1,0 +1,1 @@
+"""Reading, editing and watching files that another user may control."""

@@ -1,0 +1,66 @@
+"""Writing a program's own file, with a copy of the original and a note of the time."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import time
+from pathlib import Path
+from typing import NamedTuple
+
+from etcd_component.guest.files import safe_files
+from etcd_component.guest.files.safe_files import File
+from etcd_component.guest.patroni import memory
+from etcd_component.guest.system import mounts
+from etcd_component.shared.io.output import Refusal
+
+COPY = ".before-etcd"
+"""The suffix of a file as it was before our first edit. Patroni reads no such name."""
+
+
+class FileEdit(NamedTuple):
+    """A change of a program's own file."""
+
+    path: Path
+    before: File
+    after: File
+
+
+def write(edit: FileEdit, *, changes_settings: bool) -> None:
+    """Carry out an edit. Raises Refusal, OSError."""
+    with safe_files.opened(edit.path) as file:
+        real = file.readlink()
+        is_mounted = mounts.is_mounted(real)
+        with safe_files.opened(real.parent) as inside:
+            if not file.samefile(inside / real.name) or safe_files.read(real) != edit.before:
+                raise changed_meanwhile(edit.path)
+            copy = inside / f"{real.name}{COPY}"
+            if edit.before.text != edit.after.text and not os.path.lexists(copy):
+                original = edit.after._replace(text=edit.before.text)
+                safe_files.replace(copy, original, modified=min(file.stat().st_mtime, time.time()))
+            if changes_settings:
+                _note(real).touch()  # This process may be killed right after the edit.
+            if is_mounted:
+                safe_files.overwrite(file, edit.after)
+            else:
+                safe_files.replace(inside / real.name, edit.after)
+            if changes_settings:
+                _note(real).touch()  # The program may have started in between.
+
+
+def timestamps(path: Path) -> list[Path]:
+    """Return the files whose times say when we last changed the settings in a file.
+
+    Release 0.7 left no note, but wrote the copy at each edit.
+    """
+    return [_note(path), Path(f"{os.path.realpath(path)}{COPY}")]
+
+
+def _note(path: Path) -> Path:
+    name = hashlib.sha256(os.fsencode(os.path.realpath(path))).hexdigest()
+    return memory.DIRECTORY / f"edited-{name}"
+
+
+def changed_meanwhile(path: Path) -> Refusal:
+    """Return the refusal for a file that another program is writing."""
+    return Refusal(f"{path} has changed during the visit. Fix: update again")

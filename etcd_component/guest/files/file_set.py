@@ -1,0 +1,98 @@
+"""The files of a client, which change all at once.
+
+Each name is a link to `.current/NAME`, and `.current` is a link to the directory of one whole set.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import re
+import shutil
+from collections.abc import Callable, Iterator, Mapping
+from pathlib import Path
+
+from etcd_component.guest.files import safe_files
+from etcd_component.guest.files.safe_files import File
+
+CURRENT = ".current"
+MARKER = ".client"
+"""The file of a set that says whose it is."""
+_SET = ".etcd-set-"
+
+
+def is_linked(path: Path) -> bool:
+    """Return whether a path is the link to a file of the set."""
+    return path.is_symlink() and path.readlink() == Path(CURRENT, path.name)
+
+
+def install(directory: Path, files: Mapping[str, File], test: Callable[[Path], None]) -> None:
+    """Replace the set, unless `test` raises for the new one. Raises OSError, Refusal.
+
+    After a failure or a kill, all names have their former content or all have the new one. Other
+    files of the directory stay, and so does the former set, until `remove_unused`.
+    """
+    with safe_files.opened(directory, create=True) as inside:
+        linked = {path.name for path in inside.iterdir() if is_linked(path)}
+        found = {name: safe_files.read(directory / name) for name in sorted({*linked, *files})}
+        former = {name: file for name, file in found.items() if file}
+        with _staged(inside, {**former, **files}) as new:
+            test(directory / new)
+            # After a `chown -R`, root would not follow the links to the files of a new owner.
+            own = {name for name in linked if (inside / name).lstat().st_uid == os.getuid()}
+            if unlinked := sorted(files.keys() - own):
+                # A plain file becomes a link to its own content first, which no reader notices.
+                with _staged(inside, former) as copy:
+                    _activate(inside, copy)
+                for name in unlinked:
+                    safe_files.replace(inside / name, Path(CURRENT, name))
+            _activate(inside, new)
+
+
+@contextlib.contextmanager
+def _staged(inside: Path, files: Mapping[str, File]) -> Iterator[str]:
+    """Yield the name of a new set, which is deleted unless the block activates it."""
+    path = inside / (_SET + os.urandom(6).hex())
+    path.mkdir(safe_files.PUBLIC_DIRECTORY)
+    try:
+        _write(path, files)
+        yield path.name
+    finally:
+        if _is_unused(path):
+            shutil.rmtree(path, ignore_errors=True)
+
+
+def _write(path: Path, files: Mapping[str, File]) -> None:
+    descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
+    try:
+        for name, file in files.items():
+            safe_files.create(Path(f"/proc/self/fd/{descriptor}", name), file)
+        os.fsync(descriptor)
+    finally:
+        os.close(descriptor)
+
+
+def _activate(inside: Path, name: str) -> None:
+    current = inside / CURRENT
+    if current.is_dir() and not current.is_symlink():
+        # `scp -r` from another server turns every link into a copy.
+        current.rename(inside / f"{name}-copied")
+    safe_files.replace(current, Path(name))
+
+
+def _is_unused(path: Path) -> bool:
+    is_own = re.fullmatch(rf"{_SET}[0-9a-f]{{12}}(-copied)?", path.name)
+    return bool(is_own) and not safe_files.is_same(path, path.parent / CURRENT)
+
+
+def unused(directory: Path) -> list[Path]:
+    """Return the sets that were replaced, or that a killed visit has left."""
+    return [*filter(_is_unused, directory.glob(f"{_SET}*"))]
+
+
+def remove_unused(directory: Path) -> None:
+    """Delete those sets as far as possible. Raises OSError, Refusal."""
+    with safe_files.opened(directory) as inside:
+        for path in sorted(inside.glob(f"{_SET}*")):
+            if _is_unused(path):
+                shutil.rmtree(path, ignore_errors=True)

@@ -1,0 +1,1 @@
+"""Patroni's settings, the login that it has loaded, and its reload."""

@@ -1,0 +1,178 @@
+"""What a running Patroni has loaded, which it tells nobody.
+
+The notes are in /run: they outlast an interrupted update, need no free disk, and end with a reboot,
+like the processes that they describe.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import json
+import os
+import subprocess
+import time
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+from etcd_component.guest.files import file_set, safe_files
+from etcd_component.guest.programs import configuration
+from etcd_component.guest.programs.access import TlsPaths
+from etcd_component.guest.programs.configuration import ProgramConfiguration
+from etcd_component.guest.system.processes import Process
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.values.json_object import json_object
+
+DIRECTORY = Path("/run/etcd-client")
+LOCK_SECONDS = 40
+
+
+class Loaded(NamedTuple):
+    """What is known of a process."""
+
+    paths: TlsPaths
+    has_login: bool = False
+    """Whether it has the login that its files have now."""
+    reload_is_due: bool = False
+
+
+def recall(found: ProgramConfiguration, process: Process) -> Loaded:
+    """Return what a process has loaded."""
+    note = json_object(files.read_text(_note(process)))
+    paths = TlsPaths(*note.get("paths", found.access.paths))
+    if is_unchanged(found.installation.config, process):
+        return Loaded(paths, has_login=True)
+    if not note and paths.cert and _birth(Path(paths.cert).parent) > process.started:
+        paths = (
+            TlsPaths()
+        )  # They were edited by hand since its start, and the former ones are lost.
+    return Loaded(paths, reload_is_due=bool(note.get("due")))
+
+
+def is_unchanged(config: Path | None, process: Process) -> bool:
+    """Return whether every reload since the note, or else the start, has read the same files."""
+    note = json_object(files.read_text(_note(process)))
+    try:
+        times, lookup = _file_times(configuration.files_of(config)), _lookup_times(config)
+    except OSError:
+        return False
+    if not note:
+        return max([*times, *lookup], default=0) < process.started
+    if note.get("loaded") != times:
+        return False
+    if "lookup" not in note:  # Written by release 0.8 or earlier.
+        return max(lookup, default=0) <= _note(process).stat().st_mtime
+    return lookup <= {*note["lookup"]}
+
+
+def note_start(found: ProgramConfiguration) -> None:
+    """Note what a new Patroni has loaded, while no playbook has written its files again."""
+    process = found.installation.process
+    if not (found.is_patroni and process) or _note(process).exists():
+        return
+    with contextlib.suppress(OSError, Refusal), locked():
+        times, loaded = change_times(found), recall(found, process)
+        if loaded.has_login:
+            remember(found, loaded.paths, times, due=False)
+
+
+@contextlib.contextmanager
+def keeping_proofs(programs: Iterable[ProgramConfiguration]) -> Iterator[None]:
+    """Keep our own writes from counting as a change, unless they bring another login.
+
+    The caller holds the lock. Raises Refusal, OSError.
+    """
+    running = [
+        (each, recall(each, process))
+        for each in programs
+        if each.is_patroni and (process := each.installation.process)
+    ]
+    yield
+    for before, loaded in running:
+        now = configuration.read(before.installation)
+        is_same = (now.access.login, now.older_login) == (before.access.login, before.older_login)
+        if loaded.has_login and is_same:
+            remember(now, loaded.paths, change_times(now), due=False)
+
+
+def _birth(path: Path) -> int:
+    """Return when a path was created, which Python cannot ask; 0 if that is unknown."""
+    with contextlib.suppress(OSError, ValueError, subprocess.SubprocessError):
+        return int(subprocess.check_output(["stat", "-Lc%W", path], stderr=subprocess.DEVNULL))
+    return 0
+
+
+def remember(
+    found: ProgramConfiguration, paths: TlsPaths, loaded: list[float] | None, *, due: bool
+) -> None:
+    """Note the paths of a process, and the `change_times` of files whose login it has."""
+    process, lookup = found.installation.process, sorted(_lookup_times(found.installation.config))
+    assert process
+    text = json.dumps({"paths": paths, "loaded": loaded, "lookup": lookup, "due": due})
+    safe_files.replace(_note(process), safe_files.File(text, os.getuid(), os.getgid()))
+
+
+def change_times(found: ProgramConfiguration) -> list[float]:
+    """Return when each file, and each link to one, was last changed. No tool can set these."""
+    return _file_times(found.texts)
+
+
+def _file_times(paths: Iterable[Path]) -> list[float]:
+    times = []
+    for path in paths:
+        current = path.resolve().parent.parent / file_set.CURRENT
+        links = [path, current] if safe_files.is_same(current, path.resolve().parent) else [path]
+        times += [path.stat().st_ctime, *(link.lstat().st_ctime for link in links)]
+    return times
+
+
+def _lookup_times(config: Path | None) -> set[float]:
+    """Return the change times of the links and directories that decide which files are read.
+
+    A file that Patroni has loaded may have been deleted or swapped since, and only these show it.
+    """
+    if config is None:
+        return set()
+    times = {config.stat().st_ctime} if config.is_dir() else set()
+    pending, seen = {config, *configuration.entries(config)}, set()
+    while pending:
+        seen.add(path := pending.pop())
+        pending.add(path.parent)
+        if path.is_symlink():
+            times.add(path.lstat().st_ctime)
+            pending.add(Path(os.path.realpath(path.parent), path.readlink()))
+        elif path.is_dir():
+            # A rename sets only the change time. A new entry, which is harmless, sets both.
+            # Nobody swaps / or /etc, whose times an archive or an overlay may set likewise.
+            status = path.stat()
+            if status.st_ctime != status.st_mtime and len(path.parents) > 1:
+                times.add(status.st_ctime)
+        elif not path.exists() and path.parent.exists():
+            times.add(path.parent.stat().st_ctime)
+        pending -= seen
+    return times
+
+
+def _note(process: Process) -> Path:
+    return DIRECTORY / f"{process.pid}-{process.ticks}"
+
+
+@contextlib.contextmanager
+def locked() -> Iterator[None]:
+    """Keep other visits from changing anything. Raises Refusal, OSError."""
+    DIRECTORY.mkdir(files.PRIVATE, exist_ok=True)
+    descriptor = os.open(DIRECTORY, os.O_RDONLY)
+    end = time.monotonic() + LOCK_SECONDS
+    try:
+        while True:
+            with contextlib.suppress(BlockingIOError):
+                fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                break
+            if time.monotonic() > end:
+                raise Refusal("another update is delivering files there. Fix: update again later")
+            time.sleep(0.1)
+        yield
+    finally:
+        os.close(descriptor)

@@ -1,0 +1,58 @@
+"""Settings that are valid YAML, but with which Patroni cannot start or log in."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+
+from etcd_component.guest.files.yaml_load import section
+from etcd_component.guest.programs.configuration import ETCD3, ProgramConfiguration
+
+
+def first(found: ProgramConfiguration, keys: str) -> str:
+    """Return a defect with its fix; empty if there is none. `keys` is the client's prefix."""
+    if not (found.is_patroni and found.values):
+        return ""
+    return next(iter([*_unusable(found), *_missing(found, keys)]), "")
+
+
+def _unusable(found: ProgramConfiguration) -> Iterator[str]:
+    title, etcd = found.installation.title, section(found.values, ETCD3)
+    names = {**etcd, **found.values}
+    texts = {key: names[key] for key in ("scope", "namespace", "name") if key in names}
+    texts |= {key: etcd[key] for key in ("username", "password") if etcd.get(key) is not None}
+    for key, value in texts.items():
+        if not isinstance(value, str):
+            yield (
+                f"{title} cannot use a `{key}` that YAML does not read as a string."
+                f" Fix: quote `{key}` in {_source(found, key)}"
+            )
+    key = "proxy" if "proxy" in etcd else "url"
+    if "@" in str(etcd.get(key)) and not found.access.password:
+        yield (
+            f"{title} forgets a login within `{key}` after its start. Fix: replace `{key}` in"
+            f" {_source(found, key)} by `hosts`, `protocol`, `username` and `password`"
+        )
+    # Beside `url`, Patroni takes `hosts` unparsed, as a list of URLs.
+    hosts = etcd.get("hosts") or []
+    are_urls = isinstance(hosts, list) and all("://" in str(each) for each in hosts)
+    if key == "url" and etcd.get(key) and not are_urls:
+        yield f"{title} cannot use `url` beside `hosts`. Fix: delete `url` in {_source(found, key)}"
+
+
+def _missing(found: ProgramConfiguration, keys: str) -> Iterator[str]:
+    title, config = found.installation.title, found.installation.config or "its configuration"
+    if not found.keys:
+        namespace, _, scope = keys.rstrip("/").rpartition("/")
+        lines = "`scope`"
+        if namespace:
+            lines = f"`scope: {json.dumps(scope)}` and `namespace: {json.dumps(namespace)}`"
+        yield f"{title} cannot start without a scope. Fix: add {lines} at the top level of {config}"
+    # A directory may have only the delivered file yet.
+    if not found.name and "postgresql" in found.values:
+        yield f"{title} cannot start without a name. Fix: add `name` at the top level of {config}"
+
+
+def _source(found: ProgramConfiguration, key: str) -> str:
+    layers = found.layers.items()
+    return " and ".join(name for name, each in layers if key in {*each, *section(each, ETCD3)})

@@ -1,0 +1,105 @@
+"""Whether a running Patroni could log in at our members again, once its token has ended.
+
+A reload changes only its user and password. It keeps the members and the paths that it was started
+with, so the endpoints in its file say nothing here.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from etcd_component.etcd_api import errors
+from etcd_component.guest.patroni import memory
+from etcd_component.guest.programs import configuration, etcd_login, identity, installations
+from etcd_component.guest.programs.access import ConnectionSettings
+from etcd_component.guest.programs.configuration import ProgramConfiguration
+from etcd_component.guest.system.accounts import UnixAccount
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.patroni.compatibility import reads_any_login_variable
+from etcd_component.shared.protocol.delivery import DeliveryRequest, StoredLogin
+from etcd_component.shared.values.json_object import json_object
+
+
+def tried(request: DeliveryRequest) -> Iterator[StoredLogin]:
+    """Yield the result for each of the request's `members` that runs here. Raises OSError."""
+    missing, renamed, unreadable = {*request.local_members}, [], []
+    for installation in installations.find(request) if request.members else ():
+        process = installation.process
+        try:
+            found = configuration.read(installation)
+        except Refusal as refusal:
+            if process:
+                is_loaded = memory.is_unchanged(installation.config, process)
+                unreadable.append(StoredLogin("", is_loaded, str(refusal)))
+            continue
+        key = _member_key(found)
+        missing.discard(key)
+        if process:
+            loaded = memory.recall(found, process)
+            if key in request.members:
+                yield _try(request, key, found, loaded)
+            elif not loaded.has_login or identity.has_scope(request, found):
+                renamed.append((found, loaded))
+    # A process keeps the key that it was started with, whatever its files say now.
+    unclaimed = iter(sorted(missing))
+    for login, key in zip(unreadable, unclaimed):
+        yield replace(login, member=key)
+    for (found, loaded), key in zip(renamed, unclaimed):
+        yield replace(_try(request, key, found, loaded), renamed_to=_member_key(found))
+
+
+def _member_key(found: ProgramConfiguration) -> str:
+    return f"{found.keys}members/{found.name}"
+
+
+def _try(
+    request: DeliveryRequest, key: str, found: ProgramConfiguration, loaded: memory.Loaded
+) -> StoredLogin:
+    account, variables = found.installation.account, found.installation.environment
+    paths = loaded.paths if loaded.paths.cert else found.access.paths
+    access = ConnectionSettings(identity.urls(request), paths, *_login(request, key, found))
+    fixed = variables.get("PATRONI_ETCD3_USERNAME"), variables.get("PATRONI_ETCD3_PASSWORD")
+    # Older releases ignore these variables unless the endpoints come from one too.
+    is_fixed = fixed == access.login and bool(variables.get("PATRONI_ETCD3_HOSTS"))
+    result = StoredLogin(key, loaded.has_login or is_fixed)
+    try:
+        etcd_login.log_in(account, access, request.kind, key.rpartition("members/")[0])
+    except errors.ApiError as error:
+        if not (paths.ca and paths.cert):
+            # A Patroni that has started without them has another way, such as a proxy.
+            is_rejected = not loaded.has_login
+        elif isinstance(error, errors.PermissionDenied):
+            # A token of the same user has no more rights, and the update may restore them.
+            is_rejected = access.user != request.user
+        elif isinstance(error, errors.ConnectionLost):
+            is_rejected = _closes_again(account, access)
+        else:
+            is_rejected = etcd_login.is_rejection(error)
+        return replace(result, error=str(error), is_rejected=is_rejected)
+    learners = {} if found.uses_proxies else request.learners
+    return replace(result, reached_learners=_reached(account, access, learners))
+
+
+def _reached(
+    account: UnixAccount, access: ConnectionSettings, urls: dict[str, str]
+) -> tuple[str, ...]:
+    """Return the names of the members that answer a request with Patroni's certificate."""
+    failures = etcd_login.handshakes(account, access._replace(urls=tuple(urls.values())))
+    return tuple(name for name, url in urls.items() if failures[url] is None)
+
+
+def _login(request: DeliveryRequest, key: str, found: ProgramConfiguration) -> tuple[str, str]:
+    """Return the user and password that this release of Patroni finds in its settings."""
+    if found.older_login != found.access.login:
+        version = json_object(identity.value_of(request, key) or "").get("version")
+        if reads_any_login_variable(str(version)) is False:
+            return found.older_login
+    return found.access.login
+
+
+def _closes_again(account: UnixAccount, access: ConnectionSettings) -> bool:
+    """A member closes each connection with a revoked certificate. One that stops does so once."""
+    refusals = (errors.ConnectionLost, errors.HandshakeFailed)
+    again = etcd_login.handshakes(account, access).values()
+    return any(isinstance(error, refusals) for error in again)

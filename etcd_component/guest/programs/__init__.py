@@ -1,0 +1,1 @@
+"""Finding a server's etcd clients, and reading how each is configured."""

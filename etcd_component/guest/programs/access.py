@@ -1,0 +1,90 @@
+"""How a program reaches etcd, whatever the form of its configuration."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+from urllib.parse import urlsplit
+
+from etcd_component.guest.system import systemd
+
+_PORT = 2379
+DISCOVERY = ("srv", "discovery_srv", "srv_domain")
+"""Patroni's keys for a search in DNS, which beats `hosts`."""
+
+
+class TlsPaths(NamedTuple):
+    """The three files of TLS; empty for one that is not set."""
+
+    ca: str = ""
+    cert: str = ""
+    key: str = ""
+
+
+class ConnectionSettings(NamedTuple):
+    """Endpoints, files and login."""
+
+    urls: tuple[str, ...] = ()
+    paths: TlsPaths = TlsPaths()
+    user: str = ""
+    password: str = ""
+
+    @property
+    def endpoints(self) -> tuple[str, ...]:
+        """The URLs as `host:port`."""
+        return tuple(url.partition("://")[2] for url in self.urls)
+
+    @property
+    def login(self) -> tuple[str, str]:
+        """User and password."""
+        return self.user, self.password
+
+
+def of_section(etcd: Mapping[str, Any]) -> ConnectionSettings:
+    """Return what Patroni makes of its section `etcd3`. Raises ValueError for an invalid URL.
+
+    An empty key with which Patroni cannot start is skipped, so that an edit can delete it.
+    So is a user or password that Patroni cannot send to etcd.
+    """
+    user, password = etcd.get("username"), etcd.get("password")
+    hosts, port = etcd.get("hosts") or [], etcd.get("port") or _PORT
+    if not isinstance(hosts, list):
+        hosts = str(hosts).split(",")
+    hosts = [host.strip() for host in hosts if isinstance(host, str) and host.strip()]
+    if url := etcd.get("proxy", etcd.get("url")):
+        parts = urlsplit(str(url))
+        hosts, port = [str(url)], _PORT
+        # Patroni starts with the URL's login, and then replaces it by that of the section.
+        if (parts.username, parts.password) != (user, password):
+            user = password = None
+    elif not hosts and (host := str(etcd.get("host") or "")):
+        hosts = [re.sub(r":\d+$", "", host) if etcd.get("port") else host]
+    if any(map(etcd.get, DISCOVERY)) and "proxy" not in etcd:
+        hosts = []
+    paths = (etcd.get("cacert") or etcd.get("ca_cert"), etcd.get("cert"), etcd.get("key"))
+    return ConnectionSettings(
+        tuple(_url(host, etcd.get("protocol") or "http", port) for host in hosts),
+        TlsPaths(*(str(path or "") for path in paths)),
+        user if isinstance(user, str) else "",
+        password if isinstance(password, str) else "",
+    )
+
+
+def _url(host: str, protocol: str, port: object) -> str:
+    host = re.sub(r"(?i)^([\da-f]*:[\da-f:]*):(\d+)$", r"[\1]:\2", host)  # IPv6 needs no brackets.
+    parts = urlsplit(host if "://" in host else f"{protocol}://{host}")
+    address = parts.netloc.rpartition("@")[2]
+    return f"{parts.scheme}://{address}" + ("" if parts.port else f":{port}")
+
+
+def of_variables(text: str) -> ConnectionSettings:
+    """Return what the text of `etcdctl.env` says."""
+    found = systemd.variables(text)
+    names = ("ENDPOINTS", "CACERT", "CERT", "KEY", "USER", "PASSWORD")
+    urls, ca, cert, key, user, password = (found.get(f"ETCDCTL_{name}", "") for name in names)
+    if not password:
+        user, _, password = user.partition(":")
+    return ConnectionSettings(
+        tuple(filter(None, urls.split(","))), TlsPaths(ca, cert, key), user, password
+    )

@@ -1,0 +1,207 @@
+"""The configuration that Patroni or vip-manager makes of its files, environment and flags."""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import functools
+import os
+import re
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from etcd_component.guest.files import safe_files, yaml_load
+from etcd_component.guest.files.yaml_load import section
+from etcd_component.guest.patroni import patroni_variables
+from etcd_component.guest.programs import access
+from etcd_component.guest.programs.access import ConnectionSettings, TlsPaths
+from etcd_component.guest.programs.installations import PATRONI, Installation
+from etcd_component.guest.system import accounts
+from etcd_component.guest.vip_manager import vip_settings
+from etcd_component.shared.io.output import Refusal
+
+ETCD3 = "etcd3"
+DCS_SECTIONS = ("consul", "etcd", ETCD3, "exhibitor", "kubernetes", "raft", "zookeeper")
+"""Patroni takes the first that it has, even an empty one."""
+_WHOLE = "PATRONI_CONFIGURATION"
+
+
+class ProgramConfiguration(NamedTuple):
+    """What a program reads."""
+
+    installation: Installation
+    texts: dict[Path, str]
+    layers: dict[str, dict[str, Any]]
+    """The settings of each file, variable and flag. Later ones win."""
+    values: dict[str, Any]
+    access: ConnectionSettings
+
+    @property
+    def is_patroni(self) -> bool:
+        """Else it is vip-manager's."""
+        return self.installation.kind == PATRONI
+
+    @property
+    def dcs(self) -> str:
+        """The kind of its DCS; empty if it has none yet, or no endpoint of etcd."""
+        if self.is_patroni:
+            kind = _dcs_section(self.values)
+        else:
+            kind = str(self.values.get(vip_settings.TYPE) or ETCD3)
+            kind = ETCD3 if kind == "etcd" else kind
+        searches = any(map(section(self.values, ETCD3).get, access.DISCOVERY))
+        return kind if kind != ETCD3 or self.access.urls or searches else ""
+
+    @property
+    def conflict(self) -> str:
+        """Which of its settings keep it from starting, with the fix; else empty."""
+        if not self.is_patroni:
+            return vip_settings.conflict(self.installation, self.texts)
+        etcd = section(self.values, ETCD3)
+        if etcd.get("proxy", True) or "hosts" not in etcd:
+            return ""
+        sources = (name for name, each in self.layers.items() if "proxy" in section(each, ETCD3))
+        return (
+            "Patroni does not start with an empty `proxy` beside `hosts`."
+            f" Fix: delete `proxy` from {', '.join(sources)}"
+        )
+
+    @property
+    def name(self) -> str:
+        """Patroni's member name."""
+        return str(self.values.get("name") or section(self.values, "postgresql").get("name") or "")
+
+    @property
+    def keys(self) -> str:
+        """Patroni's prefix, or the key that vip-manager watches; empty if it has none yet."""
+        return prefix(self.values) if self.is_patroni else str(self.values.get("trigger-key") or "")
+
+    @property
+    def older_login(self) -> tuple[str, str]:
+        """The login in Patroni before 4.1.6, which ignores its variables if empty or set alone."""
+        of_login = {"PATRONI_ETCD3_USERNAME", "PATRONI_ETCD3_PASSWORD"} & self.layers.keys()
+        if any(name.startswith("PATRONI_ETCD3_") for name in self.layers.keys() - of_login):
+            of_login = {name for name in of_login if not self.installation.environment[name]}
+        values = _combined(layer for name, layer in self.layers.items() if name not in of_login)
+        return access.of_section(etcd_section(self.installation.kind, values)).login
+
+    @property
+    def uses_proxies(self) -> bool:
+        """Whether Patroni takes its endpoints for proxies."""
+        etcd = section(self.values, ETCD3)
+        return "proxy" in etcd or bool(etcd.get("use_proxies"))
+
+    @property
+    def cache(self) -> Path:
+        """Patroni's copy of the settings in its DCS."""
+        return self.directory("postgresql", "data_dir") / "patroni.dynamic.json"
+
+    @property
+    def former_uid(self) -> int | None:
+        """The user as which Patroni has run; None if it has never had a DCS."""
+        with contextlib.suppress(OSError):
+            return self.cache.lstat().st_uid
+        return None
+
+    def reads(self, file: Path) -> bool:
+        """Return whether one of its files is this one, or a link to it."""
+        return any(safe_files.is_same(path, file) for path in self.texts)
+
+    def directory(self, part: str, key: str) -> Path:
+        """Return the directory that a setting names; the null device if it is not set."""
+        return self.installation.directory / str(section(self.values, part).get(key) or os.devnull)
+
+
+def prefix(values: Mapping[str, Any]) -> str:
+    """Return the prefix of the keys of a Patroni with these settings; empty without a scope."""
+    if not values.get("scope"):
+        return ""
+    citus = section(values, "citus")
+    has_group = isinstance(citus.get("group"), int) and isinstance(citus.get("database"), str)
+    group = citus["group"] if has_group else ""
+    namespace = {**section(values, _dcs_section(values)), **values}.get("namespace", "service")
+    return re.sub("/+", "/", f"/{namespace}/{values['scope']}/{group}/")
+
+
+def _dcs_section(values: Mapping[str, Any]) -> str:
+    return next((name for name in DCS_SECTIONS if name in values), ETCD3)
+
+
+def read(installation: Installation) -> ProgramConfiguration:
+    """Read the files with the rights of the program's user. Raises Refusal."""
+    try:
+        with accounts.acting_as(installation.account):
+            texts = {path: accounts.read(path) for path in files_of(installation.config)}
+    except OSError as error:
+        other = ", or set the client's `owner` to Patroni's user" * installation.is_user_assumed
+        fix = "shorten it" if error.errno == errno.EFBIG else "correct that"
+        if isinstance(error, PermissionError):
+            fix = f"correct its owner or mode{other}"
+        raise Refusal(
+            f"{installation.account.name} cannot read {error.filename} ({error.strerror})."
+            f" Fix: {fix}"
+        ) from None
+    return evaluated(installation, texts)
+
+
+def entries(config: Path) -> list[Path]:
+    """Return the names that Patroni tries if `config` is a directory, also dangling links."""
+    paths = config.iterdir() if config.is_dir() else ()
+    return sorted(path for path in paths if path.name.endswith((".yml", ".yaml")))
+
+
+def files_of(config: Path | None) -> list[Path]:
+    """Return the files that a program reads from a configuration file or directory."""
+    if config and config.is_dir():
+        return [path for path in entries(config) if path.is_file()]
+    return [config] if config and config.exists() else []
+
+
+def evaluated(installation: Installation, texts: Mapping[Path, str]) -> ProgramConfiguration:
+    """Return the configuration of a program whose files have these texts. Raises Refusal."""
+    environment = installation.environment
+    if installation.kind != PATRONI:
+        layers = vip_settings.layers(installation, texts)
+    elif environment.get(_WHOLE) and not (installation.config and installation.config.exists()):
+        layers = {_WHOLE: yaml_load.load(environment[_WHOLE], _WHOLE)}
+    else:
+        layers = {str(path): yaml_load.load(texts[path], path) for path in sorted(texts)}
+        layers.update(patroni_variables.layers(environment))
+    values = layers.get(_WHOLE) or _combined(layers.values())
+    try:
+        found = access.of_section(etcd_section(installation.kind, values))
+    except ValueError:
+        sources = (name for name, each in layers.items() if etcd_section(installation.kind, each))
+        raise Refusal(
+            f"{installation.title} has an endpoint with an invalid address or port."
+            f" Fix: correct it in {' or '.join(sources)}"
+        ) from None
+    paths = TlsPaths(*(path and str(installation.directory / path) for path in found.paths))
+    return ProgramConfiguration(
+        installation, dict(texts), layers, values, found._replace(paths=paths)
+    )
+
+
+def etcd_section(kind: str, values: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the settings for etcd under Patroni's names."""
+    if kind == PATRONI:
+        return section(values, ETCD3)
+    etcd = {name: values[key] for key, name in vip_settings.IN_PATRONI.items() if key in values}
+    # Unlike Patroni, vip-manager converts a number to a string.
+    return etcd | {key: str(etcd[key]) for key in ("username", "password") if etcd.get(key)}
+
+
+def _combined(layers: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
+    return functools.reduce(_merged, layers, {})
+
+
+def _merged(earlier: Mapping[str, Any], later: Mapping[str, Any]) -> dict[str, Any]:
+    """Merge key by key as Patroni does, for which a null deletes a key."""
+    merged = {**earlier, **later}
+    for key, value in later.items():
+        if value is None:
+            del merged[key]
+        elif isinstance(value, dict) and isinstance(earlier.get(key), dict):
+            merged[key] = _merged(earlier[key], value)
+    return merged

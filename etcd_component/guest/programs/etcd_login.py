@@ -1,0 +1,179 @@
+"""Requests to etcd from this server, with the files and the rights of a client's user."""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import http.client
+import ssl
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import Any, TypeVar
+
+from etcd_component.etcd_api import errors
+from etcd_component.etcd_api.auth import prefix_end
+from etcd_component.etcd_api.connection import Connection, client_context
+from etcd_component.guest.programs.access import ConnectionSettings
+from etcd_component.guest.programs.installations import PATRONI, VIP_MANAGER
+from etcd_component.guest.system import accounts
+from etcd_component.guest.system.accounts import UnixAccount
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.values.json_object import json_object
+
+_SECONDS = 4
+_failed: set[str] = set()
+"""The URLs to ask last, so that a silent member delays a visit only once."""
+_T = TypeVar("_T")
+_Call = Callable[[str, "dict[str, Any]"], "dict[str, Any]"]
+
+
+class UnusableFiles(errors.ApiError):
+    """A certificate, its key or the CAs are unreadable or damaged."""
+
+
+def is_rejection(error: errors.ApiError) -> bool:
+    """Tell whether a login has failed by its own settings, and not by the network or a member."""
+    of_login = (errors.WrongPassword, errors.NoLogin, errors.PermissionDenied)
+    of_files = (UnusableFiles, errors.CertificateRefused, errors.CertificateUntrusted)
+    is_members_fault = isinstance(error, errors.CertificateExpired)
+    return isinstance(error, (*of_login, *of_files)) and not is_members_fault
+
+
+def log_in(account: UnixAccount, access: ConnectionSettings, kind: str, keys: str) -> None:
+    """Log in, and try the rights that this kind of client needs on its keys. Raises ApiError."""
+
+    def try_rights(call: _Call) -> None:
+        if kind == VIP_MANAGER:
+            call("kv/range", {"key": _encoded(keys)})
+        if kind == PATRONI:
+            # etcd checks the rights for both branches. Without a comparison, `failure` never runs.
+            end = prefix_end(keys.encode()).decode()
+            scope = {"key": _encoded(keys), "range_end": _encoded(end), "count_only": True}
+            write = {"request_delete_range": {"key": _encoded(f"{keys}no-such-key")}}
+            call("kv/txn", {"success": [{"request_range": scope}], "failure": [write]})
+
+    _ask(account, access, try_rights, needs_gateway=kind == PATRONI)
+
+
+def read(account: UnixAccount, access: ConnectionSettings, keys: Sequence[str]) -> list[str | None]:
+    """Return the values of keys, and None for a missing one. Raises ApiError."""
+
+    def value(call: _Call, key: str) -> str | None:
+        found = call("kv/range", {"key": _encoded(key)}).get("kvs")
+        return (
+            base64.b64decode(found[0].get("value", "")).decode(errors="replace") if found else None
+        )
+
+    return _ask(account, access, lambda call: [value(call, key) for key in keys]) or []
+
+
+def cluster_ids(account: UnixAccount, access: ConnectionSettings) -> set[str]:
+    """Return the IDs of the clusters at those endpoints that tell it."""
+
+    def cluster_id(url: str) -> str:
+        with contextlib.suppress(errors.ApiError):
+            one = access._replace(urls=(url,))
+            answer = _ask(account, one, lambda call: call("cluster/member/list", {})) or {}
+            return str(answer.get("header", {}).get("cluster_id", ""))
+        return ""
+
+    with accounts.acting_as(account):
+        return {*for_each(cluster_id, access.urls)} - {""}
+
+
+def answers_without_tls(access: ConnectionSettings) -> bool:
+    """Return whether an etcd answers plain HTTP at an endpoint, as none of ours does."""
+
+    def answers(url: str) -> bool:
+        with contextlib.suppress(OSError, ValueError, http.client.HTTPException):
+            connection = http.client.HTTPConnection(url.partition("://")[2], timeout=2)
+            with contextlib.closing(connection):
+                connection.request("GET", "/version")
+                return "etcdserver" in json_object(connection.getresponse().read(1000))
+        return False
+
+    return any(for_each(answers, [url for url in access.urls if url.startswith("http://")]))
+
+
+def handshakes(
+    account: UnixAccount, access: ConnectionSettings
+) -> dict[str, errors.ApiError | None]:
+    """Return for each URL why TLS with it fails, or None."""
+
+    def attempt(url: str) -> errors.ApiError | None:
+        try:
+            _ask(account, access._replace(urls=(url,), password=""), id, needs_gateway=False)
+        except errors.ApiError as error:
+            return error
+        return None
+
+    with accounts.acting_as(account):
+        return dict(zip(access.urls, for_each(attempt, access.urls)))
+
+
+def _ask(
+    account: UnixAccount,
+    access: ConnectionSettings,
+    question: Callable[[_Call], _T],
+    *,
+    needs_gateway: bool = True,
+) -> _T | None:
+    """Ask the first member that answers.
+
+    The gateway turns away a certificate that is a login, so for that only TLS can be tried.
+    """
+    failure = errors.ApiError("it has no endpoint with https")
+    with accounts.acting_as(account):
+        tls = _context(account, access)
+        urls = (url for url in access.urls if url.startswith("https://"))
+        for url in sorted(urls, key=lambda url: url in _failed):
+            try:
+                with contextlib.closing(Connection(url, tls)) as connection:
+                    if access.password or needs_gateway:
+                        return _logged_in(connection, access, question)
+                    connection.get("/version", _SECONDS)
+                    return None
+            except errors.WrongPassword:  # noqa: PERF203
+                raise
+            except errors.ApiError as error:
+                _failed.add(url)
+                failure = max(error, failure, key=_significance)
+    raise failure
+
+
+def _significance(error: errors.ApiError) -> tuple[bool, bool]:
+    """A member that is down must not hide that another one has turned the client away."""
+    return is_rejection(error), isinstance(error, errors.ConnectionLost)
+
+
+def _logged_in(
+    connection: Connection, access: ConnectionSettings, question: Callable[[_Call], _T]
+) -> _T:
+    def attempt() -> _T:
+        login = {"name": access.user, "password": access.password}
+        token = connection.log_in(login, _SECONDS) if access.password else ""
+        return question(lambda method, body: connection.call(method, body, token, _SECONDS))
+
+    with contextlib.suppress(errors.TokenInvalid):  # Users or roles have just changed.
+        return attempt()
+    return attempt()
+
+
+def _context(account: UnixAccount, access: ConnectionSettings) -> ssl.SSLContext:
+    ca, cert, key = access.paths
+    if not (ca and cert):
+        raise errors.ApiError("it has no certificate or no CA")
+    try:
+        for path in filter(None, access.paths):
+            accounts.read(path)
+        return client_context(Path(ca), Path(cert), Path(key or cert))
+    except ssl.SSLError:
+        raise UnusableFiles(f"{cert}, its key or {ca} is damaged") from None
+    except OSError as error:
+        raise UnusableFiles(
+            f"{account.name} cannot read {error.filename}: {error.strerror}"
+        ) from None
+
+
+def _encoded(key: str) -> str:
+    return base64.b64encode(key.encode()).decode()

@@ -1,0 +1,184 @@
+"""The Patronis or vip-managers of a server, running or stopped, or the unit of another client."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from etcd_component.guest.files import safe_files
+from etcd_component.guest.system import accounts, processes, systemd
+from etcd_component.guest.system.accounts import UnixAccount
+from etcd_component.guest.system.processes import Process
+from etcd_component.guest.system.systemd import Unit
+from etcd_component.shared.protocol.delivery import DeliveryRequest
+
+PATRONI, VIP_MANAGER = "patroni", "vip-manager"
+ETC = Path("/etc")
+LINK = "zz-etcd.yml"
+"""Our entry in Patroni's configuration directory, where the last name wins."""
+
+
+class Installation(NamedTuple):
+    """How a program runs, or would be started."""
+
+    kind: str
+    account: UnixAccount
+    unit: Unit | None = None
+    process: Process | None = None
+    config: Path | None = None
+    """The file or directory that it is given."""
+    is_user_assumed: bool = False
+    """Whether `account` is only the usual one, because no process or unit names Patroni's."""
+
+    @property
+    def environment(self) -> dict[str, str]:
+        """That of the process, else that of the next start."""
+        start = self.process or self.unit
+        return start.environment if start else {}
+
+    @property
+    def flags(self) -> dict[str, str]:
+        """Its long options by name."""
+        start = self.process or self.unit
+        return _flags(start.argv) if start else {}
+
+    @property
+    def directory(self) -> Path:
+        """Its working directory."""
+        start = self.process or self.unit
+        return Path("/", start.directory if start else "")
+
+    @property
+    def unit_name(self) -> str:
+        """Empty if systemd does not run it."""
+        return self.unit.name if self.unit else ""
+
+    @property
+    def title(self) -> str:
+        """Its name in a message."""
+        return self.unit_name or ("Patroni" if self.kind == PATRONI else self.kind)
+
+
+def usual_owner(request: DeliveryRequest) -> str:
+    """Return the user that the client names, or that of its kind."""
+    return request.owner or ("postgres" if request.kind == PATRONI else "root")
+
+
+def _usual_account(request: DeliveryRequest) -> UnixAccount:
+    return accounts.find(usual_owner(request)) or accounts.own()
+
+
+def find(request: DeliveryRequest) -> list[Installation]:
+    """Return all of the client's kind, whatever their scope. Raises Refusal."""
+    named = [request.unit] if request.unit else []
+    if request.kind not in {PATRONI, VIP_MANAGER}:
+        units = systemd.units(named) if named else []
+        return [_installation(request, unit, processes.find(unit.pid)) for unit in units]
+    running = processes.running(request.kind)
+    named += [f"{request.kind}.service", f"*{request.kind}*.service", *_debian_units(request)]
+    units = systemd.units([*named, *(process.unit for process in running if process.unit)])
+    found = [*_running(request, running, units)]
+    for stopped in _stopped(request, [unit for unit in units if not _has_process(unit, running)]):
+        if not any(_covers(each, stopped) for each in found):
+            found.append(stopped)
+    return found + _without_unit(request, found) or _unconfigured(request, units)
+
+
+def _unconfigured(request: DeliveryRequest, units: Sequence[Unit]) -> list[Installation]:
+    """Return a vip-manager that has only a unit. Beside another one, that unit is a leftover."""
+    if request.kind != VIP_MANAGER or processes.running(VIP_MANAGER, in_container=True):
+        return []
+    idle = [unit for unit in units if unit.argv and Path(unit.argv[0]).name == VIP_MANAGER]
+    idle.sort(key=lambda unit: (unit.name != request.unit, "@" in unit.name))
+    return [_installation(request, unit, None) for unit in idle[:1]]
+
+
+def _debian_units(request: DeliveryRequest) -> list[str]:
+    """Return instances such as `patroni@15-main`, which systemd forgets while they are stopped."""
+    names = sorted(file.stem for file in (ETC / PATRONI).glob("*.yml"))
+    return [
+        f"{request.kind}@{name}.service" for name in names if re.fullmatch(r"[\d.]+-[\w.-]+", name)
+    ]
+
+
+def _has_process(unit: Unit, running: Sequence[Process]) -> bool:
+    return any(process.unit == unit.name for process in running)
+
+
+def _running(
+    request: DeliveryRequest, running: Sequence[Process], units: Sequence[Unit]
+) -> Iterator[Installation]:
+    owner = accounts.find(usual_owner(request))
+    users = {owner.uid if owner else None, 0 if request.kind == VIP_MANAGER else None}
+    for process in running:
+        unit = next((each for each in units if each.name == process.unit), None)
+        if unit and not (unit.pid == process.pid or _is_of_kind(request, unit)):
+            unit = None  # Such as that of cron or supervisord.
+        # Any user can give a process this name, even a setuid one, and would be given the files.
+        if unit or process.account.uid in users:
+            yield _installation(request, unit, process)
+
+
+def _is_of_kind(request: DeliveryRequest, unit: Unit) -> bool:
+    return unit.name == request.unit or request.kind in unit.name
+
+
+def _stopped(request: DeliveryRequest, units: Sequence[Unit]) -> Iterator[Installation]:
+    variable = re.compile(r"PATRONI_(SCOPE|CONFIGURATION)|VIP_(TRIGGER_)?KEY")
+    for unit in units:
+        found = _installation(request, unit, None)
+        awaits_ours = found.config == ETC / VIP_MANAGER / f"{VIP_MANAGER}.yml"
+        has_files = awaits_ours or (found.config is not None and found.config.exists())
+        has_key = found.flags.get("trigger-key") or any(map(variable.fullmatch, unit.environment))
+        # A unit that runs without a process of this program runs something else, or a container.
+        if not unit.pid and (has_files or has_key):
+            yield found
+
+
+def _without_unit(request: DeliveryRequest, found: Sequence[Installation]) -> list[Installation]:
+    """Return a stopped Patroni that only its files give away."""
+    is_linked = any((ETC / PATRONI / name).is_symlink() for name in (LINK, "etcd.yml"))
+    if request.config and Path(request.config).exists():
+        config = Path(request.config)
+    elif request.kind == PATRONI and is_linked and not found:
+        config = ETC / PATRONI
+    else:
+        return []
+    stopped = Installation(PATRONI, _usual_account(request), config=config, is_user_assumed=True)
+    if any(_covers(each, stopped) for each in found):
+        return []
+    # The paths of this machine mean nothing in a container.
+    return [] if processes.running(PATRONI, in_container=True) else [stopped]
+
+
+def _covers(one: Installation, other: Installation) -> bool:
+    if not (one.config and other.config):
+        return False
+    return safe_files.is_same(one.config, other.config.parent) or any(
+        safe_files.is_same(path, other.config) for path in (one.config, *one.config.glob("*.y*ml"))
+    )
+
+
+def _installation(
+    request: DeliveryRequest, unit: Unit | None, process: Process | None
+) -> Installation:
+    start = process or unit
+    assert start
+    account = start.account if isinstance(start, Process) else accounts.find(start.user)
+    words = processes.arguments(request.kind, start.argv)
+    if request.kind == PATRONI:
+        path = next((word for word in words if not word.startswith("-")), "")
+    else:
+        path = _flags(words).get("config") or start.environment.get("VIP_CONFIG", "")
+    config = Path("/", start.directory, path) if path else None
+    if request.kind == PATRONI and not process and account and not account.uid:
+        # PostgreSQL does not run as root, so the unit's command changes the user, as `su` does.
+        account = _usual_account(request)
+        return Installation(PATRONI, account, unit, config=config, is_user_assumed=True)
+    return Installation(request.kind, account or accounts.own(), unit, process, config)
+
+
+def _flags(argv: Sequence[str]) -> dict[str, str]:
+    return dict(re.findall(r"\0--([\w-]+)(?:=|\0(?!--))([^\0]*)", "\0" + "\0".join(argv)))

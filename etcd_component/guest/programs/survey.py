@@ -1,0 +1,97 @@
+"""The programs of a server, sorted into those of the client and all others."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import NamedTuple
+
+from etcd_component.guest.files import safe_files
+from etcd_component.guest.programs import configuration, identity, installations
+from etcd_component.guest.programs.configuration import ProgramConfiguration
+from etcd_component.guest.programs.installations import PATRONI, VIP_MANAGER, Installation
+from etcd_component.guest.system import accounts, mounts
+from etcd_component.guest.vip_manager import vip_packages
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.protocol.delivery import DeliveryRequest
+
+
+class LeftAlone(NamedTuple):
+    """A program that gets no settings."""
+
+    installation: Installation
+    found: ProgramConfiguration | None
+    """None if it cannot be read."""
+    problem: str
+    is_foreign: bool = False
+    has_other_scope: bool = False
+
+
+class ProgramSurvey(NamedTuple):
+    """All programs of a client's kind."""
+
+    ours: list[ProgramConfiguration]
+    others: list[LeftAlone]
+    service: Installation | None = None
+    """The unit of a client whose configuration we do not know."""
+
+
+def take(request: DeliveryRequest) -> ProgramSurvey:
+    """Find and read the programs. Raises Refusal."""
+    installed = installations.find(request)
+    if request.kind not in {PATRONI, VIP_MANAGER}:
+        return ProgramSurvey([], [], next(iter(installed), None))
+    survey = ProgramSurvey([], [])
+    for installation in installed:
+        try:
+            found = configuration.read(installation)
+        except Refusal as refusal:
+            survey.others.append(LeftAlone(installation, None, str(refusal)))
+            continue
+        if left := _left_alone(request, found):
+            survey.others.append(left._replace(problem=_with_conflict(found, left.problem)))
+        else:
+            survey.ours.append(found)
+    return survey
+
+
+def _with_conflict(found: ProgramConfiguration, problem: str) -> str:
+    return problem + f". Also, {found.conflict}" if found.conflict else problem
+
+
+def named_file(request: DeliveryRequest, found: ProgramConfiguration) -> Path | None:
+    """Return the file that the client names, as the program knows it."""
+    same = (path for path in found.texts if safe_files.is_same(path, request.config))
+    return next(same, None) if request.config else None
+
+
+def _left_alone(request: DeliveryRequest, found: ProgramConfiguration) -> LeftAlone | None:
+    installation = found.installation
+    if not found.texts and (
+        unseen := mounts.differing(installation.process, [installation.config or ""])
+    ):
+        problem = mounts.advice(installation.title, unseen, is_patroni=found.is_patroni)
+        return LeftAlone(installation, found, problem, is_foreign=True)
+    if problem := vip_packages.sample_lines(found, request.keys):
+        return LeftAlone(installation, found, problem, is_foreign=True, has_other_scope=True)
+    if not identity.has_scope(request, found):
+        problem = (
+            f"{installation.title} uses {found.keys or 'another namespace'}, but the client has"
+            f" {request.keys}, so it was left alone. Fix: correct the client's `prefix` or `hosts`"
+        )
+        return LeftAlone(installation, found, problem, is_foreign=True, has_other_scope=True)
+    if problem := identity.other_dcs(request, found):
+        return LeftAlone(installation, found, problem, is_foreign=True)
+    if request.unit and installation.unit_name not in {"", request.unit}:
+        problem = (
+            f"{installation.title} was left alone, because the client names {request.unit}."
+            " Fix: correct or delete the client's `unit`"
+        )
+        return LeftAlone(installation, found, problem)
+    user = accounts.find(found.former_uid) if found.former_uid else None
+    if installation.is_user_assumed and user and user.uid != installation.account.uid:
+        problem = (
+            f"{installation.title} has run as {user.name}, who could not read files of"
+            f" {installation.account.name}. Fix: set the client's `owner` to {user.name}"
+        )
+        return LeftAlone(installation, found, problem)
+    return None

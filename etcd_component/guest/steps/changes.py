@@ -1,0 +1,251 @@
+"""What a delivery would change for one program, decided before anything is written."""
+
+from __future__ import annotations
+
+import itertools
+import stat
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from etcd_component.guest.files import file_set, safe_files, yaml_edit, yaml_load
+from etcd_component.guest.files.file_edit import COPY, FileEdit, changed_meanwhile
+from etcd_component.guest.files.safe_files import File
+from etcd_component.guest.programs import configuration, identity, survey
+from etcd_component.guest.programs.access import ConnectionSettings
+from etcd_component.guest.programs.configuration import ETCD3, ProgramConfiguration
+from etcd_component.guest.programs.installations import LINK, PATRONI
+from etcd_component.guest.steps import placement, texts
+from etcd_component.guest.steps.placement import Placement
+from etcd_component.guest.steps.texts import PATRONI_FILE
+from etcd_component.guest.system import accounts
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.protocol.delivery import DeliveryRequest
+
+_GROUP_READS, _ALL_READ, _NOT_OWNER = 0o040, 0o044, 0o077
+
+
+class Changes(NamedTuple):
+    """The end state of a place, and the steps that are missing."""
+
+    place: Placement
+    wanted: ConnectionSettings
+    files: dict[str, File]
+    stale: tuple[str, ...]
+    """The names of those `files` that are not in place."""
+    edit: FileEdit | None = None
+    link: Path | None = None
+    """A link to our file that Patroni's directory lacks."""
+    result: ProgramConfiguration | None = None
+    """What the program will read."""
+
+    @property
+    def paths(self) -> tuple[str, ...]:
+        """All that would be written."""
+        own = (self.place.directory / name for name in self.stale)
+        return tuple(str(path) for path in (*own, self.edit and self.edit.path, self.link) if path)
+
+
+def wanted_access(request: DeliveryRequest, place: Placement) -> ConnectionSettings:
+    """Return what the request's files say in a place."""
+    return ConnectionSettings(
+        identity.urls(request),
+        place.paths,
+        request.user if request.password or request.kind == PATRONI else "",
+        request.password,
+    )
+
+
+def decide(
+    request: DeliveryRequest,
+    place: Placement,
+    found: ProgramConfiguration | None,
+    ours: Sequence[ProgramConfiguration],
+) -> Changes:
+    """Compare a place and a program's files with the request. Raises Refusal, OSError.
+
+    `ours` are all programs of the client, which may read the same files.
+    """
+    wanted = wanted_access(request, place)
+    new = texts.rendered(request, place)
+    if found and _has_proxies(request, found):
+        wanted = wanted._replace(urls=found.access.urls)
+        proxies = {"hosts": [*wanted.endpoints], "use_proxies": True}
+        new[PATRONI_FILE] = yaml_edit.edited(new[PATRONI_FILE], [ETCD3], proxies, PATRONI_FILE)
+    present = {name: file for name in new if (file := safe_files.read(place.directory / name))}
+    contents = dict(new)
+    for name, file in present.items():
+        if name == PATRONI_FILE and texts.is_patronis_own(file.text):
+            del contents[name]
+        elif text := texts.carried_over(request, name, file.text, new[name], place):
+            contents[name] = text
+        elif text is None:
+            copies = (f"{name}{COPY}{number or ''}" for number in itertools.count())
+            contents[next(c for c in copies if not (place.directory / c).exists())] = file.text
+    edit = link = result = None
+    if found:
+        own = place.directory / f"{request.kind}.yml"
+        edit = _edit(request, found, own if own.name in contents else None, new[own.name])
+        result = _predicted(found, own, contents.get(own.name), edit)
+        if own.name in contents:
+            link = _missing_link(request, result, own, wanted)
+            if found.is_patroni and (link or result.reads(own)):
+                contents[own.name] = _linked_text(found, link or own, contents[own.name])
+                result = _predicted(found, own, contents[own.name], edit, link)
+        _check_rest(found, result)
+        if result.conflict and not found.conflict:
+            raise Refusal(f"{found.installation.title} was left alone, because {result.conflict}")
+        for other in (each for each in ours if each is not found):
+            _check_rest(other, _predicted(other, own, contents.get(own.name), None))
+            _check_user(other, place)
+    files = {
+        name: _file(request, name, text, place, present.get(name))
+        for name, text in contents.items()
+    }
+    stale = tuple(
+        name
+        for name, file in files.items()
+        if not _is_in_place(name, file, present.get(name), place)
+    )
+    files[file_set.MARKER] = _file(request, file_set.MARKER, placement.marker(request), place, None)
+    return Changes(place, wanted, files, stale, edit, link, result)
+
+
+def may_have_proxies(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
+    """Return whether Patroni takes its endpoints for proxies, and none is a present member."""
+    return found.uses_proxies and not {*found.access.endpoints} & {*request.endpoints}
+
+
+def _has_proxies(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
+    """Return whether Patroni's endpoints are working proxies, which are not ours to replace."""
+    if not may_have_proxies(request, found):
+        return False
+    # Members that were all replaced do not answer either, but a delivery has recorded them.
+    # If one was interrupted before its edit, they are only in the former set.
+    beside = Path(found.access.paths.cert).parent
+    delivered = "".join(
+        accounts.read_as(found.installation.account, each / placement.VARIABLES)
+        for each in (beside, *file_set.unused(beside))
+    )
+    return bool(found.access.urls) and not any(url in delivered for url in found.access.urls)
+
+
+def _file(
+    request: DeliveryRequest, name: str, text: str, place: Placement, present: File | None
+) -> File:
+    file = File(text, place.owner.uid, place.owner.gid, label=present.label if present else b"")
+    if present and name in place.names[:2]:
+        return present._replace(text=text, uid=file.uid, mode=file.mode | present.mode & _ALL_READ)
+    if present and request.kind != PATRONI and present.uid == file.uid:
+        # A program that we do not know may read them by its group, or by an ACL.
+        acl = b"" if present.mode & stat.S_IROTH else present.acl
+        return present._replace(text=text, mode=file.mode | present.mode & _GROUP_READS, acl=acl)
+    return file
+
+
+def _is_in_place(name: str, file: File, present: File | None, place: Placement) -> bool:
+    if present is None or (present.text, present.uid) != (file.text, file.uid):
+        return False
+    if not present.mode & stat.S_IRUSR:
+        return False
+    return name in place.names[:2] or not present.mode & ~file.mode & _NOT_OWNER
+
+
+def file_to_edit(request: DeliveryRequest, found: ProgramConfiguration) -> Path | None:
+    """Return the file of the program that may take our keys."""
+    if not found.is_patroni:
+        return next(iter(found.texts), None)
+    copies = (path for path in found.texts if path.name == LINK and not path.is_symlink())
+    return survey.named_file(request, found) or next(copies, None)
+
+
+def _edit(
+    request: DeliveryRequest, found: ProgramConfiguration, own: Path | None, new: str
+) -> FileEdit | None:
+    path = file_to_edit(request, found)
+    if path is None or (own and safe_files.is_same(path, own)):
+        return None
+    before = safe_files.read(path)
+    if before is None or before.text != found.texts[path]:
+        raise changed_meanwhile(path)
+    account = found.installation.account
+    text = texts.with_settings(f"{request.kind}.yml", before.text, new, path)
+    if text == before.text and not before.mode & _NOT_OWNER:
+        return None
+    owner = account if account.uid else before
+    return FileEdit(path, before, File(text, owner.uid, owner.gid, label=before.label))
+
+
+def _predicted(
+    found: ProgramConfiguration,
+    own: Path,
+    text: str | None,
+    edit: FileEdit | None,
+    link: Path | None = None,
+) -> ProgramConfiguration:
+    after = dict(found.texts)
+    if text is not None:
+        config = found.installation.config
+        # A link that dangles now will be read too.
+        entries = [*configuration.entries(config), config, config / own.name] if config else []
+        after.update({path: text for path in entries if safe_files.is_same(path, own)})
+        if link:
+            after[link] = text
+    if edit:
+        after[edit.path] = edit.after.text
+    return found if after == found.texts else configuration.evaluated(found.installation, after)
+
+
+def _missing_link(
+    request: DeliveryRequest, result: ProgramConfiguration, own: Path, wanted: ConnectionSettings
+) -> Path | None:
+    config = result.installation.config
+    if not (config and config.is_dir()) or file_to_edit(request, result):
+        return None
+    if (result.reads(own) and result.access == wanted) or safe_files.is_same(config / LINK, own):
+        return None
+    return config / LINK
+
+
+def _linked_text(found: ProgramConfiguration, link: Path, text: str) -> str:
+    """Return our file without a scope or namespace that would replace Patroni's own."""
+    if link.name == LINK and link in found.texts:
+        return texts.with_settings(PATRONI_FILE, found.texts[link], text, link)
+    ours = yaml_load.load(text, link)
+    kept = _kept(found, ours)
+    if configuration.prefix({**found.values, **ours}) == configuration.prefix(kept):
+        return text
+    others = (key for key in ("scope", "namespace") if ours.get(key) != kept.get(key))
+    return yaml_edit.edited(text, (), dict.fromkeys(others), link)
+
+
+def _kept(found: ProgramConfiguration, offered: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the settings that decide a Patroni's keys. Only a new one takes any that it lacks."""
+    return found.values if found.dcs and found.keys else {**offered, **found.values}
+
+
+def _check_user(other: ProgramConfiguration, place: Placement) -> None:
+    """Refuse to give the key of another program to a user that is not its own."""
+    user = other.installation.account
+    is_shared = safe_files.is_same(other.access.paths.key, place.paths.key)
+    if is_shared and user.uid not in {0, place.owner.uid}:
+        raise Refusal(
+            f"{other.installation.title} runs as {user.name}, and cannot share {place.directory}"
+            f" with a program of {place.owner.name}. Fix: declare one client for each, with its"
+            " `unit`"
+        )
+
+
+def _check_rest(found: ProgramConfiguration, result: ProgramConfiguration) -> None:
+    """Refuse unless Patroni keeps its keys, and all settings outside `etcd3`."""
+
+    def rest(values: dict[str, Any]) -> dict[str, Any]:
+        return {key: values[key] for key in values.keys() - {ETCD3, "scope", "namespace"}}
+
+    moves = result.keys != configuration.prefix(_kept(found, result.values))
+    if found.is_patroni and (moves or rest(found.values) != rest(result.values)):
+        raise Refusal(
+            f"the delivered {PATRONI_FILE} would change the scope or other settings of"
+            f" {found.installation.title}. Fix: name the file that has its `etcd3` in the client's"
+            " `config`, and choose a `directory` that Patroni does not read"
+        )

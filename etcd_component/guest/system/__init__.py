@@ -1,0 +1,1 @@
+"""The server's users, processes, units and mounts."""

@@ -1,0 +1,1 @@
+"""The settings and packages of vip-manager."""

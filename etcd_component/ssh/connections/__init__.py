@@ -1,0 +1,1 @@
+"""First logins, shared connections and forwarded ports."""

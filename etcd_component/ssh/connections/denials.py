@@ -1,0 +1,51 @@
+"""A refused login answers the other checks of the same run, so that they do not repeat it.
+
+From 9.8 on, sshd blocks an address after about four quick refusals, and then refuses the right key
+too (PerSourcePenalties). Another process always tries, because the key may have been added.
+"""
+
+import hashlib
+import json
+import os
+import time
+from pathlib import Path
+from typing import Final
+
+from etcd_component.debug_log.errors import ignoring, log_ignored
+from etcd_component.model.login import Login
+from etcd_component.ssh import launcher
+from etcd_component.ssh.diagnosis import failures
+from etcd_component.ssh.errors import InspectionError, NoLoginError
+
+SECONDS: Final = 5
+"""How long sshd counts one refusal by default."""
+
+
+def note(login: Login, log: str) -> None:
+    """Keep the log of a failed login, if that is a refusal."""
+    # A first use must connect in any case, to learn the host key.
+    if failures.is_denial(log) and not login.lacks_host_key:
+        with ignoring(OSError, InspectionError):
+            _file(login).write_text(json.dumps([_attempt(login), time.monotonic(), log]))
+
+
+def raise_recent(login: Login) -> None:
+    """Raise NoLoginError if this process has just been refused with the same login."""
+    try:
+        attempt, refused, log = json.loads(_file(login).read_text())
+    except FileNotFoundError:
+        return
+    except (OSError, ValueError, InspectionError):
+        log_ignored()
+        return
+    if attempt == _attempt(login) and 0 <= time.monotonic() - refused < SECONDS:
+        raise NoLoginError(log)
+
+
+def _attempt(login: Login) -> int:
+    return hash((os.getpid(), login, login.alternatives, login.first_use))
+
+
+def _file(login: Login) -> Path:
+    digest = hashlib.sha256(f"{login.host} {login.port}".encode()).hexdigest()[:16]
+    return launcher.own_directory() / f"{digest}.denied"

@@ -1,0 +1,76 @@
+"""The first login on a client's server, which learns its host key and the key that it accepts."""
+
+import threading
+import time
+from collections.abc import Iterable
+from dataclasses import replace
+from pathlib import Path
+from typing import Final
+
+from etcd_component.advice.text import Text
+from etcd_component.model import Login, Node
+from etcd_component.ssh.connections import probe
+from etcd_component.ssh.connections.probe import PAUSE_AFTER_DENIAL, RUNS_CLOUD_INIT, Answer
+from etcd_component.ssh.errors import InspectionError
+
+_BOOTS: Final = "cloud-init"
+_SCRIPT: Final = f"if [ {RUNS_CLOUD_INIT} ]; then echo {_BOOTS}; fi\n"
+
+
+def settled(
+    server: Node, known: Iterable[Login], directory: Path, stop: threading.Event, *, may_boot: bool
+) -> Node:
+    """Return the server with a pinned host key and its accepted key first, or with an obstacle.
+
+    It connects only if the server may boot, or if none of the `known` logins has the answers.
+    """
+    login = server.login
+    if login.obstacle and not login.lacks_host_key:
+        return server
+    login = replace(login, obstacle=())
+    recalled = (_recalled(login, each) for each in known if not each.obstacle)
+    if found := next(filter(None, recalled), None):
+        return replace(server, login=found)
+    if not (may_boot or login.lacks_host_key or login.has_alternatives):
+        return server
+    answer = _answer(login, directory, stop, login.boot_seconds if may_boot else 0)
+    if not answer.problem:
+        return replace(server, login=answer.login)
+    fix = answer.remedy or "check that it runs and that SSH reaches it"
+    return server.with_obstacle(
+        "the update could not log in: " + answer.problem, fix + Text("; then run {pulumi:up}")
+    )
+
+
+def _recalled(login: Login, known: Login | None) -> Login | None:
+    """Return the login with what another one on the same account has learned; None for others."""
+    if not known or (login.host, login.port, login.user) != (known.host, known.port, known.user):
+        return None
+    bastion = _recalled(login.bastion, known.bastion) if login.bastion else None
+    keys = [replace(login, alternatives=()), *login.alternatives]
+    accepted = next((each for each in keys if each.private_key == known.private_key), None)
+    if accepted is None or (login.bastion and not bastion):
+        return None
+    found = replace(
+        login,
+        private_key=accepted.private_key,
+        private_key_passphrase=accepted.private_key_passphrase,
+        agent=accepted.agent,
+        alternatives=tuple(each for each in keys if each is not accepted),
+        host_key=login.host_key or (known.host_key if login.first_use else None),
+        principal=login.principal if login.host_key else known.principal,
+        bastion=bastion,
+    )
+    return None if found.lacks_host_key else found
+
+
+def _answer(login: Login, directory: Path, stop: threading.Event, seconds: int) -> Answer:
+    deadline = time.monotonic() + seconds
+    while True:
+        try:
+            answer = probe.attempt(login, "sh -s", _SCRIPT, directory)
+        except InspectionError as error:
+            return Answer(login, problem=str(error))
+        is_ready = not (answer.problem or _BOOTS in answer.output)
+        if is_ready or time.monotonic() >= deadline or stop.wait(PAUSE_AFTER_DENIAL):
+            return answer

@@ -1,0 +1,250 @@
+"""One login for each machine, which the launcher's later runs share.
+
+The launcher alone would log in twice for two commands that start at once, so ours take turns. The
+file that they lock has the result of the last login, which spares the others a run of the launcher.
+"""
+
+import contextlib
+import fcntl
+import hashlib
+import json
+import os
+import re
+import shutil
+import signal
+import socket
+import subprocess
+import time
+from collections.abc import Iterator, Sequence
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from typing import Final, TextIO
+
+from etcd_component.debug_log import children
+from etcd_component.debug_log.errors import ignoring, log_ignored
+from etcd_component.model.login import Login
+from etcd_component.ssh import launcher
+from etcd_component.ssh.connections import denials
+from etcd_component.ssh.diagnosis import failures
+from etcd_component.ssh.errors import InspectionError, NoLoginError
+from etcd_component.ssh.settings import route
+from etcd_component.ssh.workstation import paths, processes
+
+LOGIN_SECONDS: Final = 9
+"""Limit of a login, for callers that have none of their own."""
+_PROXY_SECONDS: Final = 15
+"""What the launcher adds to its limit for a proxy."""
+_GRACE_SECONDS: Final = 3
+"""What a direct login gets in addition. The forced command of a cloud image sleeps for 10 s."""
+_BASTION_SECONDS: Final = 5
+"""How long a login waits for another one to open their bastion's shared connection."""
+_POLL_SECONDS: Final = 0.01
+_LEFTOVER_SECONDS: Final = 3600
+"""The age from which no run needs its lock or its working directory any more."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Result:
+    """The outcome of a login: a socket, or else a log."""
+
+    socket: str = ""
+    log: str = ""
+    ended: float = 0
+    dial_seconds: int = 0
+    hops: str = ""
+    """The `ControlPath` of the hops."""
+
+
+def log_in(login: Login, dial_seconds: int, seconds: float = LOGIN_SECONDS) -> Path:
+    """Log in unless a shared connection is open, and return its socket.
+
+    Raises NoLoginError, or InspectionError soon after `seconds`. A proxy gets 15 s more.
+    """
+    began, asked = time.monotonic(), time.time()
+    with _file_of(login) as file:
+        if _is_open(path := _read(file).socket):
+            return Path(path)
+        proxy = route.first_proxy(login)
+        deadline = began + seconds + (_PROXY_SECONDS if proxy else _GRACE_SECONDS)
+        has_lock = _acquire(file, fcntl.LOCK_EX, deadline - time.monotonic())
+        result = _read(file)
+        # Otherwise each command that has waited for a silent machine would wait once more.
+        has_just_failed = result.ended >= asked and result.dial_seconds >= dial_seconds
+        if not (_is_open(result.socket) or (has_just_failed and not result.socket)):
+            denials.raise_recent(login)
+            _remove_leftovers()
+            with _after_first(proxy):
+                argv = [*launcher.for_command(login, dial_seconds), ""]
+                try:
+                    status, printed, log = _run(login, argv, deadline - time.monotonic())
+                except subprocess.TimeoutExpired:
+                    late = f"ssh timed out after {deadline - began:.0f} s"
+                    raise InspectionError(
+                        failures.of_silent_proxy(login, late) if proxy else late
+                    ) from None
+            denials.note(login, log)
+            path, _, hops = ("" if status else printed.strip()).partition("\n")
+            result = _Result(path, log, time.time(), dial_seconds, hops)
+            if has_lock:
+                file.truncate(0)
+                json.dump(asdict(result), file)
+    if not result.socket:
+        raise NoLoginError(result.log)
+    return Path(result.socket)
+
+
+def identity(login: Login) -> int | None:
+    """Return what tells the shared connection from its successor; None if there is none."""
+    with _file_of(login) as file, ignoring(OSError):
+        return os.stat(_read(file).socket).st_ino  # noqa: PTH116 - an empty Path would exist
+    return None
+
+
+def drop(login: Login) -> None:
+    """Make later runs log in again. Those that use the shared connection already go on."""
+    with _file_of(login) as file:
+        if path := _read(file).socket:
+            Path(path).unlink(missing_ok=True)
+
+
+def drop_if_dead(login: Login, seconds: float) -> None:
+    """Keep later runs from a shared connection, and those of its hops, if it does not answer.
+
+    `ssh` needs a minute to notice that, as after a change of the network. The runs that use the
+    connection already go on, because it may only be slow.
+    """
+    asked = identity(login)
+    with _file_of(login) as file:
+        result = _read(file)
+    if asked is None or _answers(result.socket, seconds) or identity(login) != asked:
+        return
+    hops = launcher.own_directory().glob(Path(result.hops).name.replace("%C", "*"))
+    for path in (*hops, Path(result.socket)):
+        path.unlink(missing_ok=True)
+
+
+def _answers(path: str, seconds: float) -> bool:
+    """Return False if sshd neither opens nor refuses a session in time."""
+    # The ProxyCommand keeps `ssh` from falling back to a connection of its own.
+    argv = ["ssh", "-vTF", os.devnull, "-S", path, "-oProxyCommand=false", "node", "exit 0"]
+    try:
+        children.run(
+            argv,
+            label="ssh (test of a shared connection)",
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            check=False,
+            timeout=seconds,
+        )
+    except subprocess.TimeoutExpired as expired:
+        # With a session, only the start files of the login are slow.
+        return b"master session id" in (expired.stderr or b"")
+    return True
+
+
+def kept_open(path: Path) -> socket.socket:
+    """Return a socket that keeps a shared connection until it is closed. Raises OSError.
+
+    `ssh` counts it as a client, and it takes none of the machine's sessions.
+    """
+    client = socket.socket(socket.AF_UNIX)
+    try:
+        client.connect(str(path))
+    except OSError:
+        client.close()
+        raise
+    return client
+
+
+def _is_open(path: str) -> bool:
+    if path:
+        with ignoring(OSError), kept_open(Path(path)):
+            return True
+    return False
+
+
+def _run(login: Login, argv: Sequence[str], seconds: float) -> tuple[int, str, str]:
+    """Return the launcher's status and both streams. Raises TimeoutExpired."""
+    # In a session of its own, so that the end of one command does not end the shared proxy.
+    with children.start(
+        argv,
+        label=children.ssh_label(login, "login"),
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        errors="replace",
+        cwd=paths.program_directory(),  # The stack's key file may be relative.
+        start_new_session=True,
+    ) as process:
+        try:
+            printed, log = process.communicate(timeout=max(seconds, 0))
+        except BaseException:
+            with ignoring(ProcessLookupError, PermissionError):
+                os.killpg(process.pid, signal.SIGKILL)
+            raise
+    return process.returncode, printed, log
+
+
+@contextlib.contextmanager
+def _after_first(proxy: str) -> Iterator[None]:
+    """Let one login through a proxy go ahead, and the others follow it together."""
+    if not proxy:
+        yield
+        return
+    with _lock_file(proxy) as file:
+        if not _acquire(file, fcntl.LOCK_EX, 0):
+            _acquire(file, fcntl.LOCK_SH, _BASTION_SECONDS)
+        yield
+
+
+def _file_of(login: Login) -> TextIO:
+    person = (os.environ.get(name, "") for name in ("HOME", "SSH_AUTH_SOCK"))
+    return _lock_file(*launcher.interpreter(login), *person)
+
+
+def _lock_file(*names: str) -> TextIO:
+    digest = hashlib.sha256(repr(names).encode()).hexdigest()[:16]
+    path = launcher.own_directory() / f"{digest}.lock"
+    path.touch(0o600)
+    return path.open("a+", encoding="utf-8")
+
+
+def _read(file: TextIO) -> _Result:
+    file.seek(0)
+    try:
+        return _Result(**json.load(file))
+    except (ValueError, TypeError):  # It is new, half written, or from another release.
+        log_ignored()
+        return _Result()
+
+
+def _acquire(file: TextIO, kind: int, seconds: float) -> bool:
+    """Return whether the lock was taken in time. Going on without it costs only a login."""
+    deadline = time.monotonic() + seconds
+    while True:
+        with contextlib.suppress(BlockingIOError):
+            fcntl.flock(file, kind | fcntl.LOCK_NB)
+            return True
+        if time.monotonic() >= deadline:
+            return False
+        time.sleep(_POLL_SECONDS)
+
+
+def _remove_leftovers() -> None:
+    """Remove old locks and refusals, and the working directories of launchers that were killed."""
+    own = launcher.own_directory()
+    patterns = "*.lock", "*.denied", "run-*", "sudo-*"
+    for path in (path for pattern in patterns for path in own.glob(pattern)):
+        with ignoring(OSError):  # Another run may have been quicker.
+            if path.lstat().st_mtime < time.time() - _LEFTOVER_SECONDS and not _is_in_use(path):
+                if path.is_dir():
+                    shutil.rmtree(path)
+                else:
+                    path.unlink()
+
+
+def _is_in_use(path: Path) -> bool:
+    """Return whether it concerns the sudo of a run that goes on, however long that takes."""
+    run = re.match(r"sudo-(\d+)-", path.name)
+    return run is not None and not processes.has_ended(int(run[1]))

@@ -1,0 +1,55 @@
+"""The private keys and host keys that a login may use, and the choice among them."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+from etcd_component.model.login import Login
+from etcd_component.ssh.credentials import trial
+from etcd_component.ssh.credentials.keys import Key
+from etcd_component.ssh.trust import host_keys
+
+
+@dataclass(frozen=True, slots=True)
+class Candidates:
+    """What the settings and files of this machine say about a login, before any connection."""
+
+    account: Login
+    """The login with the preferred host key, and without a private key."""
+    keys: Sequence[Key]
+    known: Sequence[host_keys.KnownKey]
+    """The lines of known_hosts from which that host key was chosen, if it was looked up."""
+    known_as: str
+    may_boot: bool
+
+    def untried(self) -> Login:
+        """Return the login with all private keys and host keys. Nothing is contacted."""
+        login = self._login(self.account.host_key)
+        others = (key for key in host_keys.usable_keys(self.known) if key != login.host_key)
+        return replace(login, other_host_keys=tuple(others))
+
+    def narrowed(self) -> Login:
+        """Return the login with the host key that the machine offers and the key that it accepts.
+
+        The machine is contacted only if either is in doubt. Raises LoginError.
+        """
+        account, known = self.account, self.known
+        login = self._login(host_keys.narrowed(account, known) if known else account.host_key)
+        first, *others = self.keys
+        if (others or first.certificate or first.if_refused) and not self.may_boot:
+            return trial.accepted_login(login, self.keys)
+        return login
+
+    def _login(self, host_key: str | None) -> Login:
+        first, *others = (
+            replace(
+                self.account,
+                private_key=key.text,
+                private_key_passphrase=key.passphrase,
+                agent=key.text is None,
+                host_key=host_key,
+            )
+            for key in self.keys
+        )
+        files = tuple(dict.fromkeys(str(key.file) for key in self.known if key.text == host_key))
+        name = self.known_as if files else ""
+        return replace(first, alternatives=tuple(others), known_in=files, known_as=name)

@@ -1,0 +1,80 @@
+"""Finds the one of several keys that a machine accepts, by logging in."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from etcd_component.debug_log.errors import log_ignored
+from etcd_component.model.login import Login, host_and_port
+from etcd_component.ssh import client
+from etcd_component.ssh.credentials.keys import Key
+from etcd_component.ssh.errors import USE_OPENSSH, InspectionError, LoginError
+
+_SECONDS = 6
+_ACCEPTED = "debug1: Server accepts key: "
+
+
+def accepted_login(login: Login, keys: Sequence[Key]) -> Login:
+    """The login with the key that the machine accepts; the first if the machine is unreachable.
+
+    `keys` are those of the login and its alternatives. Raises LoginError if all are refused.
+    """
+    if accepted := _accepted(login):
+        return accepted
+    names = ", ".join(key.name for key in keys)
+    problem = (
+        f"{login.user}@" + host_and_port(login.host, login.port) + f" refuses every key: {names}"
+    )
+    if any(key.certificate for key in keys):
+        problem += " (the built-in SSH client offers no certificate from a file)"
+    raise LoginError(problem, _refusal_fix(keys))
+
+
+def settled(login: Login) -> Login:
+    """A login that works, with only the keys that the machine and its bastion accept."""
+    login = replace(login, bastion=settled(login.bastion) if login.bastion else None)
+    return (_accepted(login) or login) if login.alternatives else login
+
+
+def _accepted(login: Login) -> Login | None:
+    """All keys are offered in one connection: sshd may block clients after failed logins."""
+    logins = [
+        replace(
+            login,
+            private_key=each.private_key,
+            private_key_passphrase=each.private_key_passphrase,
+            agent=each.agent,
+            alternatives=(),
+        )
+        for each in (login, *login.alternatives)
+    ]
+    try:
+        with client.prepared(login) as ssh_client:
+            status, _, log = client.run_command(ssh_client, "exit 0", b"", _SECONDS, verbose=True)
+    except InspectionError:
+        log_ignored()
+        return logins[0]
+    if status == client.UNREACHABLE and _is_refusal(log):
+        return None
+    # The log of a bastion comes first, so the last accepted key is the machine's.
+    _, accepted, rest = log.rpartition(_ACCEPTED)
+    if not accepted or (status == client.UNREACHABLE and logins[0].bastion):
+        return logins[0]
+    key_line = rest.partition("\n")[0]
+    for number, each in enumerate(logins):
+        if each.private_key and f"{client.key_file(ssh_client.directory, number)} " in key_line:
+            return each
+    return next((each for each in logins if each.agent), logins[0])
+
+
+def _is_refusal(log: str) -> bool:
+    # If the bastion refuses its own key, the last line reports a closed connection.
+    last_line = log.strip().rpartition("\n")[2]
+    return "Permission denied" in last_line or "Too many authentication failures" in log
+
+
+def _refusal_fix(keys: Sequence[Key]) -> str:
+    if fix := next((key.if_refused for key in keys if key.if_refused), ""):
+        return fix
+    if any(key.certificate for key in keys):
+        return USE_OPENSSH
+    return "add a public key to its authorized_keys (`ssh-copy-id`), or set another user"

@@ -1,0 +1,1 @@
+"""Explanations and advice for a failed login or command."""

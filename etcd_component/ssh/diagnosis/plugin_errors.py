@@ -1,0 +1,151 @@
+"""Explanations for the errors of Pulumi's plugin when it gets or keeps no connection."""
+
+import re
+from collections.abc import Callable
+from typing import Final
+
+from etcd_component.advice.text import Text
+from etcd_component.model.login import Login, Transport
+from etcd_component.ssh import launcher_log
+from etcd_component.ssh.diagnosis import failures
+from etcd_component.ssh.diagnosis.failures import Failure, Kind, open_port
+from etcd_component.ssh.sudo import sudoers
+
+_LOST: Final = re.compile(
+    r"without exit status|connection (lost|closed|reset|timed out)|broken pipe|\bEOF\b",
+    re.IGNORECASE,
+)
+_SILENT: Final = re.compile(
+    r"failed attempts: (dial tcp |ssh: rejected: connect failed"
+    r"|ssh: handshake failed: (EOF|read tcp .*reset by peer))"
+)
+_BASTION: Final = re.compile(r"proxy: after \d+ failed attempts: ")
+_REFUSED: Final = re.compile(
+    r"handshake failed: ssh: host key mismatch|sudo: (sorry|(command )?not found)"
+)
+_NO_LOGIN: Final = re.compile(r"failed attempts: ")
+"""The words of Go's libraries for SSH, SFTP and TCP, which the plugin passes on."""
+_CLOSED: Final = "does not answer over SSH"
+_DIALLED: Final = re.compile(r"dial tcp \[?(\S+?)\]?:(\d+): ")
+KILLED: Final = "signal: killed"
+"""The error of a launcher that the plugin has ended, as it does at the first Ctrl-C."""
+_LAUNCHER_FAILED: Final = "exit status 255"
+_AGAIN: Final = Text("Then run {pulumi:up} again, which repeats the step safely")
+_MEND_PROXY: Final = "check the proxy, and that it reaches the sshd of that machine. " + _AGAIN
+_MAY_FORBID: Final = "Its bastion answers, but may forbid the way (AllowTcpForwarding, PermitOpen)"
+_PREVIEW: Final = Text("the host key or sudo stops the login; {pulumi:preview} shows the fix")
+_BUILTIN_FAILED: Final = "Process exited with status"
+_NOT_ENOUGH: Final = Text("If that is not enough, {pulumi:preview} shows the fix")
+_NO_EXEC: Final = Text(
+    "it could not start a program, for which noexec in sudoers is one cause;"
+    " {etcd-cluster:preflight} checks that, and shows the fix"
+)
+
+
+def explanation(
+    step: str, address: str, port: int, error: str, sign_of_life: Callable[[str], str]
+) -> str:
+    """Explain an error; return nothing unless the connection or the login has failed.
+
+    `address` is empty if it is unknown, and `port` is that of SSH. `sign_of_life` returns what
+    shows that the machine at an address runs, if anything does.
+    """
+    # The command line and its output follow, which may have any words.
+    own = re.split(r': running "|\n', error)[0]
+    if own.endswith(KILLED):
+        return Text(
+            "{step} was interrupted, and counts as failed even if it has finished on its machine."
+            " Fix: run {pulumi:up} again, which repeats the step safely",
+            step=step,
+        )
+    cause = _cause(own, address, port, error, sign_of_life)
+    return cause and Text("{step}: {cause}", step=step, cause=cause)
+
+
+def _cause(
+    own: str, address: str, port: int, error: str, sign_of_life: Callable[[str], str]
+) -> str:
+    """Return the cause and its fix. `own` is the plugin's part of the error."""
+    if own.endswith(_LAUNCHER_FAILED):
+        return _of_launcher(address, error.partition("\n")[2], sign_of_life)
+    if cause := _of_login(error) or _of_forwarding(own, address, port):
+        return cause
+    is_silent = bool(_SILENT.search(own))
+    if not (is_silent or (_LOST.search(own) and not _NO_LOGIN.search(own))):
+        return ""
+    if dialled := _DIALLED.search(own):
+        address, port = address or dialled[1], int(dialled[2])
+    # A bastion that rejects the way to a machine has answered.
+    if _BASTION.search(own) and "ssh: rejected: " not in own:
+        mend = f"{open_port(port)}. " + _AGAIN
+        return f"the bastion {_CLOSED}. Fix: start it if it is off; otherwise " + mend
+    return _of_machine(address, port, sign_of_life(address), is_silent=is_silent)
+
+
+def _of_login(error: str) -> str:
+    if sudoers.BAD_ACCOUNT.search(error):
+        return "the login's account is locked or has expired; " + sudoers.PASSWORD_HELP
+    if sudoers.ASKS.search(error):
+        is_builtin = _BUILTIN_FAILED in error
+        way = sudoers.SWITCH_AND_GIVE_PASSWORD if is_builtin else sudoers.GIVE_PASSWORD
+        return Text(
+            "sudo asks for a password. Fix: {way}. {otherwise}; {help}",
+            way=way,
+            otherwise=_NOT_ENOUGH,
+            help=sudoers.PASSWORD_HELP,
+        )
+    if _REFUSED.search(error):
+        return _PREVIEW
+    # The installed agent takes a Python that it may not start for a missing one.
+    is_stopped = sudoers.NO_EXEC.search(error) or launcher_log.starts_no_python(error)
+    return _NO_EXEC if is_stopped and 'running "sudo ' in error else ""
+
+
+def _of_forwarding(error: str, address: str, port: int) -> str:
+    if f"ssh: rejected: {failures.PROHIBITED}" not in error:
+        return ""
+    return _with_fix(failures.of_prohibition("the bastion", address or "its machine", port))
+
+
+def _of_launcher(address: str, log: str, sign_of_life: Callable[[str], str]) -> str:
+    if not (ended := launcher_log.read(log)):
+        return ""  # The launcher's other errors explain themselves.
+    address = address or ended.host
+    login = Login(ended.host, ended.port, ended.user, transport=Transport.OPENSSH)
+    failed = failures.of_login(login, log)
+    if failed is None:
+        text = _of_machine(address, ended.port, sign_of_life(address), is_silent=not ended.is_lost)
+        if failures.UNRESOLVED in log:
+            return f"{ended.host} cannot be resolved: {failures.CHECK_NAME}. Otherwise " + text
+        return text + f". {_MAY_FORBID}" if ended.ends_at_last_hop else text
+    # Only a preview knows the pins, of which the stack's bastion has one too.
+    if failed.kind is Kind.HOST_KEY or " for bastion " in log:
+        return _PREVIEW
+    if failed.kind is Kind.UNCLEAR and (sign := sign_of_life(address)):
+        return (
+            f"the machine {address} runs ({sign}), but " + failed.problem + ". Fix: " + _MEND_PROXY
+        )
+    return _with_fix(failed)
+
+
+def _with_fix(failed: Failure) -> str:
+    return failed.problem + ". Fix: " + failed.remedy + ". " + _AGAIN
+
+
+def _of_machine(address: str, port: int, sign: str, *, is_silent: bool) -> str:
+    machine = f"the machine {address}" if address else "its machine"
+    mend = f"{open_port(port)}. " + _AGAIN
+    if sign:
+        event = _CLOSED if is_silent else "its SSH connection was lost during this step"
+        return f"{machine} runs ({sign}), but {event}. Fix: " + mend
+    if is_silent:
+        event = f"{_CLOSED}, and whether it runs at that address is unknown"
+    else:
+        event = "went away during this step, or only the connection did"
+    return Text(
+        "{machine} {event}. Fix: start it if it is off; otherwise {mend}. Only if it is"
+        " gone for good, see `etcd-cluster help dead-machine`",
+        machine=machine,
+        event=event,
+        mend=mend,
+    )

@@ -1,0 +1,1 @@
+"""How a machine is reached: the stack's settings, combined with OpenSSH's configuration."""

@@ -1,0 +1,365 @@
+"""Logins from the inventory, the stack's settings and OpenSSH's configuration."""
+
+import os
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from concurrent.futures import Future
+from dataclasses import asdict, dataclass, field, replace
+from functools import partial
+from pathlib import Path
+from typing import Any, TypeVar
+
+from etcd_component.advice.text import Text
+from etcd_component.model.login import Login, Transport
+from etcd_component.ssh.credentials import keys
+from etcd_component.ssh.credentials.candidates import Candidates
+from etcd_component.ssh.credentials.keys import Key
+from etcd_component.ssh.errors import USE_OPENSSH, LoginError, collect_findings
+from etcd_component.ssh.settings import config, openssh_logins
+from etcd_component.ssh.settings.config import DEFAULT_USER, Bastion, HostConfig
+from etcd_component.ssh.trust import host_keys
+from etcd_component.ssh.trust.history import History
+from etcd_component.ssh.trust.pins import PersonalTrust
+
+_T = TypeVar("_T")
+_Expected = tuple[str | None, Sequence[host_keys.KnownKey]]
+"""A host key, and the lines of known_hosts from which it was chosen."""
+
+
+@dataclass(frozen=True, slots=True)
+class Hop:
+    """A machine or its bastion, before its host key is looked up."""
+
+    config: HostConfig
+    known_hosts: Sequence[Path]
+    """A new key is to be added to the first."""
+    login: Login
+    """The way to it, with its bastion."""
+    trust: PersonalTrust | None = None
+    """With OpenSSH's transport, all that may vouch for its host key."""
+
+
+@dataclass(frozen=True, slots=True)
+class LoginSettings:
+    """The stack's settings for SSH. The inventory can override them for a machine."""
+
+    user: str | None = None
+    """None: that of `~/.ssh/config`, else root."""
+    port: int | None = None
+    """None: that of `~/.ssh/config`, else 22."""
+    sudo: bool | None = None
+    """None: unless the user is root."""
+    private_key: str | None = field(default=None, repr=False)
+    private_key_file: Path | None = None
+    """Overrides `private_key`. Without both, the keys that `ssh` would use."""
+    passphrase: str | None = field(default=None, repr=False)
+    agent_socket: str | None = None
+    home: Path = field(default_factory=Path.home)
+    known_hosts: Path | None = None
+    """None: the files of `~/.ssh/config`, else `~/.ssh/known_hosts`; and the system's."""
+    check_host_keys: bool = True
+    bastion: Bastion | None = None
+    """None: the ProxyJump of `~/.ssh/config`, if there is one."""
+    trust_on_first_use: bool = False
+    boot_seconds: int = 0
+    is_personal: bool = True
+    _shared: dict[Hashable, Future[Any]] = field(
+        default_factory=dict, init=False, repr=False, compare=False
+    )
+    bastion_host_key: str | None = None
+    """None: that of known_hosts."""
+    bastion_private_key: str | None = field(default=None, repr=False)
+    init_command: str = ""
+    """The command that asks for unknown host keys, if the project has one."""
+    transport: Transport = Transport.BUILTIN
+    """With OPENSSH, key files are as a `Login` has them, and there is no key as text."""
+
+    @property
+    def uses_openssh(self) -> bool:
+        """Whether the system's `ssh` connects by each person's own configuration."""
+        return self.transport is Transport.OPENSSH
+
+    def login(  # noqa: PLR0913 - one for each parameter of a login
+        self,
+        host: str,
+        *,
+        port: int | None = None,
+        user: str | None = None,
+        sudo: bool | None = None,
+        private_key_file: Path | None = None,
+        private_key: str | None = None,
+        host_key: str | None = None,
+        history: History | None = None,
+        may_dial: bool = True,
+    ) -> Login:
+        """The login on a machine. Arguments override the stack's settings.
+
+        Without `may_dial`, it keeps all candidates among keys and host keys, and tries none. That
+        is not for OpenSSH's transport, which has to choose one pin for everyone.
+        Raises LoginError with all findings about keys and host keys, the bastion's included.
+        """
+        history = history or History()
+        if self.uses_openssh:
+            self._require_no_own_key(private_key, private_key_file)
+            own = {"port": port, "user": user, "sudo": sudo, "private_key_file": private_key_file}
+            given = {name: value for name, value in own.items() if value is not None}
+            return self._pinned(
+                self.as_given(given | {"host": host, "host_key": host_key}), history
+            )
+        host_config = self._host_config(host, port or self.port, user or self.user)
+        choose = Candidates.narrowed if may_dial else Candidates.untried
+        private_keys, bastion = list[Key](), None
+        findings: list[tuple[str, str]] = []
+        expected: _Expected = None, ()
+        with collect_findings(findings):
+            file = None if private_key else private_key_file or self.private_key_file
+            private_keys = self._keys(host_config, file, private_key or self.private_key)
+        with collect_findings(findings):
+            bastion_config = self._bastion_config(host_config)
+            with collect_findings(findings):
+                expected = self._host_key(host_key, host_config, bastion_config, history)
+            if bastion_config:
+                hop = bastion_config, history.of_bastion((bastion_config.host, bastion_config.port))
+                bastion = self._once((hop, choose), lambda: choose(self._bastion_candidates(*hop)))
+        if findings:
+            first, *more = dict.fromkeys(findings)
+            raise LoginError(*first, *more)
+        login = choose(self._candidates(host_config, private_keys, expected, history, bastion))
+        use_sudo = self.sudo if sudo is None else sudo
+        return replace(
+            login,
+            sudo=login.user != DEFAULT_USER and use_sudo is not False,
+            is_personal=self.is_personal and not private_key,
+        )
+
+    def as_given(self, options: Mapping[str, Any]) -> Login:
+        """The login for the arguments `options` of `login`, with nothing read or looked up."""
+        user = options.get("user") or self.user or DEFAULT_USER
+        key = options.get("private_key") or self.private_key
+        bastion = None
+        if self.bastion:
+            bastion = replace(self, bastion=None, port=None, sudo=False).as_given(
+                asdict(self.bastion)
+                | {"private_key": self.bastion_private_key, "host_key": self.bastion_host_key}
+            )
+        if self.uses_openssh:
+            login = openssh_logins.declared(
+                options["host"],
+                options.get("port") or self.port,
+                options.get("user") or self.user,
+                options.get("private_key_file") or self.private_key_file,
+                options.get("host_key"),
+            )
+            use_sudo = login.sudo and options.get("sudo", self.sudo) is not False
+            return replace(login, sudo=use_sudo, bastion=bastion)
+        return Login(
+            host=options["host"].lower(),
+            port=options.get("port") or self.port or config.DEFAULT_PORT,
+            user=user,
+            sudo=user != DEFAULT_USER and options.get("sudo", self.sudo) is not False,
+            private_key=key,
+            private_key_passphrase=self.passphrase,
+            agent=key is None,
+            host_key=options.get("host_key"),
+            bastion=bastion,
+        )
+
+    def hops(self, host: str, port: int | None, user: str | None) -> Iterator[Hop]:
+        """The bastion of a machine if it has one, then the machine. Raises LoginError.
+
+        The bastion's host key must be known by the time the machine is asked for.
+        """
+        if self.uses_openssh:
+            yield from self._openssh_hops(self.as_given({"host": host, "port": port, "user": user}))
+            return
+        host_config = self._host_config(host, port or self.port, user or self.user)
+        login = None
+        if bastion := self._bastion_config(host_config):
+            yield self._builtin_hop(bastion, None)
+            login = self._bastion_candidates(bastion, History()).narrowed()
+        yield self._builtin_hop(host_config, login)
+
+    def _builtin_hop(self, host: HostConfig, bastion: Login | None) -> Hop:
+        login = Login(host.host, host.port, host.user or DEFAULT_USER, bastion=bastion)
+        return Hop(host, self._known_hosts(host), login)
+
+    def _openssh_hops(self, login: Login, passed: tuple[str, ...] = ()) -> Iterator[Hop]:
+        """Yield the stack's bastion or the first of the person's jumps, and then the machine."""
+        trust = self._trust(login)
+        if login.bastion:
+            yield from self._openssh_hops(login.bastion)
+            login = replace(login, bastion=self._pinned(login.bastion, History()))
+        elif (jumps := trust.config.jumps) and login.host not in passed:
+            jump = openssh_logins.declared(jumps[0].host, jumps[0].port, jumps[0].user, None, None)
+            # The stack's known_hosts does not apply to a jump of the person's own.
+            own = replace(self, known_hosts=None)
+            yield from own._openssh_hops(jump, (*passed, login.host))  # noqa: SLF001
+        yield Hop(trust.config, trust.files, login, trust)
+
+    def _require_no_own_key(self, text: str | None, file: Path | None) -> None:
+        """Refuse the keys of a machine or bastion that OpenSSH's transport cannot take."""
+        findings = [openssh_logins.secret_refusal("`ssh_private_key`")] if text else []
+        if self.bastion_private_key:
+            findings.append(openssh_logins.secret_refusal("`ssh.bastion_private_key`"))
+        if file:
+            name = Text("{ansible_ssh_private_key_file}")
+            findings += openssh_logins.key_file_refusals(name, file)
+        if findings:
+            raise LoginError(*findings[0], *findings[1:])
+
+    def _pinned(self, login: Login, history: History) -> Login:
+        """Return a login of OpenSSH's transport with its pin and its bastion's."""
+        login = replace(login, first_use=self.trust_on_first_use, boot_seconds=self.boot_seconds)
+        if bastion := login.bastion:
+            # The built-in transport has recorded its HostName.
+            own = self._trust(bastion).config
+            of_bastion = history.of_bastion((bastion.host, bastion.port), (own.host, own.port))
+            pinned = self._once((bastion, of_bastion), partial(self._pinned, bastion, of_bastion))
+            login = replace(login, bastion=pinned)
+        if login.host_key or self.check_host_keys:
+            return self._trust(login, history).pinned(login, history)
+        return login
+
+    def _trust(self, login: Login, history: History | None = None) -> PersonalTrust:
+        own = self._host_config(login.host, login.port or None, login.user or None)
+        files = self._known_hosts(own, history)
+        return PersonalTrust(own, files, not self.known_hosts, self.init_command)
+
+    def _host_config(self, host: str, port: int | None, user: str | None) -> HostConfig:
+        read = partial(config.read_host_config, host, port=port, user=user, home=self.home)
+        return self._once((host, port, user), read)
+
+    def _bastion_config(self, host_config: HostConfig) -> HostConfig | None:
+        """The bastion of the stack, else that of `~/.ssh/config`.
+
+        Raises LoginError for several bastions and for a ProxyCommand: the command provider supports
+        a single bastion.
+        """
+        jumps = host_config.jumps
+        if self.bastion:
+            # `sshUser` applies to the bastion too.
+            jumps = (replace(self.bastion, user=self.bastion.user or self.user),)
+        elif host_config.proxy_command:
+            raise _proxy_command_error(host_config)
+        if not jumps:
+            return None
+        *outer, last = jumps
+        bastion = self._host_config(last.host, last.port, last.user)
+        if outer_bastions := [jump.host for jump in outer or bastion.jumps]:
+            raise _several_bastions_error(host_config, bastion, outer_bastions)
+        if bastion.proxy_command:
+            raise _proxy_command_error(bastion)
+        return bastion
+
+    def _bastion_candidates(self, bastion: HostConfig, history: History) -> Candidates:
+        """Return the candidates for the login on the bastion. Raises LoginError."""
+        file, text = None, self.bastion_private_key
+        if not text and (self.bastion or not bastion.identity_files):
+            own_key_file = self.bastion.private_key_file if self.bastion else None
+            file, text = own_key_file or self.private_key_file, self.private_key
+        private_keys = self._keys(bastion, file, text)
+        expected = self._host_key(self.bastion_host_key, bastion, None, history)
+        return self._candidates(bastion, private_keys, expected, history)
+
+    def _keys(self, host_config: HostConfig, file: Path | None, text: str | None) -> list[Key]:
+        """The configured key, else those that `ssh` would try."""
+        if source := file or text:
+            named = partial(
+                keys.named_keys, source, host_config, self.agent_socket, self.passphrase
+            )
+            shared = source, host_config.certificate_files, host_config.identity_agent
+            return self._once(shared, named) if self.agent_socket else named()
+        look_up = partial(
+            keys.default_keys, host_config, self.agent_socket, self.home, self.passphrase
+        )
+        # With an agent, this runs several programs.
+        if self.agent_socket and not host_config.identity_agent:
+            return self._once(replace(host_config, name="", host=""), look_up)
+        return look_up()
+
+    def _host_key(
+        self,
+        given: str | None,
+        host_config: HostConfig,
+        bastion: HostConfig | None,
+        history: History,
+    ) -> _Expected:
+        for refusal in host_keys.refusals(given or ""):
+            raise LoginError(*refusal)
+        if given or not self.check_host_keys:
+            return given or None, ()
+        files = self._known_hosts(host_config, history)
+        known = [key for file in files for key in host_keys.known_keys(host_config, file)]
+        # With any line for the host, even an unusable one, this is not its first use.
+        may_learn = self.trust_on_first_use and history.is_complete
+        if not known and (may_learn or (history.has_moved and history.host_key)):
+            return history.host_key, ()
+        return host_keys.select(host_config, known, files[0], bastion, self.init_command), known
+
+    def _known_hosts(
+        self, host_config: HostConfig, history: History | None = None
+    ) -> Sequence[Path]:
+        """Files with host keys. New ones are to be added to the first."""
+        if self.known_hosts:
+            return [self.known_hosts]
+        configured = host_config.known_hosts
+        is_pinned = history and history.host_key and self.uses_openssh
+        may_learn = history and history.is_complete and self.trust_on_first_use
+        # These need no file in place of /dev/null, and one that `ssh` ignores may be outdated.
+        if not (is_pinned or may_learn):
+            configured = tuple(file for file in configured if file != Path(os.devnull))
+        user_files = configured or config.default_known_hosts(self.home)
+        return [*user_files, *host_config.global_known_hosts]
+
+    def _candidates(
+        self,
+        host_config: HostConfig,
+        private_keys: Sequence[Key],
+        expected: _Expected,
+        history: History,
+        bastion: Login | None = None,
+    ) -> Candidates:
+        host_key, known = expected
+        account = Login(
+            host=host_config.host,
+            port=host_config.port,
+            user=host_config.user or DEFAULT_USER,
+            host_key=host_key,
+            bastion=bastion,
+            first_use=self.trust_on_first_use,
+            boot_seconds=self.boot_seconds,
+        )
+        may_boot = history.is_new and bool(self.boot_seconds)
+        return Candidates(account, private_keys, known, host_keys.name_of(host_config), may_boot)
+
+    def _once(self, key: Hashable, look_up: Callable[[], _T]) -> _T:
+        """What many machines share, looked up for the first one. Raises LoginError."""
+        own = Future[_T]()
+        shared: Future[_T] = self._shared.setdefault(key, own)
+        if shared is own:
+            try:
+                own.set_result(look_up())
+            except BaseException as error:  # noqa: BLE001 - raised below, also in waiting threads
+                own.set_exception(error)
+        return shared.result()
+
+
+def _proxy_command_error(host_config: HostConfig) -> LoginError:
+    return LoginError(
+        host_config.title + " has a ProxyCommand, which the built-in SSH client cannot use",
+        USE_OPENSSH,
+    )
+
+
+def _several_bastions_error(
+    host_config: HostConfig, bastion: HostConfig, outer_bastions: Sequence[str]
+) -> LoginError:
+    names = " and ".join([*outer_bastions, bastion.name])
+    return LoginError(
+        Text(
+            "{name} is behind several bastions ({names}), but the built-in SSH client"
+            " supports only one",
+            name=host_config.name,
+            names=names,
+        ),
+        USE_OPENSSH,
+    )

@@ -1,0 +1,47 @@
+"""The parts of an OpenSSH login that can be left to this person's configuration."""
+
+from dataclasses import replace
+from pathlib import Path
+
+from etcd_component.debug_log.errors import log_ignored
+from etcd_component.model.login import OWN_PORT, OWN_USER, Login
+from etcd_component.ssh.errors import LoginError
+from etcd_component.ssh.settings import config, route
+from etcd_component.ssh.workstation import paths
+
+
+def left_open(login: Login) -> Login:
+    """Return the login without its user, port and bastion, as far as `ssh` would choose the same.
+
+    A user that is left open may be another one for a colleague, so root gets sudo then.
+    A key file in the home or the project is named from there on.
+    """
+    try:
+        own = config.own_config(replace(login, user=OWN_USER, port=OWN_PORT))
+        bastion = login.bastion and replace(left_open(login.bastion), sudo=False)
+        if login.bastion and _is_only_jump(login.bastion, own):
+            bastion = None
+    except LoginError:
+        log_ignored()
+        return login
+    is_own_user = login.user == (own.user or config.DEFAULT_USER)
+    key = Path(login.key_file)
+    return replace(
+        login,
+        key_file=paths.as_written(key) if key.is_absolute() else login.key_file,
+        user=OWN_USER if is_own_user else login.user,
+        sudo=login.sudo or (is_own_user and login.user == config.DEFAULT_USER),
+        port=OWN_PORT if login.port == own.port else login.port,
+        bastion=bastion,
+    )
+
+
+def resolved(login: Login) -> tuple[str, int, str]:
+    """Return the host, port and user with which this person logs in; the login's if unknown."""
+    own = route.own_or_declared(login)
+    return own.host, own.port, own.user or config.DEFAULT_USER
+
+
+def _is_only_jump(bastion: Login, own: config.HostConfig) -> bool:
+    jumps = [Login(each.host, each.port or OWN_PORT, each.user or OWN_USER) for each in own.jumps]
+    return [*map(resolved, jumps)] == [resolved(bastion)]

@@ -1,0 +1,54 @@
+"""How a login reaches its machine from here. For OpenSSH, the person's configuration decides."""
+
+from dataclasses import replace
+
+from etcd_component.debug_log.errors import log_ignored
+from etcd_component.model.login import OWN_PORT, OWN_USER, Login
+from etcd_component.ssh.errors import LoginError
+from etcd_component.ssh.settings import config
+from etcd_component.ssh.settings.config import DEFAULT_PORT, DEFAULT_USER, HostConfig
+
+
+def is_proxied(login: Login) -> bool:
+    """Return whether a bastion or a proxy lies between, so that its address may mean nothing here.
+
+    There may be no route to the address, or it may be that of another machine.
+    """
+    return bool(first_proxy(login))
+
+
+def first_proxy(login: Login) -> str:
+    """Return the name of the first bastion, or else the ProxyCommand; empty if there is neither."""
+    if login.bastion:
+        return login.bastion.host
+    if not login.uses_openssh:
+        return ""
+    own = own_or_declared(login)
+    return own.jumps[0].host if own.jumps else own.proxy_command or ""
+
+
+def hops(login: Login) -> list[Login]:
+    """Return the stack's bastion, or else the hops of this person's ProxyJump."""
+    if login.bastion:
+        return [login.bastion]
+    return [
+        Login(jump.host, jump.port or OWN_PORT, jump.user or OWN_USER, transport=login.transport)
+        for jump in own_or_declared(login).jumps
+    ]
+
+
+def effective(login: Login) -> Login:
+    """Return the login with this person's user and port. It is only for messages."""
+    if not login.uses_openssh or (login.user and login.port):
+        return login
+    own = own_or_declared(login)
+    return replace(login, user=own.user or DEFAULT_USER, port=own.port)
+
+
+def own_or_declared(login: Login) -> HostConfig:
+    """Return this person's configuration for a login; what it declares if that is invalid."""
+    try:
+        return config.own_config(login)
+    except LoginError:  # The launcher reports an invalid configuration.
+        log_ignored()
+        return HostConfig(login.host, login.host, login.port or DEFAULT_PORT, login.user)

@@ -1,0 +1,1 @@
+"""Becoming root on a machine: sudo's password, settings and refusals."""

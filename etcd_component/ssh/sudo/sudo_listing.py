@@ -1,0 +1,97 @@
+"""What `sudo -l` shows of the settings under which our commands run. Pure."""
+
+import re
+from collections.abc import Iterator
+from fnmatch import fnmatchcase
+from typing import Final
+
+from etcd_component.advice.codes import Coded
+from etcd_component.model.login import Login
+from etcd_component.ssh.sudo import sudoers
+
+SCRIPT: Final = b"LC_ALL=C sudo -n -l </dev/null | cat\n"
+"""For the login's own shell. sudo wraps its lines unless it writes to a pipe."""
+SCRIPT_AS_ROOT: Final = "LC_ALL=C sudo -n -l -U {user} </dev/null | cat\n"
+"""The same through sudo, for a login that would be asked for its password."""
+
+_SHELL: Final = ("/bin/sh", "/usr/bin/sh")
+_AGENT: Final = ("/usr/local/sbin/etcd-node", "/usr/local/sbin/etcd-monitor")
+_MATCHING: Final = re.compile(r"^Matching Defaults entries .*\n((?: .*\n)*)", re.MULTILINE)
+_BOUND: Final = re.compile(r"Defaults([!>])((?:\S+, )*\S+) (.*?)(?= +Defaults[!>]|$)", re.MULTILINE)
+_RULE: Final = re.compile(r"^ +\(([^):]*)[^)]*\) (.*)", re.MULTILINE)
+_ROOT: Final = frozenset({"ALL", "root", "#0"})
+_SETTINGS: Final = {"input": "log_input|log_stdin", "output": "log_output|log_stdout"}
+_LEAKS: Final = {
+    "input": "passwords and keys reach its log",
+    "output": "an adoption or a restore can put passwords into its log",
+}
+
+
+def warnings(login: Login, listing: str) -> Iterator[str]:
+    """Yield one for each setting that does harm although sudo works. The login has its user."""
+    matching = ", ".join(_MATCHING.findall(listing))
+    programs = [_SHELL] if login.uses_openssh else [_SHELL, _AGENT]
+    overrides = {each: {_override(listing, paths, each) for paths in programs} for each in _LEAKS}
+    recorded = (
+        stream
+        for stream, found in overrides.items()
+        if True in found or (None in found and _is_on(_SETTINGS[stream], matching))
+    )
+    if stream := next(recorded, ""):
+        line = sudoers.defaults(login, "!log_input, !log_output")
+        if any(True in found for found in overrides.values()):
+            line = sudoers.rule(login, "NOLOG_INPUT:NOLOG_OUTPUT:")
+        yield Coded(
+            "sudo-records-secrets",
+            "sudo records the {stream} of {user}, so {leak}. Fix: {fix}. If `inspect` or an update"
+            " has run already, see `etcd-cluster help state/what-records-secrets`",
+            stream=stream,
+            leak=_LEAKS[stream],
+            user=login.user,
+            fix=sudoers.addition(login, line),
+        )
+    harms = {"command_timeout": "ends a step that takes longer"}
+    if not login.uses_openssh:
+        harms["runcwd"] = "may start steps outside the home, where their uploads are"
+    for name, harm in harms.items():
+        if _is_on(name, matching):
+            yield Coded(
+                "sudo-breaks-steps",
+                "sudoers has {name}, which {harm}. Fix: {fix}",
+                name=name,
+                harm=harm,
+                fix=sudoers.addition(login, sudoers.defaults(login, f"!{name}")),
+            )
+
+
+def _is_on(names: str, settings: str) -> bool | None:
+    """Return the last value of some settings in a list; None if it has none of them."""
+    found = re.findall(rf"(?:^|,)\s*(!?)(?:{names})\b(=(?:0|\\?\*)(?![^\s,]))?", settings)
+    return not any(found[-1]) if found else None
+
+
+def _override(listing: str, paths: tuple[str, ...], stream: str) -> bool | None:
+    """Return whether a program's stream is recorded; None if the login's `Defaults` decide."""
+    by_default = by_tag = None
+    for kind, names, settings in _BOUND.findall(listing):
+        is_on, items = _is_on(_SETTINGS[stream], settings), names.split(", ")
+        # A later line may undo an exemption for root, and the listing does not show their order.
+        if kind == ">" and is_on and _ROOT.intersection(items):
+            by_default = True
+        elif kind == "!" and is_on is not None and any(_matches(each, paths) for each in items):
+            by_default = is_on
+    for users, commands in _RULE.findall(listing):
+        tag = None  # It holds for the following commands of its rule too.
+        for command in (
+            commands.split(", ") if _ROOT.intersection(users.strip().split(", ")) else ()
+        ):
+            if f"LOG_{stream.upper()}:" in command:
+                tag = f"NOLOG_{stream.upper()}:" not in command
+            if _matches(re.sub(r"[A-Z_]+(:|=\S+) ", "", command), paths):
+                by_tag = tag
+    return by_default if by_tag is None else by_tag
+
+
+def _matches(command: str, paths: tuple[str, ...]) -> bool:
+    pattern = re.sub(r"^ALL$|(?<=/)$", "*", command.removesuffix(" *"))
+    return any(fnmatchcase(path, pattern) for path in paths)

@@ -1,0 +1,194 @@
+"""Why sudo has not run a command, and the password or the lines of sudoers that cure it."""
+
+import re
+import shlex
+from collections.abc import Iterable
+
+from etcd_component.advice.codes import Coded, code_of
+from etcd_component.advice.remedy import Action, Remedy, by_hand
+from etcd_component.advice.text import Text, either, parameter
+from etcd_component.model.login import Login, SudoAttempt, Transport
+from etcd_component.ssh import launcher_log
+from etcd_component.ssh.diagnosis.equal_failures import quoted
+from etcd_component.ssh.diagnosis.failures import NOT_ROOT, Failure, Kind, failure
+from etcd_component.ssh.sudo import sudo_password
+
+GIVE_PASSWORD = (
+    f"give the password with -K after the command of `etcd-cluster`, or set {sudo_password.ASKPASS}"
+    " to a program that prints it"
+)
+SWITCH_AND_GIVE_PASSWORD = Text(
+    "set {setting}{place}, run {etcd-cluster:switch-transport -K} if the stack has had an update,"
+    " and from then on {give}",
+    place=either(" in the stack file", ""),
+    setting=parameter("etcd:sshTransport", Transport.OPENSSH.value),
+    give=GIVE_PASSWORD,
+)
+"""The built-in transport cannot give a password."""
+PASSWORD_HELP = "see `etcd-cluster help nodes/sudo-passwords`"  # noqa: S105 - a topic
+ASKS = re.compile(r"sudo(-rs)?: (a password|interactive authentication) is required")
+"""The error of `sudo -n` in English."""
+_NO_SUDO = re.compile(
+    r"^.*(sudo: (command )?not found|(not found|unknown command):? .?sudo\b).*",
+    re.MULTILINE | re.IGNORECASE,
+)
+_FROM_SUDO = re.compile(
+    r"^(sudo(-rs)?: (?!unable to (resolve host|send audit)|setrlimit)"
+    r"|\S+ is not (in the sudoers|allowed to run sudo)|Sorry, user ).*",
+    re.MULTILINE,
+)
+"""Its errors, without the warnings after which it runs the command."""
+_OUT_OF_ORDER = re.compile(
+    r"setuid|nosuid|new privileges|container|PAM|plugin|unable to change|command not found"
+)
+"""Its errors that no rule cures, as from an unusable runcwd, runchroot or secure_path."""
+BAD_ACCOUNT = re.compile(
+    r"^(sudo(-rs)?: .*(expired|account (is )?locked|account management"
+    r"|incorrect (password|authentication) attempt)|Password change required but no TTY).*",
+    re.MULTILINE | re.IGNORECASE,
+)
+"""The words of sudo and sshd on a locked or expired account, after which sudo may still say `ASKS`.
+With a locked account, PAM may fail all attempts without a prompt."""
+_FROM_A_COMMAND = re.compile(r"^(etcd-node|Traceback|sh: )", re.MULTILINE)
+NO_EXEC = re.compile(
+    r"^(\S*/)?sh: (line )?\d+: (exec: )?(\S*/)?"
+    r"(sh|id|python3[.\d]*|etcd-node|etcd-monitor): Permission denied",
+    re.MULTILINE,
+)
+"""Root's shell on the first program that it starts for us. sudo itself says nothing of noexec."""
+_OTHER_USER = re.compile(r"^sh: .*\bcd: .*/root\b", re.MULTILINE)
+"""The launcher's first command fails for anybody but root."""
+
+
+def refusal(login: Login, log: str) -> Failure | None:
+    """Why sudo did not let a command work that has failed with this log; None if it did.
+
+    The login must have its user; see `route.effective`.
+    """
+    if not login.sudo:
+        return None
+    if failed := _of_password(login, log):
+        return failed
+    first, lines = "", [rule(login)]
+    if _NO_SUDO.search(log):
+        problem, first = "sudo is not installed", "install the package sudo, "
+    elif (denied := NO_EXEC.search(log)) and login.user != "root":
+        problem = (
+            f"under sudo no program may start another, as with noexec in sudoers ({denied[0]})"
+        )
+        lines = [defaults(login, "!noexec"), rule(login, "EXEC:")]
+    elif _OTHER_USER.search(log):
+        return not_root(login)
+    elif said := _own_error(log):
+        problem = f"{login.user} cannot become root (" + quoted(said, login.host) + ")"
+        if ASKS.search(log):
+            problem = Coded("sudo-without-password", "{problem}", problem=problem)
+        return failure(problem, _cure(login, said, log), Kind.SUDO)
+    else:
+        return None
+    return failure(problem, by_hand(Action.OTHER, addition(login, *lines, first=first)), Kind.SUDO)
+
+
+def _own_error(log: str) -> str:
+    """Return the line that says why the command has not started; empty if it has started."""
+    errors = [*_FROM_SUDO.finditer(log)]
+    found = BAD_ACCOUNT.search(log) or (errors[-1] if errors else None)
+    return found[0].strip().rstrip(".")[:200] if found and not _FROM_A_COMMAND.search(log) else ""
+
+
+def _cure(login: Login, said: str, log: str) -> Remedy:
+    """Return the remedy for an error of sudo itself."""
+    has_password = sudo_password.is_usable(login)
+    if BAD_ACCOUNT.search(log):
+        user = shlex.quote(login.user)
+        words: str = Text(
+            "check that the account is not locked or expired: as root on {address}, run"
+            " `faillock --user {user}` and `chage -l {user}`; {help}",
+            address=login.host,
+            user=user,
+            help=PASSWORD_HELP,
+        )
+        return by_hand(Action.LOOK, words)
+    if re.search(r"\btty\b", said, re.IGNORECASE):
+        return by_hand(Action.OTHER, addition(login, defaults(login, "!requiretty"), rule(login)))
+    if _OUT_OF_ORDER.search(log):
+        check = "sudo true" if has_password else "sudo -n true"
+        words = _as_root(login) + f", mend sudo until `{check}` works for {login.user}"
+        return by_hand(Action.LOOK, words)
+    words = addition(login, rule(login)) if has_password else _ways_to_root(login, log)
+    return by_hand(Action.OTHER, words)
+
+
+def _of_password(login: Login, log: str) -> Failure | None:
+    if error := launcher_log.password_error(log):
+        problem = Coded("sudo-password-fails", "{problem}", problem=quoted(error[0], login.host))
+        fix: str = quoted(error[1], login.host)
+    elif login.sudo_attempt is SudoAttempt.NONE and ASKS.search(log):
+        problem = Coded(
+            "sudo-needs-relogin",
+            "sudo asks for a password, but the state has the script for `ssh` of release 0.7,"
+            " which cannot give one",
+        )
+        fix = Text("run {etcd-cluster:relogin} once, which restarts nothing, and repeat this")
+        fix += "" if sudo_password.is_given() else f"; {GIVE_PASSWORD}"
+    else:
+        return None
+    return failure(problem, by_hand(Action.OTHER, fix), Kind.SUDO)
+
+
+def is_of_password(reason: str) -> bool:
+    """Return whether a login has failed only because its sudo did not get the given password."""
+    return code_of(reason) in {"sudo-password-fails", "sudo-needs-relogin"}
+
+
+def lacks_password(reason: str) -> bool:
+    """Return whether a login has failed because its sudo asks, and no password was given."""
+    return code_of(reason) == "sudo-without-password"
+
+
+def first_of_password(reasons: Iterable[str]) -> str:
+    """Return the first such reason, if any. After a refusal, the other machines repeat it."""
+    return next(filter(is_of_password, reasons), "")
+
+
+def _ways_to_root(login: Login, log: str) -> str:
+    """Return the advice for a login without a password. sudo may have answered in any language."""
+    way = GIVE_PASSWORD if login.uses_openssh else SWITCH_AND_GIVE_PASSWORD
+    condition = "" if ASKS.search(log) else "if sudo asks for a password, "
+    return condition + way + f" ({PASSWORD_HELP}). Or " + addition(login, rule(login))
+
+
+def not_root(login: Login) -> Failure:
+    """Return the failure of a login whose command has run as another user than root."""
+    if not login.sudo:
+        return NOT_ROOT
+    problem = "sudo runs commands as another user than root, as with runas_default in sudoers"
+    words = addition(login, defaults(login, "runas_default=root"), rule(login))
+    return failure(problem, by_hand(Action.OTHER, words), Kind.SUDO)
+
+
+def defaults(login: Login, settings: str) -> str:
+    """Return the line with settings for this login alone."""
+    return f"Defaults:{_name(login)} {settings}"
+
+
+def rule(login: Login, tags: str = "") -> str:
+    """Return the line that allows the login every command. Its tags outrank all `Defaults`."""
+    return f"{_name(login)} ALL=(ALL) NOPASSWD:{tags} ALL"
+
+
+def addition(login: Login, *lines: str, first: str = "") -> str:
+    """Return the advice to add lines. The last match counts, and sudoers ends with inclusions."""
+    named = " and then ".join(f"the line `{line}`" for line in lines)
+    advice = _as_root(login) + f", {first}run `visudo` and add {named} at the very end"
+    if sudo_password.is_usable(login) and "NOPASSWD:" in named:
+        return advice + ", without `NOPASSWD:` if sudo is to ask for the password"
+    return advice
+
+
+def _as_root(login: Login) -> str:
+    return Text("as root on {address}", address=login.host)
+
+
+def _name(login: Login) -> str:
+    return re.sub(r"[\\ !=:,()#]", r"\\\g<0>", login.user)  # As sudoers(5) escapes a name.

@@ -1,0 +1,1 @@
+"""The programs, processes and paths of the computer that runs Pulumi."""
