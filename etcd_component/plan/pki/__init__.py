@@ -11,7 +11,7 @@ A rotation from CA 1 to CA 2 takes three updates, because etcd reads its CAs onl
 3. `etcd_ca_trusted: [2]`. `tls` and `rollout` run as in step 1, and Pulumi then deletes CA 1 with
    its key. Until that deletion, the way back is to undo the edit. Afterwards there is none.
 
-`resources/steps/cluster_resources.py` records each completed step. `ca_rotation.py` refuses an edit
+`resources/steps/phases/credentials.py` records each finished step. `ca_rotation.py` refuses an edit
 that skips one, with the advice of `rotation_steps.py`. In steps 2 and 3,
 `resources/guards/trust_change.py` stops the update if it sees that Patroni lacks its new files.
 """

@@ -1,5 +1,6 @@
 """The resources of one cluster share this context."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -8,6 +9,7 @@ import pulumi
 from etcd_component.model import Cluster, resource_names
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.engine.transport import Mark
+from etcd_component.resources.steps.client_certificates import ClientCertificates
 from etcd_component.resources.steps.commands import persisted_value
 from etcd_component.resources.steps.pki import Pki
 from etcd_component.resources.steps.root_password import RootCredentials
@@ -19,11 +21,17 @@ class ClusterContext:
 
     plan: ClusterPlan
     pki: Pki
+    clients: Mapping[str, ClientCertificates]
+    """The component of each declared client, by name."""
     owner_record: pulumi.Stash
     """The Stash with `owner`. All nodes depend on it, so it is deleted only with the cluster."""
     root: RootCredentials
     now: pulumi.Output[int]
     """`clock.read` provides this time, in seconds since 1970."""
+    child_options: pulumi.ResourceOptions
+    """The options of a child of the cluster that is never protected."""
+    protected_options: pulumi.ResourceOptions
+    """The options of a child that is protected while `etcd_safeguard` is true."""
     is_retained: bool
     """The cluster has the option `retain_on_delete`."""
     mark: Mark | None = None

@@ -1,0 +1,62 @@
+"""The phase that delivers credentials and configuration to the clients' servers."""
+
+from collections.abc import Mapping, Sequence
+from functools import partial
+from typing import Any
+
+import pulumi
+
+from etcd_component.model import Cluster
+from etcd_component.render.client_files import ClientBundle
+from etcd_component.resources.delivery.after_steps import Deliveries
+from etcd_component.resources.messages import primaries
+from etcd_component.resources.steps.context import ClusterContext
+from etcd_component.resources.steps.phases.credentials import IssuedCertificates
+from etcd_component.resources.steps.phases.users import GrantedAccess
+from etcd_component.resources.steps.servers import Servers
+
+
+def deliver_to_clients(
+    context: ClusterContext,
+    servers: Servers,
+    certificates: IssuedCertificates,
+    granted: GrantedAccess,
+    leader_placed: pulumi.Input[Any],
+    after: Sequence[pulumi.Resource],
+) -> Deliveries:
+    """Deliver the clients' files, and then report the state of PostgreSQL's primaries."""
+    passwords, admin = granted.declared.passwords, certificates.admin
+    bundles = partial(client_bundles, context.cluster, certificates, granted, passwords)
+    credentials = certificates.ca_cert, admin.certificate, admin.key, context.root.password
+    deliveries = Deliveries(context, after, servers.resolved, bundles, passwords, credentials)
+    finished = pulumi.Output.all(deliveries.done, leader_placed)
+    primaries.report(context.plan, after, finished, *credentials)
+    return deliveries
+
+
+def client_bundles(
+    cluster: Cluster,
+    certificates: IssuedCertificates,
+    granted: GrantedAccess,
+    passwords: Mapping[str, pulumi.Output[str]],
+) -> pulumi.Output[dict[str, ClientBundle]]:
+    """Return each client's files by name, as a secret that resolves once the client can log in."""
+    declared = cluster.settings.clients
+    no_password = granted.users_exist.apply(lambda _: "")
+    credentials = [
+        pulumi.Output.all(
+            passwords.get(client.name, no_password),
+            certificates.ca_cert,
+            certificates.clients[client.name].certificate,
+            certificates.clients[client.name].key,
+        )
+        for client in declared
+    ]
+    return pulumi.Output.secret(
+        pulumi.Output.all(*credentials).apply(
+            lambda known: {
+                client.name: ClientBundle.for_client(client, cluster, *values)
+                for client, values in zip(declared, known, strict=True)
+            }
+        )
+    )

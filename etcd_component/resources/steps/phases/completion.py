@@ -1,0 +1,52 @@
+"""The phases that wait for all other steps of an update."""
+
+from collections.abc import Sequence
+from typing import Any
+
+import pulumi
+
+from etcd_component.plan.patroni.types import DepartureKind
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.resources.guards.known_members import wait_before
+from etcd_component.resources.steps import adoption, leader_zone, restore
+from etcd_component.resources.steps.context import ClusterContext
+from etcd_component.resources.steps.phases.nodes import PreparedNodes
+
+
+def finish_operations(
+    context: ClusterContext, nodes: PreparedNodes, after: Sequence[pulumi.Resource]
+) -> list[pulumi.Resource]:
+    """Delete the data from before a restore if requested, and record a restore or an adoption.
+
+    Nothing brings that data back, so `after` must hold all other steps.
+    """
+    child = context.child_options
+    cleaned = restore.clean_up(context.cluster, nodes.instances, after)
+    recorded = restore.record(context, [*after, *cleaned], child)
+    adopted = adoption.finish(context, nodes.instances, [*after, *cleaned, *recorded], child)
+    return [*cleaned, *recorded, *adopted]
+
+
+def place_leader(
+    context: ClusterContext, restored: Sequence[pulumi.Resource], after: Sequence[pulumi.Resource]
+) -> pulumi.Input[Sequence[pulumi.Resource]]:
+    """Move the leader to its zone, if one is set. Then resolve to `after`, without `restored`."""
+    return leader_zone.with_leader_placed(context, [step for step in after if step not in restored])
+
+
+def wait_before_deletions(
+    plan: ClusterPlan,
+    leader_placed: pulumi.Input[Sequence[pulumi.Resource]],
+    after: Sequence[pulumi.Resource],
+) -> Any:
+    """Return `leader_placed` as a `depends_on` that also waits until members may safely leave.
+
+    A member leaves when Pulumi deletes its resources, which happens after the last registration.
+    By then, Patroni must know a member that remains.
+    """
+    opts = pulumi.ResourceOptions(depends_on=leader_placed)
+    opts = opts.merge(wait_before(plan, DepartureKind.LOSS, after))
+    # After an unfinished destroy, `change_members` has already waited and removed the members.
+    if not plan.unfinished_destroy:
+        opts = opts.merge(wait_before(plan, DepartureKind.REMOVAL, after))
+    return opts.depends_on

@@ -1,0 +1,116 @@
+"""The phases that create a cluster's CAs, root's password and the clients' certificates."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import pulumi
+
+from etcd_component.model import resource_names
+from etcd_component.plan.patroni.types import DepartureKind
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.resources.engine import clock, ordering, random_values, transport
+from etcd_component.resources.guards.known_members import wait_before
+from etcd_component.resources.steps.client_certificates import ClientCertificates
+from etcd_component.resources.steps.commands import persisted_value
+from etcd_component.resources.steps.context import ClusterContext
+from etcd_component.resources.steps.pki import Identity, Pki
+from etcd_component.resources.steps.root_password import root_credentials
+
+
+@dataclass(frozen=True, slots=True)
+class IssuedCertificates:
+    """The certificates and keys of a cluster's clients."""
+
+    ca_cert: pulumi.Output[str]
+    """The trusted CAs as PEM text. It resolves once all nodes have their certificates."""
+    admin: Identity
+    monitoring: Identity
+    clients: dict[str, Identity]
+    """The identities of the declared clients, by name."""
+
+    @property
+    def steps(self) -> list[pulumi.Resource]:
+        """The resources that issue the certificates."""
+        return [each.resource for each in (self.admin, self.monitoring, *self.clients.values())]
+
+
+def create_credentials(
+    parent: pulumi.Resource, plan: ClusterPlan, *, is_retained: bool
+) -> ClusterContext:
+    """Register the CAs, the stack's ID and root's password. Return the later phases' context."""
+    cluster = plan.cluster
+    # An inherited `protect` would also forbid renewals and the removal of users.
+    child = pulumi.ResourceOptions(parent=parent, protect=False)
+    protected = pulumi.ResourceOptions(parent=parent, protect=cluster.settings.safeguard)
+    mark = transport.mark(parent, cluster.name, cluster.transport)
+    # The clients come before the CAs, whose revocation list needs their serial numbers.
+    clients = {
+        client.name: ClientCertificates(client, plan.pki.certificates.clients[client.name], child)
+        for client in cluster.settings.clients
+    }
+    revoked = [client.revoked for client in clients.values()]
+    pki = Pki(cluster, plan.pki, plan.delivery, revoked, protected)
+    # This wait precedes all steps, because a new certificate already lacks the previous address.
+    reading, now = clock.read(plan, protected.merge(wait_before(plan, DepartureKind.NEW_ENDPOINT)))
+    # Only some updates use the clock, or the owner in root's password, but all wait for them:
+    # with `--target`, the engine fails if a recorded dependency is registered too late.
+    owner = random_values.stash(
+        resource_names.record(cluster.name, "owner"),
+        random_values.identifier,
+        ordering.after([reading], protected),
+    )
+    root = root_credentials(cluster, plan.access.root, owner.output, ordering.after([owner], child))
+    return ClusterContext(
+        plan=plan,
+        pki=pki,
+        clients=clients,
+        owner_record=owner,
+        root=root,
+        now=now,
+        child_options=child,
+        protected_options=protected,
+        is_retained=is_retained,
+        mark=mark,
+    )
+
+
+def issue_client_certificates(
+    context: ClusterContext, after: Sequence[pulumi.Resource]
+) -> IssuedCertificates:
+    """Issue the clients' certificates, `after` the nodes have installed those of the members.
+
+    A node refuses certificates that would cut members off, and clients must not get those either.
+    """
+    pki, planned = context.pki, context.plan.pki.certificates
+    opts = ordering.after(after, context.child_options)
+    installed = pulumi.Output.all(pki.bundle, *(resource.urn for resource in after))
+    return IssuedCertificates(
+        ca_cert=installed.apply(lambda known: known[0]),
+        admin=pki.issue(planned.admin, opts),
+        monitoring=pki.issue(planned.monitoring, opts),
+        clients={name: client.certify(pki, after) for name, client in context.clients.items()},
+    )
+
+
+def record_ca_rotation(
+    context: ClusterContext,
+    certified: Sequence[pulumi.Resource],
+    rollouts: Sequence[pulumi.Resource],
+) -> list[pulumi.Resource]:
+    """Record the step of a CA rotation that this update completes, for `plan.pki.ca_rotation`.
+
+    `certified` are done when all certificates are in place, and `rollouts` when every member runs
+    with the trusted CAs.
+    """
+    name, rotation = context.cluster.name, context.plan.pki.rotation
+    records: dict[str, Sequence[pulumi.Resource]] = {}
+    if rotation.is_certified:
+        records[resource_names.record(name, "certified")] = [*certified, *rollouts]
+    if rotation.signer:
+        records[resource_names.ca_step(name, [rotation.signer], "signs")] = certified
+    if rotation.trusted:
+        records[resource_names.ca_step(name, rotation.trusted, "trusted")] = rollouts
+    return [
+        persisted_value(record, "done", opts=ordering.after(after, context.child_options))
+        for record, after in records.items()
+    ]

@@ -1,0 +1,154 @@
+"""The phase that changes the membership, and then restarts one member at a time."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+import pulumi
+
+from etcd_component.plan.patroni.types import DepartureKind
+from etcd_component.resources.engine import ordering
+from etcd_component.resources.engine.transport import StepCommand
+from etcd_component.resources.guards import deferral
+from etcd_component.resources.guards.known_members import wait_before
+from etcd_component.resources.guards.trust_change import TrustGuard
+from etcd_component.resources.messages import reachability, update_summary
+from etcd_component.resources.steps import leader_zone
+from etcd_component.resources.steps.context import ClusterContext
+from etcd_component.resources.steps.instance import Instance, member, move, unfinished_destroy
+from etcd_component.resources.steps.phases.nodes import PreparedNodes
+
+
+@dataclass(frozen=True, slots=True)
+class ChangedMembers:
+    """The steps that bring the members into the declared state."""
+
+    joins: Mapping[str, StepCommand]
+    """The step that bootstraps, joins or adopts each member, by instance name."""
+    rollouts: Sequence[StepCommand]
+    """The steps that restart the members whose files have changed."""
+    steps: Sequence[pulumi.Resource]
+    """All steps of the phase."""
+
+
+def change_members(
+    context: ClusterContext,
+    nodes: PreparedNodes,
+    restored: Sequence[StepCommand],
+    certified: Sequence[pulumi.Resource],
+) -> ChangedMembers:
+    """Move members, remove lost ones, join new ones, and do the rolling restart, in this order.
+
+    Lost members are removed before the joins, because etcd adds no member while a voter is down.
+
+    With `plan.deferral`, the update only repairs the cluster. The steps of the serving voters then
+    wait for a barrier, which fails the update once the repairs and `certified` are done.
+    """
+    plan, instances = context.plan, nodes.instances
+    serving = plan.deferral.serving if plan.deferral else ()
+    immediate = {name: each for name, each in instances.items() if name not in serving}
+    earlier = [*nodes.removals, *restored]
+
+    moves = move.register(context, immediate, earlier)
+    lost = [
+        member.remove(instances, each, "lost", [*earlier, *moves]) for each in plan.lost_removals
+    ]
+    steps = [*moves, *lost, *leader_zone.configure(plan, instances.values())]
+    joins, rollouts = _join_and_roll_out(context, nodes, immediate, restored, after=steps)
+    steps += [*joins.values(), *rollouts.values()]
+
+    if plan.deferral:
+        deferred = {name: each for name, each in instances.items() if name in serving}
+        installed = [step for each in deferred.values() for step in each.installed]
+        repairs = [*earlier, *steps, *installed, *certified]
+        steps.append(deferral.barrier(context, plan.deferral, repairs))
+        steps += move.register(context, deferred, [*earlier, *steps])
+        late_joins, late_rollouts = _join_and_roll_out(context, nodes, deferred, restored, steps)
+        steps += [*late_joins.values(), *late_rollouts.values()]
+        joins, rollouts = joins | late_joins, rollouts | late_rollouts
+
+    reachability.report(plan, joins, list(rollouts.values()))
+    update_summary.report(plan, joins, rollouts, [*restored, *lost])
+    # Members must leave before `grant_access`, whose first step marks the destroy as taken back.
+    leaves = _leave_after_destroy(context, [*earlier, *steps])
+    return ChangedMembers(joins, list(rollouts.values()), [*steps, *leaves])
+
+
+def _join_and_roll_out(
+    context: ClusterContext,
+    nodes: PreparedNodes,
+    instances: Mapping[str, Instance],
+    restored: Sequence[pulumi.Resource],
+    after: Sequence[pulumi.Resource],
+) -> tuple[dict[str, StepCommand], dict[str, StepCommand]]:
+    """Return the joins and the rollouts of `instances`, each by instance name."""
+    earlier = [*nodes.removals, *restored, *after]
+    if context.plan.adopting:
+        joins = _adopt(nodes, instances, earlier)
+    else:
+        joins = _join(context, instances, nodes.bootstrap, earlier)
+    joined = [*nodes.removals, *after, *joins.values()]
+    return joins, _roll_out(context, instances, restored, joined)
+
+
+def _join(
+    context: ClusterContext,
+    instances: Mapping[str, Instance],
+    bootstrap: pulumi.Stash,
+    after: Sequence[pulumi.Resource],
+) -> dict[str, StepCommand]:
+    """Join the voters, then the learners."""
+    voters = {
+        voter.name: member.join(instances[voter.name], bootstrap, after)
+        for voter in context.cluster.voters
+        if voter.name in instances
+    }
+    return {
+        name: voters.get(name) or member.join(instance, bootstrap, [*after, *voters.values()])
+        for name, instance in instances.items()
+    }
+
+
+def _adopt(
+    nodes: PreparedNodes, instances: Mapping[str, Instance], after: Sequence[pulumi.Resource]
+) -> dict[str, StepCommand]:
+    """Adopt one running member after another, voters first, once all nodes are prepared."""
+    prepared = [step for each in nodes.instances.values() for step in (each.guard, *each.installed)]
+    joins: dict[str, StepCommand] = {}
+    for name in sorted(instances, key=lambda name: instances[name].steps.model.learner):
+        earlier = [*after, *prepared, *joins.values()]
+        joins[name] = member.join(instances[name], nodes.bootstrap, earlier)
+    return joins
+
+
+def _roll_out(
+    context: ClusterContext,
+    instances: Mapping[str, Instance],
+    restored: Sequence[pulumi.Resource],
+    joined: Sequence[pulumi.Resource],
+) -> dict[str, StepCommand]:
+    """Register the rolling restart: each rollout waits for `joined` and the previous rollouts.
+
+    In a new cluster the rollouts restart nothing, so they check all members in parallel.
+    """
+    plan = context.plan
+    rollouts: dict[str, StepCommand] = {}
+    trust = TrustGuard(context, restarts=True)
+    patroni_wait = wait_before(plan, DepartureKind.RESTART, joined)
+    for name, instance in instances.items():
+        previous = [] if plan.bootstrap.is_first_attempt else list(rollouts.values())
+        order = ordering.after([*restored, *previous])
+        # Both guards protect Patroni's connection to a serving voter, and a deferral restarts none.
+        if not plan.deferral:
+            order = order.merge(trust.before(name, [*joined, *previous])).merge(patroni_wait)
+        rollouts[name] = member.roll_out(instance, joined, order)
+    return rollouts
+
+
+def _leave_after_destroy(
+    context: ClusterContext, after: Sequence[pulumi.Resource]
+) -> list[pulumi.Resource]:
+    """Remove undeclared members, if an unfinished destroy has deleted the steps that would."""
+    if not context.plan.unfinished_destroy:
+        return []
+    opts = context.child_options.merge(wait_before(context.plan, DepartureKind.REMOVAL, after))
+    return unfinished_destroy.leave(context, after, opts)

@@ -1,0 +1,42 @@
+"""The phase that enables authentication, and creates the declared roles and users."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any
+
+import pulumi
+
+from etcd_component.resources.engine import ordering
+from etcd_component.resources.steps import access, adoption
+from etcd_component.resources.steps.context import ClusterContext
+from etcd_component.resources.steps.phases.members import ChangedMembers
+from etcd_component.resources.steps.phases.nodes import PreparedNodes
+
+
+@dataclass(frozen=True, slots=True)
+class GrantedAccess:
+    """The resources of authentication, roles and users."""
+
+    declared: access.DeclaredAccess
+    users_exist: pulumi.Output[Any]
+    """Resolves after the steps that create the roles and users."""
+    steps: Sequence[pulumi.Resource]
+    """All steps of the phase."""
+
+
+def grant_access(
+    context: ClusterContext,
+    nodes: PreparedNodes,
+    restored: Sequence[pulumi.Resource],
+    members: ChangedMembers,
+    passwords: dict[str, pulumi.Output[str]],
+) -> GrantedAccess:
+    """Enable authentication and create roles and users, through the first voter's node."""
+    first, child = context.cluster.voters[0].name, context.child_options
+    steps = nodes.instances[first].steps
+    opts = child.merge(pulumi.ResourceOptions(depends_on=[*nodes.removals, *members.steps]))
+    enabled = access.enable_authentication(steps, ordering.after(restored, opts))
+    declared = access.DeclaredAccess(steps, members.joins[first], enabled, passwords, child)
+    users_exist = pulumi.Output.all(*(command.urn for command in declared.done))
+    recorded = adoption.authenticated(context, enabled, child)
+    return GrantedAccess(declared, users_exist, [enabled, *declared.done, *recorded])
