@@ -26,7 +26,7 @@ StepCommand: TypeAlias = remote.Command | local.Command
 """A step that runs scripts. Callers read its outputs `stdout` and `update`."""
 KeptLogin: TypeAlias = tuple[pulumi.Output[bool], Login]
 """Whether a step keeps its recorded login in place of today's, and that login."""
-Mark: TypeAlias = pulumi.Output[list[pulumi.Resource]]
+FormatRecord: TypeAlias = pulumi.Output[list[pulumi.Resource]]
 """The resource that all steps of a component depend on, once the state has its format."""
 
 DEFAULT_LOGGING: Final[str] = remote.Logging.STDOUT_AND_STDERR.value
@@ -48,7 +48,7 @@ class Route:
     """The text of the launcher, if the step may keep that of another release."""
 
 
-def mark(parent: pulumi.Resource, name: str, transport: Transport) -> Mark | None:
+def record_format(parent: pulumi.Resource, name: str, transport: Transport) -> FormatRecord | None:
     """Register the format that earlier releases refuse, unless the component's steps are built in.
 
     The outputs of the component itself are saved only after its steps, which is too late.

@@ -18,7 +18,7 @@ from etcd_component.remote_agent.command_line import as_root, command_line, no_p
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import placeholders, rerun_triggers, run, step_log, transport
 from etcd_component.resources.engine.rerun_triggers import RerunTriggers, Scripts
-from etcd_component.resources.engine.transport import Mark, Route, StepCommand
+from etcd_component.resources.engine.transport import FormatRecord, Route, StepCommand
 from etcd_component.resources.messages import display, lost_connections, node_warnings
 from etcd_component.ssh.connections import sharing
 
@@ -35,12 +35,12 @@ class Machine:
         terms: Terms = Terms.INVENTORY,
         must_run: Container[str] = (),
         defer: Container[str] = (),
-        mark: Mark | None = None,
+        format_record: FormatRecord | None = None,
     ) -> None:
         """`node` has a complete login, unless the machine is `lost`.
 
         Commands of such a machine have no script, so they never connect. `program` is the path of
-        the agent there. Messages about the machine are in `terms`. `mark` is that of its
+        the agent there. Messages about the machine are in `terms`. `format_record` is that of its
         component, if that uses OpenSSH. See also `RerunTriggers`.
         """
         self.program = program
@@ -50,11 +50,11 @@ class Machine:
         self.address = node.address
         self.reruns = RerunTriggers(node.login, lost, must_run, defer, terms is Terms.ARGUMENTS)
         self._sudo = as_root(sudo=node.login.sudo)
-        self._mark = mark
-        self._is_held = mark is not None and not lost and run.keeps_connections()
-        if mark is not None and self._is_held:
-            # The mark waits for what its component depends on, which may set up the login.
-            mark.apply(self._hold)
+        self._format_record = format_record
+        self._is_held = format_record is not None and not lost and run.keeps_connections()
+        if format_record is not None and self._is_held:
+            # The format_record waits for what its component depends on, which may set up the login.
+            format_record.apply(self._hold)
 
     def _hold(self, _: object) -> None:
         run.current().connections.hold(self.login)
@@ -62,13 +62,13 @@ class Machine:
     def _in_turn(
         self, opts: pulumi.ResourceOptions, will_run: Callable[[], pulumi.Output[bool]]
     ) -> pulumi.ResourceOptions:
-        """Return options that wait for the mark, and for the shared login if the step needs it."""
-        mark = self._mark
-        if mark is None:
+        """Return options that wait for the format_record, and for the shared login if the step needs it."""
+        format_record = self._format_record
+        if format_record is None:
             return opts
 
         async def marked() -> list[pulumi.Resource]:
-            resources = await mark.future() or []
+            resources = await format_record.future() or []
             if self._is_held and await will_run().future():
                 await run.current().connections.first_attempt(self.login)
             return resources

@@ -8,7 +8,7 @@ import pulumi
 
 from etcd_component.model import Cluster, resource_names
 from etcd_component.plan.types import ClusterPlan
-from etcd_component.resources.engine.transport import Mark
+from etcd_component.resources.engine.transport import FormatRecord
 from etcd_component.resources.steps.client_certificates import ClientCertificates
 from etcd_component.resources.steps.commands import persisted_value
 from etcd_component.resources.steps.pki import Pki
@@ -34,7 +34,7 @@ class ClusterContext:
     """The options of a child that is protected while `etcd_safeguard` is true."""
     is_retained: bool
     """The cluster has the option `retain_on_delete`."""
-    mark: Mark | None = None
+    format_record: FormatRecord | None = None
     """All steps that use OpenSSH depend on this record of their format."""
 
     @property

@@ -44,9 +44,15 @@ class MonitorResources:
         )
         self._model = model
         self._clusters = clusters
-        mark = transport.mark(parent, resource_names.MONITOR, model.node.login.transport)
+        format_record = transport.record_format(
+            parent, resource_names.MONITOR, model.node.login.transport
+        )
         self._machine = Machine(
-            model.node, MONITOR_PROGRAM, lost=model.lost, terms=model.terms, mark=mark
+            model.node,
+            MONITOR_PROGRAM,
+            lost=model.lost,
+            terms=model.terms,
+            format_record=format_record,
         )
         # Another machine is another monitor: the former one is uninstalled.
         self._name = resource_names.monitor_on(model.node.address)

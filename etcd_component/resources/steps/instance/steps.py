@@ -44,7 +44,7 @@ class Steps:
             terms=context.cluster.terms,
             must_run=[*map(self.name, _to_run_again(plan, member))],
             defer=[self.name("backup-first")] if model.name in plan.backup_first.deferred else [],
-            mark=context.mark,
+            format_record=context.format_record,
         )
         self.is_protected = self.cluster.settings.safeguard and not model.lost
         self.subject = context.owner.apply(

@@ -57,7 +57,9 @@ def leave(
         name, node = member.name, member.node
         if node is None:
             raise display.run_error(render(_unknown_login(name), cluster.terms))
-        machine = Machine(node, NODE_PROGRAM, lost=False, terms=cluster.terms, mark=context.mark)
+        machine = Machine(
+            node, NODE_PROGRAM, lost=False, terms=cluster.terms, format_record=context.format_record
+        )
         command = machine.run(
             resource_names.of_step(name, "leave"),
             create=context.owner.apply(partial(_leave_line, machine, cluster.name, name)),

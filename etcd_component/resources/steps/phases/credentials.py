@@ -42,7 +42,7 @@ def create_credentials(
     # An inherited `protect` would also forbid renewals and the removal of users.
     child = pulumi.ResourceOptions(parent=parent, protect=False)
     protected = pulumi.ResourceOptions(parent=parent, protect=cluster.settings.safeguard)
-    mark = transport.mark(parent, cluster.name, cluster.transport)
+    format_record = transport.record_format(parent, cluster.name, cluster.transport)
     # The clients come before the CAs, whose revocation list needs their serial numbers.
     clients = {
         client.name: ClientCertificates(client, plan.pki.certificates.clients[client.name], child)
@@ -70,7 +70,7 @@ def create_credentials(
         child_options=child,
         protected_options=protected,
         is_retained=is_retained,
-        mark=mark,
+        format_record=format_record,
     )
 
 
