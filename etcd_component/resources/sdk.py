@@ -7,9 +7,7 @@ looks for those whose loss would go unnoticed.
 import asyncio
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager
-from contextvars import copy_context
-from functools import partial
+from contextlib import contextmanager
 from typing import Any
 
 import grpc  # type: ignore[import-untyped]
@@ -19,7 +17,7 @@ from pulumi.runtime import mocks, rpc, settings
 from pulumi.runtime.proto import engine_pb2, resource_pb2
 from pulumi.runtime.sync_await import _sync_await
 
-from etcd_component.model import resource_types, tested_versions
+from etcd_component.model import tested_versions
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.model.pulumi_command_line import PulumiCommandLine
 from etcd_component.resources.messages import display
@@ -106,39 +104,6 @@ async def ids_of(resource: pulumi.Resource) -> list[str | None]:
     return [found["id"] or None, *changes] if found["id"] or found.get("provider") else []
 
 
-def omit_stack_traces() -> None:
-    """Register our components and their children without stack traces, which fill the state."""
-    monitor: Any = settings.get_monitor()
-    register = monitor.RegisterResource
-
-    def without_trace(request: resource_pb2.RegisterResourceRequest, **options: Any) -> Any:
-        if resource_types.PACKAGE in request.parent + request.type:
-            request.ClearField("stackTrace")
-            request.ClearField("sourcePosition")
-        return register(request, **options)
-
-    monitor.RegisterResource = without_trace
-
-
-def explain_stopped_engine(text: str, applies: Callable[[], bool]) -> None:
-    """Set the error that a registration raises once the engine takes no more resources.
-
-    The SDK's own is "Resource monitor has terminated", which reads like a cause.
-    """
-    monitor: Any = settings.get_monitor()
-
-    def call(method: Callable[..., Any], request: Any, **options: Any) -> Any:
-        try:
-            return method(request, **options)
-        except grpc.RpcError as error:
-            if error.code() is grpc.StatusCode.UNAVAILABLE and applies():
-                raise display.run_error(text) from None
-            raise
-
-    monitor.RegisterResource = partial(call, monitor.RegisterResource)
-    monitor.RegisterResourceOutputs = partial(call, monitor.RegisterResourceOutputs)
-
-
 def disable_debug_log(argv: Sequence[str], environment: Mapping[str, str]) -> None:
     """Send no debug messages to the engine unless `pulumi`, with these arguments, shows them.
 
@@ -201,25 +166,8 @@ async def end_of_program() -> bool:
     return root is not None and not getattr(root, "has_failed", False)
 
 
-def around_deletions(manager: Callable[[], AbstractContextManager[None]]) -> None:
-    """Be in a context, in another thread, while the engine deletes.
-
-    The engine begins when the SDK signals the program's success, and answers when it is done. A
-    hook for deletions would make it refuse every `pulumi destroy` without `--run-program`.
-    """
-    monitor: Any = settings.get_monitor()
-    signal = monitor.SignalAndWaitForShutdown
-
-    def within(request: Any, **options: Any) -> Any:
-        with manager():
-            return signal(request, **options)
-
-    in_context: Callable[..., Any] = copy_context().run
-    monitor.SignalAndWaitForShutdown = partial(in_context, within)
-
-
 def require(
-    resource: pulumi.CustomResource, output: pulumi.Output[Any], check: Callable[[Any], None]
+    resource: pulumi.Resource, output: pulumi.Output[Any], check: Callable[[Any], None]
 ) -> None:
     """Have what depends on a resource wait until `check` has accepted one of its outputs.
 

@@ -53,7 +53,7 @@ from etcd_component.resources.components.output_types import (
     exportable,
 )
 from etcd_component.resources.components.stack_settings import unread_settings
-from etcd_component.resources.engine import run
+from etcd_component.resources.engine import run, sdk_check
 from etcd_component.resources.engine.placeholders import (
     derived,
     leave_secrets_open,
@@ -151,6 +151,7 @@ class EtcdCluster(pulumi.ComponentResource, MadeFrom[Args_co]):
             opts = opts.merge(pulumi.ResourceOptions(transformations=[mask_inputs]))
         opts = opts.merge(pulumi.ResourceOptions(transformations=[leave_secrets_open]))
         super().__init__(resource_types.CLUSTER, name, None, opts)
+        sdk_check.require_intercepted(self)
         self._resources: ClusterResources | asyncio.Future[ClusterResources]
         if model:
             with sdk.as_run_error():

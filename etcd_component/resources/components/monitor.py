@@ -20,7 +20,7 @@ from etcd_component.resources import sdk
 from etcd_component.resources.components import inputs
 from etcd_component.resources.components.args import MonitorSettingsArgs
 from etcd_component.resources.components.cluster import EtcdCluster
-from etcd_component.resources.engine import run
+from etcd_component.resources.engine import run, sdk_check
 from etcd_component.resources.engine.placeholders import leave_secrets_open, mask_inputs
 from etcd_component.resources.guards import transport_guard, urn_check
 from etcd_component.resources.messages import display
@@ -61,6 +61,7 @@ class Monitor(pulumi.ComponentResource):
         opts = urn_check.same_place(self._previous, resource_types.MONITOR, name, opts)
         opts = opts.merge(pulumi.ResourceOptions(transformations=[mask_inputs, leave_secrets_open]))
         super().__init__(resource_types.MONITOR, name, None, opts)
+        sdk_check.require_intercepted(self)
         self._is_retained = bool(opts.retain_on_delete)
         self._sources: list[pulumi.Resource] = []
         self._pending: asyncio.Future[Configuration] | None = None

@@ -26,7 +26,7 @@ from etcd_component.resources import sdk
 from etcd_component.resources.delivery import closing_lines
 from etcd_component.resources.delivery.deployer import ClientOnServer
 from etcd_component.resources.delivery.procedure import Goal, Procedure, Site
-from etcd_component.resources.engine import ordering, rerun_triggers, run
+from etcd_component.resources.engine import interceptor, ordering, rerun_triggers, run
 from etcd_component.resources.messages import display, primaries
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.held_access import HeldAccess
@@ -161,7 +161,7 @@ class Deliveries:
         # A package for another language does not learn when the deletions end.
         is_program = pulumi.runtime.get_root_resource() is not None
         if self._context.plan.deletes_instances and is_program and not self._plan.hold:
-            sdk.around_deletions(partial(_ending_with, running))
+            interceptor.around_deletions(partial(_ending_with, running))
         else:
             await asyncio.wrap_future(running)
         if not is_resolved:

@@ -26,7 +26,7 @@ from etcd_component.observe.pulumi_arguments import Invocation, invocation
 from etcd_component.plan.patroni.types import Departure, Wait
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import sdk
-from etcd_component.resources.engine import sdk_check
+from etcd_component.resources.engine import interceptor, sdk_check
 from etcd_component.resources.engine.open_connections import OpenConnections
 from etcd_component.resources.guards import failed_steps
 from etcd_component.resources.messages import display, interruption
@@ -174,7 +174,7 @@ def _current(read: Callable[[], reading.Past]) -> EngineRun:
             own[__name__] = EngineRun(
                 *read(), invoked=invoked, saved_plan=saved_plan.read(invoked.file("plan"))
             )
-        sdk.omit_stack_traces()
+        interceptor.install()
         sdk.watch_end_of_program(own[__name__].finished)
         _watch_failures(own[__name__])
         _interrupt_quietly(own[__name__])

@@ -1,6 +1,6 @@
-"""Refuses a Pulumi SDK without the private interfaces that the components rely on.
+"""Checks that the installed Pulumi SDK still has the private interfaces that we rely on.
 
-Only those are listed whose loss would have no error, or one in the middle of an update.
+They cover the changes that would otherwise cause no error, or one in the middle of an update.
 """
 
 from collections.abc import Iterator
@@ -10,17 +10,46 @@ import pulumi
 from pulumi.runtime import settings
 
 from etcd_component.model import tested_versions
+from etcd_component.resources import sdk
+from etcd_component.resources.engine import interceptor
 from etcd_component.resources.messages import display
 
 
 def require_interfaces() -> None:
-    """Raises RunError. Call it before anything is registered."""
+    """Raise RunError if a private name is missing. Call this before anything is registered."""
     if missing := ", ".join(_missing()):
-        raise display.run_error(
-            f"Pulumi's Python SDK {metadata.version('pulumi')} lacks {missing}, which"
-            " etcd-component needs. No cluster was changed. Fix: upgrade etcd-component, or install"
-            f" pulumi=={tested_versions.PACKAGES['pulumi']}, with which it was tested"
-        )
+        raise _unsupported_sdk(f"lacks {missing}, which etcd-component needs")
+
+
+def require_intercepted(component: pulumi.ComponentResource) -> None:
+    """End the program with a RunError if the component's registration bypasses the interceptor.
+
+    Call this before the component has children. They wait for its URN, which now resolves only
+    after the check, so no step runs. The engine deletes nothing after a program has failed.
+
+    Other registrations prove nothing: the stack and the program's own resources may be sent before
+    the interceptor is installed.
+    """
+    if sdk.is_mocked():
+        return
+    seen_urns = interceptor.install().seen_urns
+
+    def check(urn: str) -> None:
+        if urn not in seen_urns:
+            raise _unsupported_sdk(
+                "registers resources in a way that etcd-component cannot observe, so Pulumi could"
+                " delete resources after a failed step"
+            )
+
+    sdk.require(component, component.urn, check)
+
+
+def _unsupported_sdk(problem: str) -> pulumi.RunError:
+    return display.run_error(
+        f"Pulumi's Python SDK {metadata.version('pulumi')} {problem}. No cluster was changed."
+        " Fix: upgrade etcd-component, or install"
+        f" pulumi=={tested_versions.PACKAGES['pulumi']}, with which it was tested"
+    )
 
 
 def _missing() -> Iterator[str]:
@@ -29,13 +58,13 @@ def _missing() -> Iterator[str]:
         if not hasattr(pulumi.Output, name):
             yield f"Output.{name}"
     resource = pulumi.resource.DependencyResource("urn:pulumi:stack::project::type::name")
-    # `sdk.require` replaces the URN there, and `ordering` finds failed steps by the outputs there.
+    # `sdk.require` replaces the URN in `__dict__`, and `ordering` reads a step's outputs from it.
     if vars(resource).get("urn") is not resource.urn:
         yield "the outputs in Resource.__dict__"
     root = pulumi.runtime.get_root_resource()
     for name in ("_protect", "_outputs_registered") if root else ():
         if name not in vars(root):
             yield f"Stack.{name}"
-    # `run` keeps there what all components share, such as the names of the clusters.
+    # The interceptor and all data that a run's components share are stored on the monitor.
     if settings.get_monitor() is not settings.get_monitor():
         yield "one resource monitor for each run"

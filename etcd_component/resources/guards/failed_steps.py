@@ -6,13 +6,13 @@ rejects as damaged. No program can tell beforehand all that the engine deletes, 
 provider. But the engine deletes nothing if the program fails.
 """
 
-from collections.abc import Container, Sequence
-from typing import Any
+from collections.abc import Container, Iterator, Sequence
+from contextlib import contextmanager
 
-from pulumi.runtime import settings
 from pulumi.runtime.proto import resource_pb2
 
 from etcd_component.advice.text import Text
+from etcd_component.resources.engine import interceptor
 from etcd_component.resources.messages import display
 
 
@@ -22,23 +22,21 @@ def watch(failed: list[str], recorded: Container[str]) -> None:
     The SDK signals that end when all resources are done, so other clusters are still updated.
     `recorded` are the URNs in the state.
     """
-    monitor: Any = settings.get_monitor()
-    register, signal_end = monitor.RegisterResource, monitor.SignalAndWaitForShutdown
 
-    def noting(request: resource_pb2.RegisterResourceRequest, **options: Any) -> Any:
-        response = register(request, **options)
-        # Of a failure in another process, only the skipped steps are seen here. `--target` gives
-        # the same answer, but only for new resources.
+    def record_failure(name: str, response: resource_pb2.RegisterResourceResponse) -> None:
+        # If a resource of another process fails, this process sees only that steps are skipped.
+        # `--target` causes the same response, but only for resources that are not in the state.
         is_skipped = response.unknown and response.urn in recorded
         if is_skipped or response.result != resource_pb2.SUCCESS:
-            failed.append(request.name)
-        return response
+            failed.append(name)
 
-    def unless_failed(request: Any, **options: Any) -> Any:
+    @contextmanager
+    def refuse_after_failure() -> Iterator[None]:
         require_none(failed)
-        return signal_end(request, **options)
+        yield
 
-    monitor.RegisterResource, monitor.SignalAndWaitForShutdown = noting, unless_failed
+    interceptor.on_response(record_failure)
+    interceptor.around_deletions(refuse_after_failure)
 
 
 def require_none(failed: Sequence[str]) -> None:

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Final
 
 from etcd_component.advice.text import Text
-from etcd_component.resources import sdk
+from etcd_component.resources.engine import interceptor
 
 # The failure of a resource that is no step ends the program in the same way.
 _ADVICE: Final = Text(
@@ -34,5 +34,5 @@ def advise_if_stopped() -> Callable[[], None]:
             child.kill()
 
     # A program that still registers resources gets an error instead, and then exits normally.
-    sdk.explain_stopped_engine(_ADVICE, applies=lambda: child.poll() is None)
+    interceptor.explain_stopped_engine(_ADVICE, applies=lambda: child.poll() is None)
     return atexit.register(end)

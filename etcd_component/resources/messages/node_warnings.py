@@ -17,7 +17,7 @@ from etcd_component.debug_log.errors import ignoring
 from etcd_component.model import Login, message_protocol
 from etcd_component.remote_agent import transcript
 from etcd_component.resources import sdk
-from etcd_component.resources.engine import rerun_triggers, run
+from etcd_component.resources.engine import interceptor, rerun_triggers, run
 from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.messages import display
@@ -89,7 +89,7 @@ def follow_deletions() -> None:
     current = run.current()
     if not (current.follows_deletions or message_protocol.runs_under_cli()):
         current.follows_deletions = True
-        sdk.around_deletions(partial(_following, current))
+        interceptor.around_deletions(partial(_following, current))
 
 
 @contextmanager

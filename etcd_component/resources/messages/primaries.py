@@ -19,7 +19,7 @@ from etcd_component.advice.text import join
 from etcd_component.model import Cluster
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import sdk
-from etcd_component.resources.engine import ordering, run
+from etcd_component.resources.engine import interceptor, ordering, run
 from etcd_component.resources.messages import display
 from etcd_component.shared.io import crashes
 from etcd_component.shared.io.parallel import for_each
@@ -71,7 +71,7 @@ def report(
             display.summary(text, Rank.URGENT if is_warning else Rank.NOTE)
             return
         if not current.comparisons:
-            sdk.around_deletions(partial(_comparing_afterwards, current))
+            interceptor.around_deletions(partial(_comparing_afterwards, current))
         current.comparisons.append(compare)
 
     pulumi.Output.all(ordering.unfinished(steps).apply(len), finished, *credentials).apply(prepare)

@@ -23,7 +23,7 @@ from etcd_component.plan.types import StackPlan
 from etcd_component.preview import removals
 from etcd_component.preview.changes.summary import planned
 from etcd_component.resources import sdk
-from etcd_component.resources.engine import run
+from etcd_component.resources.engine import interceptor, run
 from etcd_component.resources.messages import node_warnings
 from etcd_component.resources.review import machines, observation, planning
 from etcd_component.resources.review.reporter import Reporter
@@ -186,7 +186,7 @@ class UpdateReview:
         """An `apply` may yet declare these clusters, so only the end of an update can refuse."""
         line = self._run.invoked.line
         if not self._plan.run.is_preview and (line.is_whole_update or not line.command):
-            sdk.around_deletions(partial(self._refusing_demotions, names))
+            interceptor.around_deletions(partial(self._refusing_demotions, names))
         elif line.is_update or not line.command:
             dropped = await asyncio.to_thread(self._check_dropped, names)
             self._report.warn(*dropped.refusals, *dropped.warnings)

@@ -107,7 +107,7 @@ def test_a_crash_keeps_the_other_warnings(world, monkeypatch, part):
     assert f"{REPLICA} does not answer" in str(world.warnings)
 
 
-def test_a_member_leaves_while_the_servers_get_the_new_endpoints(world):
+def test_a_member_leaves_while_the_servers_get_the_new_endpoints(world, monkeypatch):
     deleting, managers, endpoints, visit = threading.Event(), [], set(), world.visit
 
     def hanging(login, requests):
@@ -115,7 +115,8 @@ def test_a_member_leaves_while_the_servers_get_the_new_endpoints(world):
         endpoints.update(each.endpoints for each in requests)
         return visit(login, requests)
 
-    world.visit, after_steps.sdk.around_deletions = hanging, managers.append
+    world.visit = hanging
+    monkeypatch.setattr(after_steps.interceptor, "around_deletions", managers.append)
     update(model(1), model(2))
     with managers[0]():
         deleting.set()

@@ -42,7 +42,7 @@ class Engine:
         self.has_operation = self.deletes_instances = self.expects_no_changes = False
         self.keeps_connections, self.root = True, "the stack"
         self.run, self.display = mock.Mock(failed=[], has_acted=False), mock.Mock()
-        self.sdk = mock.Mock(is_mocked=lambda: False)
+        self.sdk, self.interceptor = mock.Mock(is_mocked=lambda: False), mock.Mock()
         self.run.invoked.line.is_on = lambda _: self.expects_no_changes
         for name, fake in {
             "run.current": lambda: self.run,
@@ -52,6 +52,7 @@ class Engine:
             "ordering.unfinished": lambda _: known(["a step"] if self.has_failed else []),
             "rerun_triggers.has_run": lambda _: asyncio.sleep(0, self.has_run),
             "sdk": self.sdk,
+            "interceptor": self.interceptor,
             "display": self.display,
             "primaries": mock.Mock(),
             "HeldAccess": mock.Mock(),
@@ -192,13 +193,13 @@ def test_these_deliveries_end_before_the_deletions_begin(engine, deletes, root, 
     engine.deletes_instances, engine.root = deletes, root
     engine.update(*rotations)
     assert engine.world.visits
-    assert not engine.sdk.around_deletions.called
+    assert not engine.interceptor.around_deletions.called
 
 
 def test_any_other_delivery_ends_with_the_deletions(engine):
     engine.deletes_instances = True
     engine.update()
-    (deleting,) = engine.sdk.around_deletions.call_args.args
+    (deleting,) = engine.interceptor.around_deletions.call_args.args
     with deleting():
         pass
     assert {*engine.world.visits} == {PRIMARY, REPLICA}

@@ -6,7 +6,7 @@ import pulumi
 from pulumi.runtime import mocks
 from pulumi.runtime.proto import resource_pb2
 
-from etcd_component.resources.sdk import omit_stack_traces
+from etcd_component.resources.engine import interceptor
 from etcd_component.testing import EtcdMocks
 
 
@@ -34,7 +34,7 @@ def test_only_our_resources_lose_their_stack_frames():
 
     @pulumi.runtime.test
     def run():
-        omit_stack_traces()
+        interceptor.install()
         _Component("ours")
         pulumi.Stash("theirs", input="kept")
 

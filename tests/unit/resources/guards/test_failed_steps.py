@@ -15,9 +15,11 @@ from etcd_component.resources.guards import failed_steps
 def after_a_step(monkeypatch, answer):
     response = resource_pb2.RegisterResourceResponse(**answer)
     monitor = SimpleNamespace(
-        RegisterResource=lambda _: response, SignalAndWaitForShutdown=lambda _: "deleting"
+        RegisterResource=lambda _: response,
+        RegisterResourceOutputs=Mock(),
+        SignalAndWaitForShutdown=lambda _: "deleting",
     )
-    monkeypatch.setattr(failed_steps.settings, "get_monitor", lambda: monitor)
+    monkeypatch.setattr(pulumi.runtime.settings, "get_monitor", lambda: monitor)
     failed_steps.watch([], {"recorded"})
     request = resource_pb2.RegisterResourceRequest(name="etcd-1-tls")
     assert monitor.RegisterResource(request) is response

@@ -51,7 +51,8 @@ def waits(world, monkeypatch):
             state[ran]["stdout"] = f"again\n{state[ran]['stdout']}"
         managers, reading = [], Future()
         reading.set_result(World().read())
-        sdk = SimpleNamespace(is_mocked=lambda: False, around_deletions=managers.append)
+        sdk = SimpleNamespace(is_mocked=lambda: False)
+        monkeypatch.setattr(primaries.interceptor, "around_deletions", managers.append)
         for module in (after_steps, leader_zone, primaries):
             monkeypatch.setattr(module, "sdk", sdk)
         monkeypatch.setattr(after_steps, "Site", lambda *_: world.site)
