@@ -175,12 +175,12 @@ def at_peer_url(members: Iterable[Member], urls: Sequence[str]) -> Member | None
     return next((member for member in members if member.is_at(urls)), None)
 
 
-def voter_urls(members: Iterable[Member], besides: Sequence[str] = ()) -> list[str]:
-    """The client URLs of the started voters, except those with a peer URL in `besides`.
+def voter_urls(members: Iterable[Member], excluding: Sequence[str] = ()) -> list[str]:
+    """The client URLs of the started voters, except those with a peer URL in `excluding`.
 
     Low numbers come first. The last members may be about to leave, or may have just joined, and a
     member rejects membership changes during its first five seconds.
     """
     voters = [member for member in members if member.is_voter and member.started]
     voters.sort(key=lambda voter: (len(voter.name), voter.name))
-    return [voter.client_url for voter in voters if not voter.is_at(besides)]
+    return [voter.client_url for voter in voters if not voter.is_at(excluding)]

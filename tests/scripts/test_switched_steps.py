@@ -32,8 +32,9 @@ cluster = pulumi.ComponentResource(resource_types.CLUSTER, "etcd")
 instance = pulumi.ComponentResource(
     resource_types.INSTANCE, "etcd-1", opts=pulumi.ResourceOptions(parent=cluster)
 )
-mark = transport.mark(cluster, "etcd", login.transport)
-machine = Machine(Node(login.host, login), "", lost=False, terms=Terms.ARGUMENTS, mark=mark)
+record = transport.record_format(cluster, "etcd", login.transport)
+node = Node(login.host, login)
+machine = Machine(node, "", lost=False, terms=Terms.ARGUMENTS, format_record=record)
 
 def after(*steps):
     return pulumi.ResourceOptions(parent=instance, depends_on=[*steps])

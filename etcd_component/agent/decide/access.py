@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from etcd_component.etcd_api.errors import AlreadyExists, EtcdError, NotFound, NotGranted
-from etcd_component.shared.access.names import Names, besides
+from etcd_component.shared.access.names import Names, excluding
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -62,13 +62,13 @@ def user_steps(name: str, desired: Sequence[str], present: Sequence[str]) -> lis
     """The steps that give a user exactly the declared roles; new roles are granted first."""
     grants = [
         AccessStep("auth/user/grant", {"user": name, "role": role}, f"role {role} granted")
-        for role in besides(desired, present)
+        for role in excluding(desired, present)
     ]
     return grants + [
         AccessStep(
             "auth/user/revoke", {"name": name, "role": role}, f"role {role} revoked", NotGranted
         )
-        for role in besides(present, desired)
+        for role in excluding(present, desired)
     ]
 
 
@@ -88,8 +88,8 @@ def unmanaged(present: Names, desired: Names, former: Names, *, remove: bool) ->
     Those of the previous update are only included with `remove`: they are deleted by steps of their
     own, so they need no report.
     """
-    names = present.besides(Names((ROOT,), (ROOT,))).besides(desired)
-    return names if remove else names.besides(former)
+    names = present.excluding(Names((ROOT,), (ROOT,))).excluding(desired)
+    return names if remove else names.excluding(former)
 
 
 def removed_by_update(
@@ -101,9 +101,9 @@ def removed_by_update(
 ) -> list[str]:
     """What later steps of this update remove, for which they need root's previous password."""
     names = [member.name for member in members if member.name]
-    gone = former.besides(desired)
+    gone = former.excluding(desired)
     return [
-        *(f"member {name}" for name in besides(names, kept_files)),
+        *(f"member {name}" for name in excluding(names, kept_files)),
         *(f"user {name}" for name in gone.users if name in present.users),
         *(f"role {name}" for name in gone.roles if name in present.roles),
     ]

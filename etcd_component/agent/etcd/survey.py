@@ -57,8 +57,8 @@ def await_survey(
 
 
 def ask_voters(
-    client: EtcdClient, members: Sequence[Member], besides: Sequence[str]
+    client: EtcdClient, members: Sequence[Member], excluding: Sequence[str]
 ) -> list[ObservedMember]:
-    """The versions of the voters, except those with one of the peer URLs in `besides`."""
-    voters = [member for member in members if member.is_voter and not member.is_at(besides)]
+    """The versions of the voters, except those with one of the peer URLs in `excluding`."""
+    voters = [member for member in members if member.is_voter and not member.is_at(excluding)]
     return parallel.for_each(lambda voter: observe.version(client, voter), voters)

@@ -102,13 +102,13 @@ def _find_unmanaged(
     options, paths = run.options, run.paths
     declared = Names(options.users, options.roles)
     present = names_present(session)
-    present = present.besides(hold.among(present))
+    present = present.excluding(hold.among(present))
     # A restore brings back the user of a client that has changed to a password since the backup.
     former = sorted({name + CERT_SUFFIX for name in options.users} & {*present.users})
     for name in former:
         take(session, [decide.drop_user(name)])
         say(f"user {name} is removed, because its client has a password now")
-    present = present.besides(Names(tuple(former), ()))
+    present = present.excluding(Names(tuple(former), ()))
     more = decide.unmanaged(present, declared, names_of_last_update(paths), remove=options.remove)
     if not more:
         say("no unmanaged users or roles")

@@ -118,13 +118,13 @@ class Evidence:
         if not self.invalidations or not trust_change.depends_only_on_files(self._plan):
             return frozenset()
         clients = self._plan.delivery.clients
-        return self._besides(
+        return self._scopes_without(
             [o for e in self.invalidations for c in clients for o in self._against(c, e)]
         )
 
     def with_own_login(self) -> frozenset[str]:
         """Return the prefixes of the scopes verified to log in as a client with `hosts`."""
-        return self._besides(self._without_own_login()) if self._reports else frozenset()
+        return self._scopes_without(self._without_own_login()) if self._reports else frozenset()
 
     def unverified_logins(self, prefix: str) -> tuple[str, ...]:
         """Return why servers of a scope are not verified to log in as a client with `hosts`."""
@@ -147,7 +147,7 @@ class Evidence:
             each for c in clients for each in self._unverified(c, self._reports, Successor.LOGIN)
         ]
 
-    def _besides(self, found: Sequence[ServerObstacle]) -> frozenset[str]:
+    def _scopes_without(self, found: Sequence[ServerObstacle]) -> frozenset[str]:
         delivered = frozenset(each.prefix for each in self._delivered().scopes)
         return delivered.difference(*(each.prefixes for each in found))
 

@@ -1,8 +1,11 @@
-"""The order of an update, where a dependency would say too much or too little.
+"""Ways to make a resource wait for others without recording a dependency in the state.
 
-A dependency is also a path for `pulumi destroy --target-dependents`, and it does not keep `pulumi
-up --continue-on-error` from deleting. And a dependency that only some updates have changes the
-resource in the state, so that the engine saves the whole state once more.
+A plain `depends_on` has side effects. `pulumi destroy --target-dependents` follows it, and it does
+not keep `pulumi up --continue-on-error` from deleting. A dependency that only some updates have
+also changes the resource in the state, so that the engine saves the whole state once more.
+
+So these functions delay the registration instead. The SDK registers a resource only once its
+`depends_on` has resolved, and here that is an Output which resolves after the other resources.
 """
 
 from collections.abc import Iterable, Sequence
@@ -14,10 +17,7 @@ _Value = TypeVar("_Value")
 
 
 def unfinished(resources: Iterable[pulumi.Resource]) -> pulumi.Output[list[pulumi.Resource]]:
-    """Those of the resources that failed or were skipped, once the engine is done with all.
-
-    Empty in a preview.
-    """
+    """Wait for the resources, and return those that failed or were skipped; none in a preview."""
 
     async def wait(awaited: Sequence[pulumi.Resource]) -> list[pulumi.Resource]:
         return [resource for resource in awaited if not await _succeeds(resource)]
@@ -36,9 +36,9 @@ async def _succeeds(resource: pulumi.Resource) -> bool:
 def after(
     resources: Iterable[pulumi.Resource], opts: pulumi.ResourceOptions | None = None
 ) -> pulumi.ResourceOptions:
-    """`opts` for a resource that waits for others to succeed, but is not deleted with them.
+    """Return `opts` for a resource that waits for `resources`, but is not deleted with them.
 
-    It depends only on those that did not succeed, so that the engine skips it.
+    The resource depends only on those that did not succeed, so that the engine skips it then.
     """
     return pulumi.ResourceOptions.merge(
         opts, pulumi.ResourceOptions(depends_on=unfinished(resources))
@@ -46,7 +46,7 @@ def after(
 
 
 def awaited(value: pulumi.Output[_Value]) -> pulumi.Output[_Value]:
-    """An input that a resource waits for. It depends on the value's sources only if one failed."""
+    """Return `value` without its dependencies, unless one of those failed or was skipped."""
 
     async def chosen() -> Any:
         if await unfinished(await value.resources()).future():

@@ -1,8 +1,8 @@
-"""The inputs of a Command that make Pulumi run it again, or leave it.
+"""The inputs that make Pulumi run a Command again, or skip it.
 
 The provider has one rule: it runs a Command again whenever any input differs from the state. A
-program cannot say "run this" or "leave that". So where the rule gives the wrong answer, a Command
-is registered with an input that is made up, or taken from the state instead of from today:
+program cannot say "run this" or "skip that". So where the rule gives the wrong answer, a Command
+is registered with an input that is made up, or taken from the state instead of the configuration:
 
 - It must run with the same inputs, because its last run left no proof, or because an update that
   is now reverted may have run it without a record: `logging` changes between two values that mean
@@ -14,9 +14,9 @@ is registered with an input that is made up, or taken from the state instead of 
 - It must not run until its first change: `deferred` gives its line as `update`, without `create`.
 
 Other steps are run again by a number in their command line or input that the node does not need
-for the work itself: see `Steps.raised`, `Steps.move` and `Steps.generation`, and `clock_reading`.
+for the work itself: see `Steps.counters`, `Steps.move`, `Steps.generation` and `clock_reading`.
 
-This module alone asks for the inputs with which resources were last registered. It decides
+No other module reads the inputs with which resources were last registered. This one decides
 whether Pulumi runs a step, never what becomes of a cluster.
 """
 
@@ -46,7 +46,7 @@ class Scripts:
     delete: pulumi.Input[str] | None = None
 
     def for_login(self, keeps: pulumi.Output[bool], before: Login) -> "Scripts":
-        """The same as the login `before` runs them, with or without sudo, if `keeps` is true."""
+        """Return the scripts, with or without sudo as the login `before` needs if it is kept."""
 
         def line(script: pulumi.Input[str]) -> pulumi.Output[str]:
             return pulumi.Output.all(keeps, script).apply(
@@ -62,9 +62,9 @@ def _former() -> FormerInputs:
 
 
 def first_value(name: str, value: pulumi.Input[Any]) -> pulumi.Input[Any]:
-    """The input of a permanent Stash: the value that it has, else `value`.
+    """Return the input of a permanent Stash: its recorded value if readable, or else `value`.
 
-    `--replace` takes the input of this run, although its changes are ignored.
+    `ignore_changes` is not enough, because `--replace` takes the input of the current run.
     """
     recorded = _former().stashes.get(name)
     if recorded is None or has_ciphertext(recorded):
@@ -79,45 +79,49 @@ def is_stashed_without_key(name: str) -> bool:
 
 
 def clock_reading(name: str, *, again: bool) -> tuple[int, str]:
-    """The input of a clock, which is raised to read it `again`, and what it printed last."""
+    """Return the clock's input and its last output. `again` increments the input, so it runs."""
     count, printed = _former().readings.get(name, (0, ""))
-    return count + again, printed
+    return (count + 1 if again else count), printed
 
 
 async def has_run(step: pulumi.Resource) -> bool:
-    """Whether a finished step is a Command that ran in this update: each run has another output."""
+    """Return whether a finished step is a Command that ran in this update."""
     if not isinstance(step, StepCommand):
         return False
     return is_new_output(step.pulumi_resource_name, await step.stdout.future() or "")
 
 
 def is_new_output(name: str, stdout: str) -> bool:
-    """Whether the output of a Command is from this update. One that did not run keeps its last."""
+    """Return whether a Command's output is from this update.
+
+    Each run prints a different output, and a Command that did not run keeps its previous one.
+    """
     before = _former().commands.get(name)
     return stdout != (before.stdout if before else "")
 
 
 @dataclass(frozen=True, slots=True)
 class RerunTriggers:
-    """Chooses such inputs for the resources of one machine, each by its logical name."""
+    """The choice of these inputs for one machine. Methods take a resource's logical name."""
 
     login: Login
-    """Today's."""
+    """The login that the current configuration gives."""
     lost: bool
-    """Whether nothing runs on the machine, whatever the inputs are."""
+    """Whether the machine is lost, so that nothing runs on it whatever the inputs are."""
     must_run: Container[str] = ()
     """The Commands and uploads that run even if none of their inputs has changed."""
     defer: Container[str] = ()
     """New Commands that have nothing to do until an input changes. Each has only `create`."""
     has_arguments: bool = False
-    """Whether a program gives the login, which `switch-transport` could not read."""
+    """Whether the login comes from a program's arguments, which `switch-transport` cannot read."""
     _inputs: FormerInputs = field(default_factory=_former, init=False)
-    _keepable: dict[Login | None, Login | None] = field(default_factory=dict, init=False)
+    _equivalent_logins: dict[Login | None, Login | None] = field(default_factory=dict, init=False)
 
     def logging(self, name: str, *, again: bool = False) -> str | None:
-        """Another `logging` than in the state if the Command must run (`again`) or left no proof.
+        """Return a Command's input `logging`, toggled if the Command must run again.
 
-        Both values mean the same: one is the default, and the other names it.
+        It must run if `again` or `must_run` says so, or if its last output does not prove that its
+        script ran. Both values have the same effect: None is the default, and the other names it.
         """
         before = self._inputs.commands.get(name)
         if self.lost or before is None or not before.create:
@@ -128,58 +132,63 @@ class RerunTriggers:
         return DEFAULT_LOGGING if is_explicit else None
 
     def triggers_of_copy(self, name: str) -> list[int] | None:
-        """Other `triggers` than in the state if a file must be uploaded again, else the same."""
+        """Return an upload's `triggers`: the recorded count, plus one if it must run again."""
         before = self._inputs.uploads.get(name)
         if before is None:
             return None
         (count,) = before.triggers or [0]
-        count = int(count) + (name in self.must_run and not self.lost)
+        count = int(count)
+        if name in self.must_run and not self.lost:
+            count += 1
         return [count] if count else None
 
     def recorded_login(self, name: str) -> Login | None:
-        """The login that the state records for a Command, if it is for this machine."""
+        """Return the login that the state records for a Command, if the Command may keep it."""
         before = self._inputs.commands.get(name)
-        return None if self.lost else self._to_keep(before.login if before else None)
+        return None if self.lost else self._equivalent_login(before.login if before else None)
 
-    def has_todays_login(self, name: str) -> bool:
-        """Return whether the state has a Command with today's login."""
+    def has_current_login(self, name: str) -> bool:
+        """Return whether the state records the current login for a Command."""
         before = self._inputs.commands.get(name)
         return not self.lost and before is not None and before.login == self.login
 
-    def _to_keep(self, recorded: Login | None) -> Login | None:
-        """Return a recorded login if a step need not run only because today's differs from it.
+    def _equivalent_login(self, recorded: Login | None) -> Login | None:
+        """Return the recorded login if it is equivalent to the current one, or else None.
 
-        `switch-transport` leaves user and port to the person's configuration if that gives the
-        same. The program may name them after all, which for this person changes nothing.
+        `switch-transport` omits user and port from the state if the person's SSH configuration
+        gives the same values. A program may still name them, which changes nothing for this person.
         """
         if not self.login.uses_openssh:
             return interchangeable(recorded, self.login)
         if recorded is None or recorded == self.login or not self.has_arguments:
             return None
-        if recorded not in self._keepable:
+        if recorded not in self._equivalent_logins:
             is_same = recorded.host == self.login.host and recorded == own_values.left_open(
                 self.login
             )
-            self._keepable[recorded] = recorded if is_same else None
-        return self._keepable[recorded]
+            self._equivalent_logins[recorded] = recorded if is_same else None
+        return self._equivalent_logins[recorded]
 
     def launcher_text(
         self, name: str, is_unchanged: Callable[[], pulumi.Output[bool]]
     ) -> pulumi.Output[str] | None:
-        """Return the recorded launcher if a step `is_unchanged`; None if it is today's anyway."""
+        """Return the recorded launcher if the step `is_unchanged`, or else the current one.
+
+        Return None if the state has no other launcher than the current one.
+        """
         before = self._inputs.commands.get(name) or self._inputs.uploads.get(name)
         if before is None or before.launcher in {"", launcher.script()}:
             return None
-        recorded, today = before.launcher, launcher.script()
-        return ordering.awaited(is_unchanged()).apply(lambda stays: recorded if stays else today)
+        recorded, current = before.launcher, launcher.script()
+        return ordering.awaited(is_unchanged()).apply(lambda stays: recorded if stays else current)
 
     def is_unchanged(
         self, name: str, scripts: Scripts, stdin: pulumi.Input[str] | None, ignored: Sequence[str]
     ) -> pulumi.Output[bool]:
-        """Whether a Command with these inputs would not run: at most its login differs."""
+        """Return whether a Command has its recorded inputs, except for an equivalent login."""
         before = self._inputs.commands.get(name)
         if before and (before.login == self.login or self.recorded_login(name)):
-            return _keeps(before, scripts, stdin, ignored, self.logging(name))
+            return _has_same_inputs(before, scripts, stdin, ignored, self.logging(name))
         return pulumi.Output.from_input(False)
 
     def will_run(
@@ -201,9 +210,10 @@ class RerunTriggers:
         *,
         may_keep: pulumi.Input[bool],
     ) -> tuple[pulumi.Output[bool], Login, Scripts] | None:
-        """Whether a Command keeps its recorded login, that login, and the scripts that fit.
+        """Return whether a Command keeps its recorded login, that login, and the scripts to use.
 
-        None if there is no other login than today's. A login with sudo has other scripts.
+        The scripts depend on the login, which may need sudo. Return None if the current login is
+        the only choice.
         """
         before = self.recorded_login(name)
         if before is None or before == self.login:
@@ -213,29 +223,29 @@ class RerunTriggers:
         return keeps, before, scripts.for_login(keeps, before)
 
     def login_of_copy(self, name: str, source: str, path: pulumi.Input[str]) -> KeptLogin | None:
-        """The same for a file that is uploaded, which has no scripts."""
+        """Return whether an upload keeps its recorded login, and that login; None if it cannot."""
         before = self._inputs.uploads.get(name)
-        former = self._to_keep(before.login if before else None)
+        former = self._equivalent_login(before.login if before else None)
         if before is None or former is None or former == self.login or name in self.must_run:
             return None
-        return _keeps_copy(before, source, path), former
+        return _is_same_upload(before, source, path), former
 
     def is_copied(self, name: str, source: str, path: pulumi.Input[str]) -> pulumi.Output[bool]:
-        """Return whether the upload of this file would not run."""
+        """Return whether the state records this upload, so that it does not run again."""
         before = self._inputs.uploads.get(name)
         if before is None or name in self.must_run:
             return pulumi.Output.from_input(False)
-        if before.login != self.login and not self._to_keep(before.login):
+        if before.login != self.login and not self._equivalent_login(before.login):
             return pulumi.Output.from_input(False)
-        return _keeps_copy(before, source, path)
+        return _is_same_upload(before, source, path)
 
     def line_unless_idle(
         self, name: str, update: pulumi.Output[str], former: Scripts, stdin: pulumi.Input[str]
     ) -> pulumi.Output[str]:
-        """The line `update`, unless it alone would differ from a Command with the `former` scripts.
+        """Return the script `update`, or `former.update` if nothing else would make a Command run.
 
-        A founder that waited for others is updated with the line that creates it. Once it runs,
-        the usual line would be a change, and a preview without an edit would show one.
+        A founding member that waited for the others has its `create` script as `update` too. A
+        return to the usual script would show as a change in a preview, although nothing was edited.
         """
         before = self._inputs.commands.get(name)
         if before is None:
@@ -252,9 +262,10 @@ class RerunTriggers:
     def deferred(
         self, name: str, line: pulumi.Input[str], stdin: pulumi.Input[str] | None
     ) -> Scripts | None:
-        """The scripts of a Command that has not run yet and need not; None for any other.
+        """Return the scripts of a Command that first runs when an input changes; None for others.
 
-        With its first change it gets a `create` for good, so a replacement runs it too.
+        Until then `line` is its `update`, and it has no `create`. From the first change on, `line`
+        is its `create`, so that a replacement runs it too.
         """
         before, waiting = self._inputs.commands.get(name), Scripts(update=line)
         if before is None:
@@ -267,7 +278,7 @@ class RerunTriggers:
         return Scripts(create, update)
 
     def copied_to(self, name: str) -> str:
-        """The remote path of an uploaded file in the state; empty if there is none."""
+        """Return the remote path that the state records for an upload, or an empty string."""
         before = self._inputs.uploads.get(name)
         return before.path if before else ""
 
@@ -284,38 +295,38 @@ class RerunTriggers:
         return name in self._inputs.commands
 
 
-def interchangeable(login: Login | None, today: Login) -> Login | None:
-    """The login in the state, if it is for the same machine as today's; else None.
+def interchangeable(login: Login | None, current: Login) -> Login | None:
+    """Return the recorded `login` if it is for the same machine as the current one, or else None.
 
     Another address, port or host key counts as another machine. A login that the program gives is
     the same for all people, so it always replaces the recorded one.
     """
-    if login is None or (login.host, login.port) != (today.host, today.port):
+    if login is None or (login.host, login.port) != (current.host, current.port):
         return None
-    if today.lacks_host_key or not today.is_personal or login.uses_openssh:
+    if current.lacks_host_key or not current.is_personal or login.uses_openssh:
         return None
-    return login if _same_machine(login.host_key, today.host_key) else None
+    return login if _same_machine(login.host_key, current.host_key) else None
 
 
-def _same_machine(recorded: str | None, today: str | None) -> bool:
+def _same_machine(recorded: str | None, current: str | None) -> bool:
     """Whether two host keys may be of one machine.
 
     A machine has a key of each type, and two people's known_hosts may have different ones. A pinned
     key is not given up for a login that pins none.
     """
-    if recorded is None or today is None:
-        return today is None
-    return recorded == today or recorded.split()[0] != today.split()[0]
+    if recorded is None or current is None:
+        return current is None
+    return recorded == current or recorded.split()[0] != current.split()[0]
 
 
-def _keeps(
+def _has_same_inputs(
     before: CommandInputs,
     scripts: Scripts,
     stdin: pulumi.Input[str] | None,
     ignored: Sequence[str],
     logging: str | None,
 ) -> pulumi.Output[bool]:
-    """Whether a Command with these inputs differs from the state's in its login alone.
+    """Return whether these inputs equal a Command's recorded ones, ignoring the login and sudo.
 
     `ignored` names inputs whose changes are ignored. A value that a preview does not know yet
     counts as a difference. A placeholder may stand for the last value, so the result is unknown.
@@ -327,9 +338,9 @@ def _keeps(
             return pulumi.UNKNOWN
         if pulumi.contains_unknowns(known):
             return False
-        *wanted, stdin_today = known
+        *wanted, current_stdin = known
         return (
-            stdin_today == before.stdin
+            current_stdin == before.stdin
             and logging == before.logging
             and all(
                 without_sudo(script or "") == without_sudo(getattr(before, name))
@@ -342,7 +353,9 @@ def _keeps(
     return pulumi.Output.unsecret(inputs.apply(same, run_with_unknowns=True))
 
 
-def _keeps_copy(before: UploadInputs, source: str, path: pulumi.Input[str]) -> pulumi.Output[bool]:
-    """The same for a file that is copied to `path` on a machine. Raises RunError."""
+def _is_same_upload(
+    before: UploadInputs, source: str, path: pulumi.Input[str]
+) -> pulumi.Output[bool]:
+    """Return whether an upload has its recorded content and path. Raises RunError."""
     same = before.sha256 == local_files.sha256(source)
     return pulumi.Output.from_input(path).apply(lambda wanted: same and wanted == before.path)

@@ -25,33 +25,39 @@ from etcd_component.state import formats
 StepCommand: TypeAlias = remote.Command | local.Command
 """A step that runs scripts. Callers read its outputs `stdout` and `update`."""
 KeptLogin: TypeAlias = tuple[pulumi.Output[bool], Login]
-"""Whether a step keeps its recorded login in place of today's, and that login."""
+"""Whether a step keeps the login that the state records for it, and that login."""
 FormatRecord: TypeAlias = pulumi.Output[list[pulumi.Resource]]
-"""The resource that all steps of a component depend on, once the state has its format."""
+"""The resource with the state's format number. It resolves once the engine has saved the number."""
 
 DEFAULT_LOGGING: Final[str] = remote.Logging.STDOUT_AND_STDERR.value
-"""The value of `logging` that means the same as none."""
+"""The value of a Command's input `logging` that has the same effect as leaving it unset."""
 
-_WITHOUT_LAUNCHER: Final = pulumi.ResourceOptions(
+_HIDE_LAUNCHER_DIFF: Final = pulumi.ResourceOptions(
     hide_diffs=[f"interpreter[{launcher.SCRIPT_INDEX}]"]
 )
 
 
 @dataclass(frozen=True, slots=True)
 class Route:
-    """The way of one step to its machine. It keeps recorded parts that alone would run it again."""
+    """The inputs with which one step connects to its machine.
+
+    Pulumi runs a step again if any input changes. So a step whose only change is its login or its
+    launcher may keep the recorded one; see `rerun_triggers`.
+    """
 
     login: Login
-    """Today's."""
+    """The login that the current configuration gives."""
     kept: KeptLogin | None = None
+    """The recorded login, if it differs from `login` and the step may keep it."""
     launcher: pulumi.Output[str] | None = None
     """The text of the launcher, if the step may keep that of another release."""
 
 
 def record_format(parent: pulumi.Resource, name: str, transport: Transport) -> FormatRecord | None:
-    """Register the format that earlier releases refuse, unless the component's steps are built in.
+    """Record that a component uses OpenSSH, so that earlier releases refuse its state.
 
-    The outputs of the component itself are saved only after its steps, which is too late.
+    Return None for the built-in transport. The record is a child that all steps depend on, because
+    the component's own outputs are saved only after its steps, which is too late.
     """
     if transport is Transport.BUILTIN:
         return None
@@ -79,7 +85,7 @@ def command(  # noqa: PLR0913 - one for each input of a step
     inputs |= {"triggers": triggers, "logging": logging}
     if route.login.uses_openssh:
         return _local(name, _interpreter(route), opts, **inputs)
-    connection = _either_connection(route)
+    connection = _route_connection(route)
     return remote.Command(
         name, connection=connection, add_previous_output_in_env=False, opts=opts, **inputs
     )
@@ -98,17 +104,17 @@ def upload(
 
     Raises RunError if the launcher cannot be given the file.
     """
-    today, path = route.login, placeholders.derived(route.login.host, path)
-    if not today.uses_openssh:
+    current, path = route.login, placeholders.derived(route.login.host, path)
+    if not current.uses_openssh:
         return remote.CopyToRemote(
             name,
-            connection=_either_connection(route),
+            connection=_route_connection(route),
             source=pulumi.FileAsset(source),
             remote_path=path,
             triggers=triggers,
             opts=opts,
         )
-    sha256, sudo = local_files.offered(source), _either(route, lambda login: login.sudo)
+    sha256, sudo = local_files.offered(source), _from_login(route, lambda login: login.sudo)
     create = pulumi.Output.all(path, sudo).apply(lambda it: receive(it[0], sha256, sudo=it[1]))
     program = [*_interpreter(route, upload=sha256), pulumi.Output.concat("target=", path)]
     return _local(name, program, opts, create=create, triggers=triggers)
@@ -130,20 +136,23 @@ def frozen_upload(name: str, login: Login, opts: pulumi.ResourceOptions) -> pulu
 def _local(
     name: str, program: Sequence[Any], opts: pulumi.ResourceOptions, **inputs: Any
 ) -> local.Command:
-    opts = opts.merge(_WITHOUT_LAUNCHER)
+    opts = opts.merge(_HIDE_LAUNCHER_DIFF)
     return local.Command(
         name, interpreter=program, add_previous_output_in_env=False, opts=opts, **inputs
     )
 
 
 def _interpreter(route: Route, **more: str) -> list[Any]:
-    """Return a list whose words may be Outputs. The plugin drops one that is unknown as a whole."""
-    today = launcher.interpreter(_with_placeholders(route.login), **more)
-    words: list[Any] = [placeholders.derived(word, word) for word in today]
+    """Return the `interpreter` of a local Command: the launcher and its arguments.
+
+    Only single words are Outputs, because the plugin drops a list that is unknown as a whole.
+    """
+    current = launcher.interpreter(_with_placeholders(route.login), **more)
+    words: list[Any] = [placeholders.derived(word, word) for word in current]
     if route.kept:
         keeps, recorded = route.kept
         for at, word in enumerate(launcher.interpreter(recorded, **more)):
-            if word != today[at]:
+            if word != current[at]:
                 words[at] = keeps.apply(partial(_chosen, word, words[at]))
     first = launcher.SCRIPT_INDEX + 2
     words[first:] = [placeholders.derived(route.login.host, word) for word in words[first:]]
@@ -152,8 +161,8 @@ def _interpreter(route: Route, **more: str) -> list[Any]:
     return words
 
 
-def _chosen(recorded: Any, today: Any, stays: object) -> Any:
-    return recorded if stays else today
+def _chosen(recorded: Any, current: Any, is_kept: object) -> Any:
+    return recorded if is_kept else current
 
 
 def _with_placeholders(login: Login) -> Login:
@@ -162,17 +171,17 @@ def _with_placeholders(login: Login) -> Login:
     return replace(login, host_key=host_key, bastion=bastion)
 
 
-def _either(route: Route, part: Callable[[Login], Any]) -> Any:
-    """Return a part of the recorded login if the step keeps that, else of today's."""
-    today = part(route.login)
+def _from_login(route: Route, part: Callable[[Login], Any]) -> Any:
+    """Return a part of the recorded login if the step keeps that, or else of the current login."""
+    current = part(route.login)
     if route.kept is None:
-        return today
+        return current
     keeps, recorded = route.kept
-    return keeps.apply(lambda stays: part(recorded if stays else route.login))
+    return keeps.apply(lambda is_kept: part(recorded if is_kept else route.login))
 
 
-def _either_connection(route: Route) -> Any:
-    return placeholders.derived(route.login.host, _either(route, _connection))
+def _route_connection(route: Route) -> Any:
+    return placeholders.derived(route.login.host, _from_login(route, _connection))
 
 
 def _connection(login: Login) -> remote.ConnectionArgs:
@@ -181,7 +190,7 @@ def _connection(login: Login) -> remote.ConnectionArgs:
 
 
 def _endpoint(login: Login) -> dict[str, Any]:
-    """The arguments that a connection and its bastion share."""
+    """Return the arguments that a connection and its bastion have in common."""
     is_unknown = _awaits_host_key(login)
     return {
         "host": login.host,
@@ -196,13 +205,17 @@ def _endpoint(login: Login) -> dict[str, Any]:
 
 
 def _awaits_host_key(login: Login) -> bool:
-    """Return whether a first use has yet to show the key. Raises RunError then in an update."""
+    """Return whether the host key is trusted on first use, and has not been fetched yet.
+
+    Only a preview may continue without the key, so an update raises RunError instead.
+    """
     if login.host_key or not login.first_use or sdk.is_mocked():
         return False
     if pulumi.runtime.is_dry_run():
         return True
     raise display.run_error(
-        f"the host key of {login.host} is not known yet. Fix: register what `Review(plan).plan` has"
+        f"the host key of {login.host} is not known yet. Fix: call `review = Review(plan)`,"
+        " which fetches it, and create the components from `review.plan` instead of `plan`"
     )
 
 

@@ -18,7 +18,7 @@ from etcd_component.resources.guards import hold
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.instance.steps import Steps
 from etcd_component.resources.steps.root_password import login_line
-from etcd_component.shared.access.names import besides
+from etcd_component.shared.access.names import excluding
 
 
 def enable_authentication(steps: Steps, opts: pulumi.ResourceOptions) -> pulumi.Resource:
@@ -125,8 +125,8 @@ class DeclaredAccess:
         steps, cluster = self._steps, self._steps.cluster
         held = steps.plan.delivery.hold
         retired = {
-            "role": besides(held.roles, (each.name for each in cluster.all_roles)),
-            "user": besides(held.users, (each.name for each in cluster.all_users)),
+            "role": excluding(held.roles, (each.name for each in cluster.all_roles)),
+            "user": excluding(held.users, (each.name for each in cluster.all_users)),
         }
         names = [f"{cluster.name}-{kind}-{name}" for kind in retired for name in retired[kind]]
         here = {name: steps.machine.reruns.deletes_here(name) for name in names}

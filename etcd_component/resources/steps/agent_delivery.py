@@ -52,7 +52,7 @@ def claim(
     agent, node = resource_names.of_step(name, "agent"), resource_names.of_step(name, "node")
     contact = resource_names.of_step(name, "login")
     again: pulumi.Output[bool] | None = None
-    path_today, recorded_path = f"{prefix}{user}{suffix}", machine.reruns.copied_to(agent)
+    current_path, recorded_path = f"{prefix}{user}{suffix}", machine.reruns.copied_to(agent)
     more = pulumi.ResourceOptions.merge(_HIDDEN, more)
     ignored = more.ignore_changes or []
 
@@ -63,18 +63,20 @@ def claim(
         lines, terms = scripts(path), machine.terms
         return lines if terms is Terms.INVENTORY else _with_terms(lines, terms, is_unchanged(lines))
 
-    keeps: pulumi.Input[bool] = recorded_path == path_today
+    keeps: pulumi.Input[bool] = recorded_path == current_path
     if not keeps and recorded_path.startswith(prefix) and recorded_path.endswith(suffix):
-        # Today's login cannot read the files of the recorded one: either all of it is uploaded
+        # The current login cannot read the files of the recorded one: either everything is uploaded
         # again, or nothing.
         recorded = lines_for(pulumi.Output.from_input(recorded_path))
-        if machine.reruns.has_todays_login(contact):
-            # A switch of the transport has written today's login, which has not prepared its home.
+        if machine.reruns.has_current_login(contact):
+            # `switch-transport` recorded the current login, but did not prepare its home directory.
             keeps = ordering.awaited(is_unchanged(recorded))
             again = keeps.apply(lambda kept: not kept)
         elif machine.reruns.recorded_login(node):
             keeps = ordering.awaited(is_unchanged(recorded))
-    path = pulumi.Output.from_input(keeps).apply(lambda kept: recorded_path if kept else path_today)
+    path = pulumi.Output.from_input(keeps).apply(
+        lambda kept: recorded_path if kept else current_path
+    )
     login = machine.run(
         contact,
         create=ready.apply(lambda _: machine.first_contact()),

@@ -24,7 +24,7 @@ from etcd_component.ssh.connections import sharing
 
 
 class Machine:
-    """Registers Commands for one node."""
+    """A node on which Commands and uploads are registered."""
 
     def __init__(
         self,
@@ -37,11 +37,16 @@ class Machine:
         defer: Container[str] = (),
         format_record: FormatRecord | None = None,
     ) -> None:
-        """`node` has a complete login, unless the machine is `lost`.
+        """Prepare the registration of steps on one node.
 
-        Commands of such a machine have no script, so they never connect. `program` is the path of
-        the agent there. Messages about the machine are in `terms`. `format_record` is that of its
-        component, if that uses OpenSSH. See also `RerunTriggers`.
+        Args:
+            node: The machine. Its login is complete unless it is `lost`.
+            program: The path of the agent on the node.
+            lost: Whether the machine is gone. Its Commands then have no script and never connect.
+            terms: Whether messages name inventory parameters or a program's arguments.
+            must_run: The steps that run even if no input has changed.
+            defer: The new Commands that first run when an input changes.
+            format_record: What all steps depend on if the component uses OpenSSH.
         """
         self.program = program
         self.lost = lost
@@ -51,36 +56,38 @@ class Machine:
         self.reruns = RerunTriggers(node.login, lost, must_run, defer, terms is Terms.ARGUMENTS)
         self._sudo = as_root(sudo=node.login.sudo)
         self._format_record = format_record
-        self._is_held = format_record is not None and not lost and run.keeps_connections()
-        if format_record is not None and self._is_held:
-            # The format_record waits for what its component depends on, which may set up the login.
-            format_record.apply(self._hold)
+        self._holds_connection = format_record is not None and not lost and run.keeps_connections()
+        if format_record is not None and self._holds_connection:
+            # The record waits for the component's dependencies, which may set up the login.
+            format_record.apply(self._hold_connection)
 
-    def _hold(self, _: object) -> None:
+    def _hold_connection(self, _: object) -> None:
         run.current().connections.hold(self.login)
 
-    def _in_turn(
+    def _after_connection(
         self, opts: pulumi.ResourceOptions, will_run: Callable[[], pulumi.Output[bool]]
     ) -> pulumi.ResourceOptions:
-        """Return options that wait for the format_record, and for the shared login if the step needs it."""
+        """Make `opts` wait for the format record, and for the shared login if the step will run."""
         format_record = self._format_record
         if format_record is None:
             return opts
 
-        async def marked() -> list[pulumi.Resource]:
+        async def prerequisites() -> list[pulumi.Resource]:
             resources = await format_record.future() or []
-            if self._is_held and await will_run().future():
+            if self._holds_connection and await will_run().future():
                 await run.current().connections.first_attempt(self.login)
             return resources
 
-        return opts.merge(pulumi.ResourceOptions(depends_on=pulumi.Output.from_input(marked())))
+        return opts.merge(
+            pulumi.ResourceOptions(depends_on=pulumi.Output.from_input(prerequisites()))
+        )
 
     def derived(self, value: Any) -> Any:
-        """An Input that depends on the login or the address, which a preview may have made up."""
+        """Return `value`, or an unknown Output if a preview has only a placeholder for the host."""
         return placeholders.derived(self.login.host, value)
 
     def agent(self, subcommand: str, subject: Sequence[str], *options: str | Sequence[str]) -> str:
-        """The command line of one run of the agent.
+        """Return the command line of one run of the agent.
 
         `subject` are the options that say what the run is for. They never change, so they are on
         the first line. `options` are flags, or flags with their values, each on a line of its own.
@@ -88,13 +95,16 @@ class Machine:
         return command_line([*self._sudo, self.program, subcommand, *subject], options)
 
     def first_contact(self, *argv: str, options: Sequence[str | Sequence[str]] = ()) -> str:
-        """The command line for a machine that may not have the agent yet: a step, and its words."""
+        """Return a command line that runs the script on standard input, and so needs no agent."""
         return command_line([*self._sudo, "sh", "-s", *(["--", *argv] if argv else [])], options)
 
     def through_upload(
         self, path: pulumi.Output[str], subject: Any, step: str, check: str, options: Sequence[Any]
     ) -> pulumi.Output[str]:
-        """The command line for `command_line.start`. `subject` and `options` may hold Outputs."""
+        """Return the command line for the script `command_line.start`, which runs an upload.
+
+        `subject` and `options` may hold Outputs.
+        """
         return pulumi.Output.all(path, subject, options).apply(
             lambda known: self.first_contact(step, known[0], check, *known[1], options=known[2])
         )
@@ -112,11 +122,19 @@ class Machine:
         again: pulumi.Output[bool] | None = None,
         machine: str | None = None,
     ) -> StepCommand:
-        """Register a Command on this node. Without `update`, `create` runs again on any change.
+        """Register a Command on this node.
 
-        Without `create` it connects only when it is deleted. If only the login differs from the
-        state, nothing runs, unless `keep_login` is false. With `again`, it runs without any change.
-        With another `machine`, `delete` runs on the former one, and then `create`.
+        Args:
+            name: The logical name of the resource.
+            opts: Its resource options.
+            create: The script for its creation. With None, the creation does not connect.
+            update: The script for a change of any input. By default, `create` runs again.
+            delete: The script for its deletion.
+            stdin: The standard input of all three scripts. Secrets belong here.
+            keep_login: Whether to keep the recorded login, and run nothing, if only that differs.
+            again: Whether to run even if no input has changed.
+            machine: An identifier of the machine. If it changes, `delete` runs on the previous
+                machine, and then `create` on the new one.
         """
         scripts = Scripts() if self.lost else Scripts(create, update, delete)
         deferred = None
@@ -135,7 +153,7 @@ class Machine:
         run.current().commands.add(name)
         opts = opts.merge(lost_connections.explained(name, self.address, self.login.port))
         opts = opts.merge(node_warnings.hooks()).merge(step_log.hooks())
-        opts = self._in_turn(opts, will_run)
+        opts = self._after_connection(opts, will_run)
         logging: pulumi.Input[Any] = self.reruns.logging(name)
         if again is not None:
             logging = again.apply(lambda runs: self.reruns.logging(name, again=runs))
@@ -167,9 +185,9 @@ class Machine:
     def _note_run(self, name: str, stdout: str | None) -> None:
         if stdout and rerun_triggers.is_new_output(name, stdout):
             run.current().has_acted = True
-            if self._is_held:
-                # The step has opened the connection if the machine was booting at first.
-                self._hold(None)
+            if self._holds_connection:
+                # If the machine was still booting at first, only this step opened the connection.
+                self._hold_connection(None)
 
     def _require_proof(
         self, command: StepCommand, name: str, *, shown: bool, deferred: bool
@@ -208,7 +226,7 @@ class Machine:
             # The SDK replaces the resource for a changed element, but not for the first one.
             opts = opts.merge(pulumi.ResourceOptions(replace_on_changes=["triggers"]))
         is_copied = partial(self.reruns.is_copied, name, source, path)
-        opts = self._in_turn(opts, lambda: is_copied().apply(lambda stays: not stays))
+        opts = self._after_connection(opts, lambda: is_copied().apply(lambda stays: not stays))
         kept = self.reruns.login_of_copy(name, source, path)
         return transport.upload(
             name,
@@ -221,7 +239,7 @@ class Machine:
 
     def freeze_copy(self, name: str, opts: pulumi.ResourceOptions) -> pulumi.CustomResource:
         """Register a copy that is in the state already, with `opts` that ignore all changes."""
-        opts = self._in_turn(opts, lambda: pulumi.Output.from_input(False))
+        opts = self._after_connection(opts, lambda: pulumi.Output.from_input(False))
         return transport.frozen_upload(name, self.login, opts)
 
 
@@ -232,7 +250,7 @@ def persisted_value(
     opts: pulumi.ResourceOptions,
     permanent: bool = True,
 ) -> pulumi.Stash:
-    """A Stash, whose `output` keeps its first value for ever.
+    """Register a Stash whose `output` keeps its first value permanently.
 
     The `output` is known in the first preview if the value is. It is secret if the value, or a part
     of it, is. Without `permanent` it takes the value of this run. Later runs pass the recorded

@@ -1,4 +1,4 @@
-"""The resources of one cluster share this context."""
+"""The context that all resources of one cluster share."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -17,7 +17,7 @@ from etcd_component.resources.steps.root_password import RootCredentials
 
 @dataclass(frozen=True, slots=True)
 class ClusterContext:
-    """The steps of a cluster share its plan, its CAs and its credentials."""
+    """A cluster's plan, CAs, credentials and resource options, which every phase needs."""
 
     plan: ClusterPlan
     pki: Pki
@@ -27,15 +27,15 @@ class ClusterContext:
     """The Stash with `owner`. All nodes depend on it, so it is deleted only with the cluster."""
     root: RootCredentials
     now: pulumi.Output[int]
-    """`clock.read` provides this time, in seconds since 1970."""
+    """The time from `clock.read`, in seconds since 1970."""
     child_options: pulumi.ResourceOptions
     """The options of a child of the cluster that is never protected."""
     protected_options: pulumi.ResourceOptions
     """The options of a child that is protected while `etcd_safeguard` is true."""
     is_retained: bool
-    """The cluster has the option `retain_on_delete`."""
+    """Whether the cluster has the option `retain_on_delete`."""
     format_record: FormatRecord | None = None
-    """All steps that use OpenSSH depend on this record of their format."""
+    """The record that all steps depend on if the cluster uses OpenSSH."""
 
     @property
     def cluster(self) -> Cluster:
@@ -55,6 +55,6 @@ class ClusterContext:
         *,
         permanent: bool = True,
     ) -> pulumi.Stash:
-        """Register a record of the cluster; see `persisted_value`."""
+        """Register a Stash that keeps a fact about the cluster; see `persisted_value`."""
         name = resource_names.record(self.cluster.name, kind)
         return persisted_value(name, value, permanent=permanent, opts=opts)

@@ -13,7 +13,7 @@ from etcd_component.remote_agent import calls
 from etcd_component.remote_agent.calls import Agent, CallAnswer, CallError
 from etcd_component.resources.steps.root_password import login_line
 from etcd_component.shared.access.hold import Hold
-from etcd_component.shared.access.names import besides
+from etcd_component.shared.access.names import excluding
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh.errors import InspectionError
 
@@ -53,8 +53,8 @@ class HeldAccess:
         """
         cluster = self._cluster
         if ended.users or ended.roles:
-            users = besides(ended.users, (each.name for each in cluster.all_users))
-            roles = besides(ended.roles, (each.name for each in cluster.all_roles))
+            users = excluding(ended.users, (each.name for each in cluster.all_users))
+            roles = excluding(ended.roles, (each.name for each in cluster.all_roles))
             named = {"--interim": ended.users, "--user": users, "--role": roles}
             flags = [word for flag in named for name in named[flag] for word in (flag, name)]
             due = {name: passwords[name] for name in ended.users if name in passwords}

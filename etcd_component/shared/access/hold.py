@@ -6,7 +6,7 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from etcd_component.shared.access.names import Names, besides
+from etcd_component.shared.access.names import Names, excluding
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -66,9 +66,9 @@ class Hold:
 
     def __sub__(self, other: Hold) -> Hold:
         return Hold(
-            tuple(besides(self.users, other.users)),
-            tuple(besides(self.roles, other.roles)),
-            tuple(besides(self.serials, other.serials)),
+            tuple(excluding(self.users, other.users)),
+            tuple(excluding(self.roles, other.roles)),
+            tuple(excluding(self.serials, other.serials)),
         )
 
     def __bool__(self) -> bool:

@@ -13,10 +13,10 @@ class Names:
     users: tuple[str, ...] = ()
     roles: tuple[str, ...] = ()
 
-    def besides(self, others: Names) -> Names:
+    def excluding(self, others: Names) -> Names:
         """The users and roles that are not in `others`."""
         return Names(
-            tuple(besides(self.users, others.users)), tuple(besides(self.roles, others.roles))
+            tuple(excluding(self.users, others.users)), tuple(excluding(self.roles, others.roles))
         )
 
     def __bool__(self) -> bool:
@@ -27,7 +27,7 @@ class Names:
         return " and ".join(f"{kind} {', '.join(names)}" for kind, names in kinds if names)
 
 
-def besides(names: Iterable[str], others: Iterable[str]) -> list[str]:
+def excluding(names: Iterable[str], others: Iterable[str]) -> list[str]:
     """The names that are not in `others`, without duplicates."""
     left_out = set(others)
     return [name for name in dict.fromkeys(names) if name not in left_out]

@@ -71,8 +71,8 @@ def fetch(call: Call) -> UsersAndRoles:
 def unmanaged(desired: UsersAndRoles, actual: UsersAndRoles, hold: Hold) -> str:
     """Return what is neither declared nor held, such as `user a and role b, c`; empty if none."""
     present = Names(tuple(sorted(actual.users)), tuple(sorted(actual.roles)))
-    present = present.besides(hold.among(present))
-    return str(present.besides(Names(tuple(desired.users), tuple(desired.roles))))
+    present = present.excluding(hold.among(present))
+    return str(present.excluding(Names(tuple(desired.users), tuple(desired.roles))))
 
 
 def differences(desired: UsersAndRoles, actual: UsersAndRoles) -> Iterator[str]:

@@ -1,4 +1,9 @@
-"""An instance registers its node and its files. `member` joins it and rolls it out."""
+"""The component of one instance, and its steps.
+
+A step is a Command that runs a subcommand of the agent, our program on the node. `Instance`
+registers the steps of `node` and `files`, which prepare the machine. `phases.members` then adds
+those of `member`, which join and restart etcd.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -15,7 +20,7 @@ from etcd_component.shared.machine.node_services import Moment
 
 @dataclass(frozen=True, slots=True)
 class Sources:
-    """The arguments of an instance come from these resources."""
+    """The resources, such as a virtual machine, whose Outputs are an instance's arguments."""
 
     resources: Sequence[pulumi.Resource] = ()
     address_is_output: bool = False
@@ -43,9 +48,17 @@ class Instance(pulumi.ComponentResource):
         certificate_order: pulumi.ResourceOptions,
         backups: Sequence[pulumi.Resource],
     ) -> None:
-        """Prepare the node, once all in `after` are done: everything but starting etcd.
+        """Register the steps that prepare the node for etcd.
 
-        `backups` are those that other voters take before this one.
+        Args:
+            plan: What the update does to this instance.
+            context: The context of its cluster.
+            sources: The resources that its arguments come from.
+            after: Further resources that must be done before the node is touched.
+            opts: The options of the component.
+            guard_order: Further waits for the step that guards the node against an uninstall.
+            certificate_order: Further waits for the step that installs the certificate.
+            backups: The backups that other voters take before this one takes its own.
         """
         model = plan.instance
         super().__init__(resource_types.INSTANCE, model.name, None, opts)
@@ -56,13 +69,14 @@ class Instance(pulumi.ComponentResource):
         self.backed_up = files.back_up_first(steps, checked, backups)
         ready = [checked, *self.backed_up]
         child = pulumi.ResourceOptions(parent=self)
-        keeps = context.cluster.settings.keeps_certificates
+        keeps_certificate = context.cluster.settings.keeps_certificates
         certificate = context.plan.pki.certificates.members[model.name]
-        self.identity = None if keeps else context.pki.issue(certificate, child)
+        self.identity = None if keeps_certificate else context.pki.issue(certificate, child)
         self.certified = files.certificate(
             steps, self.identity, checked, steps.after(ready).merge(certificate_order)
         )
-        # These ask the others about their versions, who accept a new address only in a certificate.
+        # `binary` and `config` ask the other members for their versions. Those accept a moved
+        # member only once its certificate has the new address.
         admitted = [self.certified] if plan.is_moving else []
         binary = files.binary(steps, checked, ready, admitted)
         self.installed = [binary, self.certified, files.config(steps, checked, admitted)]

@@ -33,7 +33,7 @@ def back_up_first(
         # One at a time, so that the snapshots never load the disks of a majority.
         turn = ordering.unfinished(earlier).apply(lambda _: [checked])
         opts = opts.merge(pulumi.ResourceOptions(depends_on=turn))
-    # Not `steps.command`: it would run again for a rejoin, and back up the data that is in doubt.
+    # `steps.command` would add the rejoin counter, so a rejoin would back up suspect data.
     restored = [("--restored", str(number))] if (number := steps.plan.restore_number) else []
     create = steps.subject.apply(
         lambda subject: steps.machine.agent("backup-first", subject, *restored, change, "--local")
@@ -65,15 +65,15 @@ def binary(
             stdin = pulumi.Output.concat(stdin, login_line(LOGIN_NAME, settings.proxy_login))
     if settings.install == "upload" and settings.archive_file is not None:
         source = settings.archive_file_for(model.arch) or ""
-        # The provider uploads again only under another name; a new address is a new machine.
-        # In the login's own directory: where others can write, a link could be in its place.
+        # The provider uploads again only to a new path, so the path has the address. It is in the
+        # login's home, because in a shared directory another user could put a symlink there.
         path = f"etcd-{settings.version}-{model.name}-{model.node.address}{steps.generation}.tar.gz"
         options.append(("--archive", path))
         uploaded = steps.machine.upload(steps.name("archive"), source, path, steps.after([checked]))
         after = [*after, uploaded]
     for arch, sha256 in sorted(settings.archive_sha256.items()):
         options.append((f"--sha256-{arch}", sha256))
-    # A snapshot is taken before an upgrade, which needs root.
+    # The step gets the login of etcd's user root, because it takes a snapshot before an upgrade.
     opts = ordering.after(awaited, steps.after(after))
     return steps.run("binary", *options, stdin=stdin, opts=opts)
 
@@ -109,7 +109,11 @@ def certificate(
 def config(
     steps: Steps, checked: pulumi.Resource, awaited: Sequence[pulumi.Resource]
 ) -> pulumi.Resource:
-    """Install configuration and unit; the rollout restarts the member with them."""
+    """Install etcd's configuration file and systemd unit.
+
+    Both texts are inputs of the Command, so a changed setting runs it again. It does not restart a
+    running member: `member.roll_out` does.
+    """
     version, texts = ("--version", steps.cluster.settings.version), steps.member.files
     # Not secret: a preview shows which lines change.
     stdin = join_sections({"etcd.yaml": texts.config, steps.cluster.unit: texts.unit})

@@ -46,11 +46,11 @@ def join(
         instance.installed,
         # The peers at the time of the join do not matter later.
         ignore_changes=["create"],
-        # When the whole cluster is destroyed, there is none to leave.
+        # A member need not leave a cluster that is destroyed as a whole.
         deleted_with=bootstrap,
         protect=steps.is_protected,
     )
-    # Without founders it can join or rejoin, but never bootstrap.
+    # The `update` script names no founders, so it can join or rejoin, but never bootstrap.
     update, leave = steps.command("join", *learner, *rejoin), steps.command("leave")
     name, logins = steps.name("member"), steps.context.root.logins
     if steps.member.resumes_bootstrap:
@@ -103,18 +103,22 @@ def remove(
 def roll_out(
     instance: Instance, after: Sequence[pulumi.Resource], order: pulumi.ResourceOptions
 ) -> StepCommand:
-    """Restart the member, if needed, behind the health gate, once all in `after` are done.
+    """Register the step that restarts the member if it runs with outdated files.
 
-    `order` makes it wait for further steps, on which it does not depend.
+    The command line has the version and a fingerprint of the configuration, the unit, the CAs and
+    the token key. A change of any of them makes Pulumi run the step again. The agent then decides
+    whether a restart is needed and safe: see `agent/lifecycle/rollout.py`.
+
+    The step depends on `after`. `order` makes it wait for further steps without depending on them.
     """
     steps, context = instance.steps, instance.steps.context
     model, pki, texts = steps.model, context.pki, steps.member.files
     keys = [pki.token_key.public_key_pem] if pki.token_key else []
-    target = pulumi.Output.all(pki.bundle, *keys).apply(
+    fingerprint = pulumi.Output.all(pki.bundle, *keys).apply(
         lambda pems: [("--to", render.fingerprint(*texts, *pems))]
     )
     version = ("--version", steps.cluster.settings.version)
-    create = steps.command("rollout", version, *steps.move, more=target)
+    create = steps.command("rollout", version, *steps.move, more=fingerprint)
     desired = _desired(steps, create)
     outputs = {"client_url": model.client_url, "peer_url": model.peer_url, "desired": desired}
     if model.node.resource_ids:
@@ -130,11 +134,11 @@ def roll_out(
 
 
 def _desired(steps: Steps, rollout: pulumi.Output[str]) -> dict[str, Any]:
-    """Register the desired state of an instance, with which `status` compares node and member.
+    """Return the instance's desired state, with which `status` compares node and member.
 
-    It is registered before anything runs, so it is there after a failed update too. `rollout` is
-    the command line of its rollout, recorded without sudo: another person may log in next time. If
-    the state has a Command with it, the update has reached the member.
+    It is an output of the component that does not wait for the steps, so a failed update records it
+    too. If the state has a Command with the command line `rollout`, the update has reached the
+    member. That line is recorded without sudo, because another person may log in next time.
     """
     model = steps.model
     return {
@@ -159,7 +163,7 @@ def _desired(steps: Steps, rollout: pulumi.Output[str]) -> dict[str, Any]:
 def _resource_ids(steps: Steps) -> Any:
     """Return the IDs of the machine's resources.
 
-    A saved plan leaves new ones open, because a provider may make them up.
+    New IDs are unknown in a saved plan, because a provider may invent them in a preview.
     """
     ids = steps.model.node.resource_ids
     if pulumi.runtime.is_dry_run() and steps.member.node.changes_resource_ids:

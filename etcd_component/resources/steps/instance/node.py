@@ -1,4 +1,4 @@
-"""The steps that check, claim and guard an instance's machine, and show the fate of its data."""
+"""The steps that check a node, claim it for an instance, and guard it against an uninstall."""
 
 from collections.abc import Sequence
 from functools import partial
@@ -24,12 +24,12 @@ def claim(steps: Steps, after: Sequence[pulumi.Resource]) -> pulumi.Resource:
     model = steps.model
     # An address that is corrected before the instance has joined replaces the resource.
     is_corrected = steps.member.node.corrects_address
-    subject = _unless_moved(steps)
+    subject = _checked_subject(steps)
     own = pulumi.ResourceOptions(
         ignore_changes=None if is_corrected else ["create"],
         protect=steps.is_protected and not is_corrected,
     )
-    # A state with a claimed node and without root's password would pass for half a destroy.
+    # Store root's password first: a claimed node without it looks like an unfinished destroy.
     password = [steps.context.root.stash] if steps.member.node.is_new else []
     return agent_delivery.claim(
         steps.machine,
@@ -43,8 +43,8 @@ def claim(steps: Steps, after: Sequence[pulumi.Resource]) -> pulumi.Resource:
     )
 
 
-def _unless_moved(steps: Steps) -> pulumi.Output[Sequence[str]]:
-    """Return the subject of commands. It fails for a member that contradicts its origin."""
+def _checked_subject(steps: Steps) -> pulumi.Output[Sequence[str]]:
+    """Return `steps.subject`, which fails if an immutable field differs from the state."""
     member = steps.member
     recorded = persisted_value(
         resource_names.origin(member.name),
@@ -67,7 +67,7 @@ def _scripts(
 
     ports = ("--client-port", str(model.client_port), "--peer-port", str(model.peer_port))
     desired = [
-        *steps.raised,
+        *steps.counters,
         ("--address", model.node.address, *ports),
         *([("--listen-address", model.listen_address)] if model.listen_address else []),
         ("--data", model.data_dir),
@@ -87,7 +87,7 @@ def _scripts(
     once = ("--peers", steps.member.peers, "--quota", str(settings.quota_bytes))
     now = steps.context.now if steps.member.node.is_new else 0
     removal = [
-        *steps.raised,
+        *steps.counters,
         *(["--remove-data"] if settings.rm_data else []),
         *(["--remove-software"] if settings.rm_pkg else []),
         *([] if settings.final_snapshot else ["--no-final-snapshot"]),
@@ -121,7 +121,7 @@ def removal_check(steps: Steps, claimed: pulumi.Resource) -> pulumi.Resource:
         name,
         create=None,
         delete=steps.subject.apply(
-            lambda subject: machine.first_contact("removal-check", *subject, options=steps.raised)
+            lambda subject: machine.first_contact("removal-check", *subject, options=steps.counters)
         ),
         stdin=if_present(model.name),
         opts=steps.after([claimed], deleted_with=steps.context.owner_record),
@@ -136,7 +136,7 @@ def guard(steps: Steps, checked: pulumi.Resource, order: pulumi.ResourceOptions)
     machine, settings = steps.machine, steps.cluster.settings
 
     def line(*flags: str | Sequence[str]) -> pulumi.Output[str]:
-        options = [*steps.raised, *flags]
+        options = [*steps.counters, *flags]
         return steps.subject.apply(
             lambda subject: machine.first_contact("guard", *subject, options=options)
         )
@@ -153,9 +153,9 @@ def guard(steps: Steps, checked: pulumi.Resource, order: pulumi.ResourceOptions)
 
 
 def data_directory(steps: Steps, checked: pulumi.Resource, *, address_is_output: bool) -> None:
-    """Register a resource whose name says what happens to the data, in place of the recorded one.
+    """Register a resource whose name says whether deleting the instance deletes its data.
 
-    It is a line in Pulumi's trees: `pulumi destroy` shows types and names only.
+    The resource does nothing. It exists because `pulumi destroy` previews only types and names.
     """
     model, recorded = steps.model, steps.member.node.data_notices
     machine = f" on {resource_names.without_separator(model.node.address)}"
@@ -172,7 +172,7 @@ def data_directory(steps: Steps, checked: pulumi.Resource, *, address_is_output:
     elif steps.context.is_retained:
         fate = "kept"
     name = f"{model.name}: {model.data_dir}{machine}, {fate}"
-    # Renamed, not replaced: a preview must not show data as deleted that stay.
+    # The aliases make this a rename. Otherwise a preview would show the data as deleted.
     aliases = [pulumi.Alias(name=former) for former in recorded if former != name]
     # Nothing depends on it, so a destroy meets it first, like the safeguard itself.
     opts = steps.after([checked], protect=steps.is_protected, aliases=aliases)

@@ -23,9 +23,9 @@ def register(
     registered = []
     for service in services.due(steps.cluster, steps.model):
         if service.moment is moment:
-            given = services.renderer(service).step_input(steps.cluster, steps.model)
-            stdin = _stdin(steps, given, passwords)
-            registered.append(step(steps, service, *given.flags, stdin=stdin, opts=opts))
+            step_input = services.renderer(service).step_input(steps.cluster, steps.model)
+            stdin = _stdin(steps, step_input, passwords)
+            registered.append(step(steps, service, *step_input.flags, stdin=stdin, opts=opts))
     return registered
 
 
@@ -51,15 +51,18 @@ def freeze(steps: Steps) -> None:
     steps.freeze(*(each for each in SERVICES if each.moment is not Moment.FILES))
 
 
-def _stdin(steps: Steps, given: ServiceInput, passwords: _Passwords) -> pulumi.Input[str] | None:
-    text = given.stdin
+def _stdin(
+    steps: Steps, step_input: ServiceInput, passwords: _Passwords
+) -> pulumi.Input[str] | None:
+    text = step_input.stdin
     if text is None:
         return None
-    if not given.needs:
-        # It is no secret, so a preview shows which lines change.
+    if not step_input.needs:
+        # The text is not secret, so a preview shows which lines change.
         return text()
     known = {StepValue.OWNER: steps.context.owner, StepValue.ROOT_LOGINS: steps.context.root.logins}
     needed = [
-        known[each] if isinstance(each, StepValue) else passwords[each.name] for each in given.needs
+        known[each] if isinstance(each, StepValue) else passwords[each.name]
+        for each in step_input.needs
     ]
     return pulumi.Output.secret(pulumi.Output.all(*needed).apply(lambda values: text(*values)))

@@ -18,7 +18,7 @@ Options = Sequence[str | Sequence[str]]
 
 
 def _to_run_again(plan: ClusterPlan, member: MemberPlan) -> Sequence[Step]:
-    """Return the steps whose work may be undone, although none of their inputs changes."""
+    """Return the steps that must run with unchanged inputs, because their work may be lost."""
     # Guarding a node again empties the fence's list, which only the guard itself brings back.
     guard: Sequence[Step] = ("guard",) if plan.unfinished_destroy else ()
     if member.node.is_half_removed:
@@ -73,7 +73,7 @@ class Steps:
         """Return a command line of the agent. `more` are options that other resources yield."""
 
         def line(subject: Sequence[str], last: Options = ()) -> str:
-            return self.machine.agent(subcommand, subject, *self.raised, *options, *last)
+            return self.machine.agent(subcommand, subject, *self.counters, *options, *last)
 
         if more is None:
             return self.subject.apply(line)
@@ -100,10 +100,11 @@ class Steps:
                 self.machine.freeze_copy(self.name(step), frozen)
 
     @property
-    def raised(self) -> Options:
+    def counters(self) -> Options:
         """Return the counters of rejoin, repair and restore, as options for every command.
 
-        Raising one runs all commands again, on a machine that may lack anything.
+        A higher counter changes every command line, so Pulumi runs all steps again. That reinstalls
+        whatever the machine has lost.
         """
         model, restored = self.model, self.plan.restore_number
         numbers = [("--rejoin", model.rejoin), ("--repair", model.repair), ("--restored", restored)]
@@ -113,7 +114,8 @@ class Steps:
     def move(self) -> Options:
         """Return the number of the member's last move as an option, if it has ever moved.
 
-        With it, a step also runs for the return to an address that the state still has for it.
+        The number makes a step run even if the member returns to the address that the state still
+        records for that step.
         """
         number = self.member.move_number
         return [("--move", str(number))] if number else []
@@ -122,7 +124,7 @@ class Steps:
     def generation(self) -> str:
         """Return the suffix that makes a rejoin, a repair or a restore upload the files again.
 
-        A machine that rejoins has an empty disk, and the others may lack anything.
+        A machine that rejoins has an empty disk, and in a repair or restore any file may be gone.
         """
         model, restored = self.model, self.plan.restore_number
         numbers = [("", model.rejoin), ("repair-", model.repair), ("restore-", restored)]
