@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.database_servers import IF_CUT_OFF
+from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model.words import join_words, some_of
@@ -113,7 +114,10 @@ def announced(stack: StackPlan) -> Iterator[Problem]:
             if wait and not 0 < wait.seconds <= waited:
                 waited = max(waited, wait.seconds)
                 remedy = by_hand(Action.DECIDE, wait.advice + ".")
-                yield Problem(plan.place, wait.text, remedy, is_warning=True, separator=".\n  ")
+                rank = Rank.WARNING if wait.seconds else Rank.URGENT
+                yield Problem(
+                    plan.place, wait.text, remedy, is_warning=True, rank=rank, separator=".\n  "
+                )
 
 
 def _age(name: str, departure: Departure, endpoint: Endpoint) -> float:

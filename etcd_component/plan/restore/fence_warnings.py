@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from urllib.parse import urlsplit
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import join
 from etcd_component.model.words import join_words
@@ -35,7 +36,7 @@ def weakened_fence(plan: ClusterPlan) -> Iterator[Problem]:
             ". To forget a machine that is wiped, see"
             " `etcd-cluster help missed-restore/forget-a-machine-that-is-wiped`"
         )
-        yield Problem("", text, remedy, is_warning=True, separator=" ")
+        yield Problem("", text, remedy, is_warning=True, rank=Rank.URGENT, separator=" ")
 
 
 def of_destroy(previous: ClusterRecord) -> Iterator[str]:

@@ -5,6 +5,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from etcd_component.advice.message import Rank
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import departures, known_members
 from etcd_component.shared.patroni.scope import ScopesReading
@@ -68,6 +69,7 @@ def test_the_words_of_a_wait_and_of_a_recovery_without_one():
     (wait,), (cure,) = announced(WITHOUT_FIRST), announced(with_first(THREE, lost=True))
     assert wait.text == f"the removal of etcd-1 waits 300 s, because {reason}"
     assert cure.text == f"{reason}. A recovery comes first, so the update does not wait for that"
+    assert (wait.rank, cure.rank) == (Rank.WARNING, Rank.URGENT)
 
 
 @pytest.mark.parametrize("after", [THREE, of_members(1, 2), of_members(1, 2, 3, 4)])

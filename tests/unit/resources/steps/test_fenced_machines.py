@@ -6,6 +6,7 @@ import pulumi
 import pytest
 
 from etcd_component import Review
+from etcd_component.advice.message import Rank
 from etcd_component.inventory import Configuration
 from etcd_component.model import Monitor, Restore
 from etcd_component.plan.restore import fence_warnings
@@ -75,6 +76,11 @@ def test_an_edit_that_weakens_the_fence_names_the_machines(tidied, edited, effec
     text = said(state_after(tidied), edited)
     assert NAMED in text
     assert effect in text
+
+
+def test_the_risk_of_a_second_cluster_is_urgent(tidied):
+    (warning,) = fence_warnings.weakened_fence(plan_of(state_after(tidied), MOVED))
+    assert warning.rank is Rank.URGENT
 
 
 def test_a_restore_on_new_machines_warns_too(whole):
