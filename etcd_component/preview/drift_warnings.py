@@ -33,15 +33,19 @@ def warnings(report: Report, plan: ClusterPlan) -> Iterator[Message]:
             for each in findings
             if each.type is not NOT_HEALTHY
         ]
+    # A restore ends either trouble, and has its own warnings.
+    is_failing = (report.sides or (reached and not report.has_quorum)) and not plan.restore
+    rank = Rank.URGENT if is_failing else Rank.WARNING
     if findings:
-        yield _drift(report, plan, findings)
+        yield replace(_drift(report, plan, findings), rank=rank)
     yield from map(Message, _notes_on_updates(report))
     place = f"cluster {report.cluster.name}: "
     for loss in split_brain.losses(report.sides, plan):
         yield Message(place + loss, code="split-brain-loss", rank=Rank.URGENT)
     if reached:
         for reason in refusals(report, plan):
-            yield Message(place + "the nodes would refuse this update: " + reason, code="refusal")
+            text = place + "the nodes would refuse this update: " + reason
+            yield Message(text, code="refusal", rank=rank)
 
 
 def _drift(report: Report, plan: ClusterPlan, findings: Sequence[Finding]) -> Message:
@@ -61,7 +65,7 @@ def _drift(report: Report, plan: ClusterPlan, findings: Sequence[Finding]) -> Me
     if len(distinct) > _MAX_FINDINGS:
         lines.append(f"... and {len(distinct) - _MAX_FINDINGS} more")
     # These members need no warning of their own, because a finding says what is wrong with them.
-    explained = {each.member for each in distinct[:_MAX_FINDINGS] if each.type is not NOT_INSPECTED}
+    explained = {each.member for each in distinct[:_MAX_FINDINGS] if _explains_outage(each)}
     down = [row.name for row in report.rows if row.name in explained and not row.observed.reached]
     return Message(
         f"cluster {report.cluster.name} " + verdict + ":",
@@ -69,6 +73,10 @@ def _drift(report: Report, plan: ClusterPlan, findings: Sequence[Finding]) -> Me
         code=MEMBER_DOWN if down else "drift",
         subjects=tuple(down),
     )
+
+
+def _explains_outage(finding: Finding) -> bool:
+    return Trait.OUTAGE in finding.type.traits or finding.member in finding.explains
 
 
 def _notes_on_updates(report: Report) -> Iterator[str]:

@@ -10,6 +10,7 @@ from typing import Any, cast
 
 import pytest
 
+from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.model import Restore
@@ -128,6 +129,21 @@ def test_the_drift_of_a_stopped_member_is_the_warning_that_it_is_down(observatio
     stopped = with_facts(with_members_down(observation, 2), 2, unit="inactive")
     (warning,) = warnings(analyze(with_facts(stopped, 3, is_enabled=False)), plan_with())
     assert (warning.code, warning.subjects) == ("member-down", ("etcd-2",))
+
+
+@pytest.mark.parametrize(("leaderless", "rank"), [((), Rank.WARNING), ((1, 3), Rank.URGENT)])
+def test_a_lost_quorum_is_urgent_and_its_refusal_stays_below_it(observation, leaderless, rank):
+    for seq in leaderless:
+        observation = with_status(observation, seq, error="no leader")
+    report = analyze(with_facts(with_members_down(observation, 2), 2, is_enabled=False))
+    assert [each.rank for each in warnings(report, plan_with(**RESTART))] == [rank, rank]
+
+
+def test_drift_that_explains_no_outage_leaves_the_warning_that_a_member_is_down(observation):
+    silent = with_facts(with_members_down(observation, 2), 2, is_enabled=False)
+    (warning,) = warnings(analyze(silent), plan_with())
+    assert warning.details == ("etcd-2: its systemd unit is disabled: no start at boot",)
+    assert warning.subjects == ()
 
 
 # --- gates

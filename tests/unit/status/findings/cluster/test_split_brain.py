@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import UP, Edit
 from etcd_component.etcd_api.members import Membership
 from etcd_component.preview.drift_warnings import warnings
@@ -117,6 +118,10 @@ def test_the_preview_predicts_refusals_and_losses(forced, changes, is_refused, l
     text = "\n".join(map(str, warnings(analyze(forced), plan_with(**changes))))
     assert "the cluster is split into (etcd-1) and (etcd-2, etcd-3)" in text
     assert ("would refuse" in text, "gives up" in text) == (is_refused, loses)
+
+
+def test_a_split_brain_is_urgent_in_a_preview(forced):
+    assert {each.rank for each in warnings(analyze(forced), plan_with())} == {Rank.URGENT}
 
 
 def test_a_side_can_be_kept_although_the_other_machines_are_gone(well, forced):
