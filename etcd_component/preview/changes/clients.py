@@ -54,7 +54,8 @@ def notices(
         may_demote = need in table.MAY_DEMOTE and table.PATRONI in each.kinds
         is_settled = (is_judged and may_demote) or _runs_fixed_patroni(plan, each, seen)
         kinds = each.kinds - {table.PATRONI} if is_settled else each.kinds
-        before = need.before if is_preview or (may_demote and not is_judged) else ()
+        is_fallback = may_demote and not is_judged
+        before = need.before if is_preview or is_fallback else ()
         if need is table.RESTORE and plan.restore and plan.restore.wanted.survivor:
             before = ()  # Such a cluster has no quorum, so it cannot store a pause.
         before = tuple(_feasible(_own(before, each, kinds), plan, seen))
@@ -63,7 +64,8 @@ def notices(
         steps += ((step, ()) for step in _restarts(plan, each))
         after = [step for step, clients in steps if (step, clients) not in said]
         said.update(steps)
-        if update_follows and _can_wait(plan, each):
+        # A notice that the update begins with must be the preview's, to count as a repeat.
+        if update_follows and _can_wait(plan, each) and not (is_fallback and before):
             after = []
         if before or after:
             found[place] = _notice(plan, each, before, after, commands or ClientCommands())

@@ -7,6 +7,7 @@ import pulumi
 import pytest
 
 from etcd_component.advice.message import Message, Rank, ShownMessages
+from etcd_component.cli.engine.messages import Messages
 from etcd_component.cli.engine.report import ProgressReport
 from etcd_component.cli.progress import Progress
 from etcd_component.model.message_protocol import Request
@@ -95,6 +96,18 @@ def test_a_preview_leaves_only_harmless_steps_to_its_update(monkeypatch, follows
     Reporter(None).client_notices(stack)
     assert "the new password at once" in "".join(said)
     assert ("give them the new ones" in "".join(said)) is not bool(follows)
+
+
+def test_an_update_does_not_begin_with_the_notice_of_its_preview(monkeypatch, capsys):
+    stack, shown = planned(used(), NEW_ROOT, scope(servers=())), ShownMessages()
+    for is_preview in True, False:
+        screen = Messages(shown, is_preview=is_preview)
+        monkeypatch.setattr(display, "show", screen.add)
+        run_under_cli(monkeypatch, update_follows=is_preview)
+        Reporter(None).client_notices(in_run(stack, is_preview=is_preview))
+        closing = screen.closing(has_succeeded=True)
+        assert ("Before the update" in capsys.readouterr().out + closing) is is_preview
+    assert "give the new one" in closing
 
 
 @pytest.mark.parametrize(
