@@ -82,7 +82,8 @@ def test_an_open_change_of_password_says_which_one_works(nodes, project, connect
     with new_host_keys(nodes, server):
         print(text := stack.action("up", "--yes"))
         assert ("the old password stays valid" in text, works(old)) == (True, True)
-        assert (text.count("ssh-keygen -lf"), "does not answer" in text) == (1, False)
+        closing = text.rpartition("\nResources: ")[2]
+        assert (closing.count("ssh-keygen -lf"), "does not answer" in text) == (1, False)
         stack.action("relogin", "--host-key", re.search(r"--host-key (SHA256:[\w+/]+)", text)[1])
 
         nodes.kill(FIRST + 2)

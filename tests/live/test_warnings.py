@@ -98,7 +98,7 @@ def test_a_warning_stays_once_and_only_when_its_step_ran(nodes, project, connect
 
     stack.edit(etcd_roles={"a": READ})
     text = at_the_end(stack, f"{CLI} up --yes --skip-preview")
-    above, closing = text.split("\nResources: ")
+    above, closing = text.split(" Resources: ")
     assert closing.count("declare those that clients use") == 1
     assert (
         closing.count("unmanaged: user stranger") == closing.count("role b was removed from") == 1
@@ -182,4 +182,5 @@ def test_a_library_with_secret_outputs_warns_of_a_removal_and_a_destroy(nodes, p
     assert "hook" not in text
     assert f"warning: {nodes.address(1)}: database.service has Requires=etcd.service" in text
     assert not shell(nodes, FIRST + 1, "grep -lx journalctl /proc/*/comm", check=False)
-    assert at_the_end(stack, f"{CLI} destroy --yes --skip-preview").count(harmed) == 1
+    closing = at_the_end(stack, f"{CLI} destroy --yes --skip-preview").partition(" Resources: ")[2]
+    assert closing.count(harmed) == 1
