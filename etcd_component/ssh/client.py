@@ -330,7 +330,7 @@ def session(
     start = partial(
         client.start,
         children.named(children.name_of(command), line),
-        *["-v"] * verbose,
+        *(["-v"] if verbose else []),
         before=f"echo {_STARTED}; ",
         seconds=seconds,
         **streams,

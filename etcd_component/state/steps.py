@@ -242,8 +242,9 @@ def _with_options(step: dict[str, Any], *, openssh: bool) -> dict[str, Any]:
     options = {
         _BY_INPUT: {name: urns for name, urns in needs.items() if name in step["inputs"]},
         "ignoreChanges": [own if each == former else each for each in names("ignoreChanges", "")],
-        "additionalSecretOutputs": names("additionalSecretOutputs", former) + [own] * (not openssh),
-        "hideDiff": names("hideDiff", _HIDDEN) + [_HIDDEN] * openssh,
+        "additionalSecretOutputs": names("additionalSecretOutputs", former)
+        + ([] if openssh else [own]),
+        "hideDiff": names("hideDiff", _HIDDEN) + ([_HIDDEN] if openssh else []),
     }
     return {name: value for name, value in (step | options).items() if value or name not in options}
 

@@ -99,7 +99,9 @@ class StateConversion:
             return _with_servers(resource, logins) if is_own else resource
         if (machine := self._machine_of.get(id(resource))) is None:
             return resource
-        step = steps.converted(resource, logins[machine], launcher.NO_FILE * (name in unused))
+        step = steps.converted(
+            resource, logins[machine], launcher.NO_FILE if name in unused else ""
+        )
         if name in unused and steps.kind_of(step) is StepKind.COMMAND:
             step["outputs"]["stdout"] = ""  # Without its proof, the next update repeats a step.
         return step

@@ -134,7 +134,9 @@ def read(installation: Installation) -> ProgramConfiguration:
         with accounts.acting_as(installation.account):
             texts = {path: accounts.read(path) for path in files_of(installation.config)}
     except OSError as error:
-        other = ", or set the client's `owner` to Patroni's user" * installation.is_user_assumed
+        other = ""
+        if installation.is_user_assumed:
+            other = ", or set the client's `owner` to Patroni's user"
         fix = "shorten it" if error.errno == errno.EFBIG else "correct that"
         if isinstance(error, PermissionError):
             fix = f"correct its owner or mode{other}"

@@ -84,7 +84,9 @@ def _fix_of_dcs(request: DeliveryRequest, found: ProgramConfiguration, *, is_new
     delete = f"delete the section `{'` and `'.join(names)}` ({', '.join(sources)})"
     if is_new:
         return f"if it has never run, {delete}; an update then fills in `{ETCD3}`"
-    return _MIGRATE + f"; if it already uses `{ETCD3}`, {delete}" * hides_ours
+    if hides_ours:
+        return _MIGRATE + f"; if it already uses `{ETCD3}`, {delete}"
+    return _MIGRATE
 
 
 def leads_to_us(

@@ -167,7 +167,10 @@ def _role(found: ProgramConfiguration, in_effect: ConnectionSettings) -> str:
     keys = [f"{found.keys}leader", f"{found.keys}members/{found.name}"]
     with contextlib.suppress(errors.ApiError):
         leader, member = etcd_login.read(found.installation.account, in_effect, keys)
-        return "leader" if leader == found.name else "replica" * bool(member)
+        if leader == found.name:
+            return "leader"
+        if member:
+            return "replica"
     return ""
 
 

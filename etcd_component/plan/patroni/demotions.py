@@ -243,7 +243,8 @@ def refused(
     """Return a refusal that names `ways` around the demotion, and how to accept it."""
     accept = accepting((each.name for each in scopes), plan.cluster.settings.accept_demotion)
     last = Coded("accept-demotion", "To accept the demotion, set {setting}", setting=accept)
-    in_pause = ["A pause only defers the harm to the resume"] * any(s.stays_paused for s in scopes)
+    stays_paused = any(each.stays_paused for each in scopes)
+    in_pause = ["A pause only defers the harm to the resume"] if stays_paused else []
     lines = [*ways, *without_edit(plan), *in_pause, last]
     return Problem(plan.place, text, by_hand(Action.DECIDE, join(_NEXT_LINE, lines)))
 

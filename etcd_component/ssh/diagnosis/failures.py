@@ -178,7 +178,7 @@ def _of_sshd(login: Login, log: str) -> Failure | None:
             "wait a minute, or ten after many refused logins, and try again. If it stays so, look"
             " for `drop connection` in the log of sshd on {address}",
             address=login.host,
-        ) + " or its bastion" * bool(login.bastion)
+        ) + (" or its bastion" if login.bastion else "")
         problem = (
             f"sshd takes no connection from here for now ({throttled[1]}), as after refused logins"
             " (PerSourcePenalties) or with too many at once (MaxStartups)"
@@ -392,7 +392,7 @@ def _other_key(hop: Login) -> Remedy:
 
 
 def _changed_host_key(hop: Login, port: int, log: str, *, at_bastion: bool) -> Failure:
-    place = join("", ["the bastion " * at_bastion, host_and_port(hop.host, port)])
+    place = join("", ["the bastion " if at_bastion else "", host_and_port(hop.host, port)])
     if hop.host_key and hop.host_key.startswith(AUTHORITY):
         invalid = _BAD_CERTIFICATE.search(log)
         authority = fingerprint(hop.host_key.removeprefix(AUTHORITY))

@@ -82,7 +82,7 @@ def _connect(login: Login, *more: str, own_trust: bool = False) -> tuple[str, st
         options = *_OPTIONS, *more
         argv = launcher.for_command(login, _DIAL_SECONDS, options=options, learn=Path(name))
         process = children.start(
-            [*argv, *["pin=own"] * own_trust, "exit 0"],
+            [*argv, *(["pin=own"] if own_trust else []), "exit 0"],
             label=children.ssh_label(login, "host key check"),
             stdin=subprocess.DEVNULL,
             stdout=subprocess.DEVNULL,

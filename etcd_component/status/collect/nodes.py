@@ -24,7 +24,7 @@ def inspect(
 ) -> Facts | str:
     """The facts about an instance, whose node may be new; a text is why it was not inspected."""
     # The data directory is an argument, because a wiped node has no configuration that names it.
-    options = ["--data", data_dir, *(["--brief"] * is_brief)]
+    options = ["--data", data_dir, *(["--brief"] if is_brief else [])]
     asked = time.time()
     try:
         facts = decode(Agent(node, cluster).call("facts", *options).document)

@@ -33,7 +33,8 @@ def lines(report: ClientsReport, layout: TextLayout) -> Iterator[str]:
     alike: dict[str, list[Finding]] = {}
     for finding in without_repeats(report.findings):
         alike.setdefault(finding.problem, []).append(finding)
-    yield from [""] * bool(alike)
+    if alike:
+        yield ""
     for first, *others in alike.values():
         yield from layout.wrapped("- " if first.note else "! ", first.line)
         if others:

@@ -37,7 +37,8 @@ def lines(report: PostgresReport, layout: TextLayout, *, all_scopes: bool) -> It
     rows = report.rows if all_scopes else report.rows[:_MAX_ROWS]
     if rows:
         is_stale = report.reading.is_stale
-        yield from ["The table has the last known keys, which may be outdated."] * is_stale
+        if is_stale:
+            yield "The table has the last known keys, which may be outdated."
         yield ""
         yield from _table(rows, None if all_scopes else layout.width, is_stale=is_stale)
     if more := len(report.rows) - len(rows):
@@ -46,7 +47,8 @@ def lines(report: PostgresReport, layout: TextLayout, *, all_scopes: bool) -> It
     for number, finding in enumerate(report.findings):
         alike.setdefault(number if all_scopes else (finding.type, finding.note), []).append(finding)
     groups = [*alike.values()][: None if all_scopes else _MAX_FINDINGS]
-    yield from [""] * bool(groups)
+    if groups:
+        yield ""
     for first, *others in groups:
         # The closing Fix has this remedy.
         line = replace(first, remedy=NO_REMEDY).line if first is report.first else first.line

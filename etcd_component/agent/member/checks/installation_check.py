@@ -111,8 +111,9 @@ def _of_writing(data: Path, user: UnixUser) -> Iterator[StartObstacle]:
     }
     if closed := [path for path in needs if permissions.denies(path, user, needs[path])]:
         # The data directory may hold other files, such as backups.
-        trees = [f"-R {quote(str(member))}"] * (closed != [data])
-        trees += [quote(str(data))] * (data in closed)
+        trees = [f"-R {quote(str(member))}"] if closed != [data] else []
+        if data in closed:
+            trees.append(quote(str(data)))
         lines = (f"chown {_OWNER} {tree} && chmod u+rwX {tree}" for tree in trees)
         yield _denied("write", closed[0], " && ".join(lines))
     if locked := [path for path in needs if permissions.is_immutable(path)]:

@@ -77,7 +77,7 @@ def _settle(hop: Hop, trusted: Collection[str], login: Login) -> str:
     lines = [key for file in hop.known_hosts for key in host_keys.known_keys(hop.config, file)]
     if any(key.marker == "@revoked" and key.text == offered for key in lines):
         return f"its host key {fingerprint} is revoked; give the machine a new one"
-    key_types = *host_keys.HOST_KEY_TYPES, *[host_keys.RSA] * login.uses_openssh
+    key_types = *host_keys.HOST_KEY_TYPES, *([host_keys.RSA] if login.uses_openssh else [])
     known = [key for key in lines if not key.marker and key.key_type in key_types]
     rivals = [key for key in known if key.key_type == offered.split()[0]]
     if rivals and all(key.text != offered for key in rivals):
