@@ -1,4 +1,4 @@
-"""The inventory: loads the model's own YAML, or Pigsty's, as clusters and a monitor.
+"""The loading of an inventory, in our own format or Pigsty's, into clusters and a monitor.
 
 A load has three passes: `_parse` reads the groups, `build` makes clusters and the monitor
 from them, and `validate` checks these against each other. All configuration errors are reported
@@ -62,11 +62,11 @@ class Configuration:
     unknown: tuple[str, ...] = ()
     """The arguments whose values are not known yet. Such a configuration is only for a preview."""
     placeholders: tuple[str, ...] = ()
-    """Those of them that have a made-up value, because the state has none."""
+    """The `unknown` arguments that have a made-up value, because the state records none."""
     checksums: releases.Checksums = field(
         default_factory=releases.published, repr=False, compare=False
     )
-    """Those of all known releases, for the one that an adopted cluster turns out to run."""
+    """The checksums of all known releases, since an adopted cluster may run any of them."""
 
     @property
     def nodes(self) -> dict[str, Node]:
@@ -85,7 +85,7 @@ class Configuration:
 
 
 Plan = Configuration
-"""Its name in releases 0.1 to 0.3, which programs may import."""
+"""The name of `Configuration` in releases 0.1 to 0.3, which programs may import."""
 
 
 def load(
@@ -98,14 +98,23 @@ def load(
     stack: str = "",
     config_file: str = "",
 ) -> Configuration:
-    """Load the configuration of a stack.
+    """Load and validate the configuration of a stack.
 
-    `get` returns the value of a configuration key without its namespace, parsed and decrypted.
-    `previous` is the last update: a cluster keeps its version unless `etcd_version` is set.
-    Without `needs_ca`, any CA may have expired. `offline` is for mocks: no login is looked up.
-    `stack` is the name by which advice calls the stack of the current directory, and
-    `config_file` the file that has its settings.
-    Raises InvalidInventory with all configuration errors.
+    Args:
+        get: Returns the parsed and decrypted value of a configuration key without its namespace.
+        environ: The environment variables.
+        previous: The record of the last update. A cluster keeps its recorded version unless
+            `etcd_version` is set.
+        needs_ca: Whether an expired CA can be an error.
+        offline: Whether to skip looking up SSH logins, as under mocks.
+        stack: The name of the current directory's stack, for advice.
+        config_file: The file with the stack's settings, for messages.
+
+    Returns:
+        The clusters, the monitor, and the warnings to print.
+
+    Raises:
+        InvalidInventory: The configuration has errors. It lists all of them.
     """
     diagnostics = Diagnostics()
     settings = parse_settings(
@@ -148,10 +157,19 @@ def load_clusters(
     secrets: Mapping[str, str] = MappingProxyType({}),
     source: str = "",
 ) -> tuple[tuple[Cluster, ...], tuple[str, ...]]:
-    """Load one inventory without a stack: its clusters, sorted by name, and warnings.
+    """Load and validate one inventory without a stack.
 
-    `secrets` are defaults of `etcd_root_password`, `etcd_ca_cert` and `etcd_ca_key`. `source` is
-    the file of the inventory, for messages. Raises InvalidInventory with all configuration errors.
+    Args:
+        inventory: The parsed YAML.
+        context: The settings that a stack would provide.
+        secrets: Defaults of `etcd_root_password`, `etcd_ca_cert` and `etcd_ca_key`.
+        source: The file of the inventory, for messages.
+
+    Returns:
+        The clusters, sorted by name, and the warnings.
+
+    Raises:
+        InvalidInventory: The inventory has errors. It lists all of them.
     """
     diagnostics = Diagnostics()
     defaults = {name: Located(value, f"etcd:{name}") for name, value in secrets.items()}

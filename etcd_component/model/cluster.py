@@ -24,9 +24,12 @@ class Instance:
     """One etcd process on one node."""
 
     cluster: str
+    """The name of the cluster."""
     seq: int
+    """The number of the instance, unique in its cluster."""
     node: Node
     learner: bool = False
+    """Whether the member stays a learner, without a vote."""
     data_dir: str = field(default="/data/etcd", metadata=etcd_key("data-dir"))
     client_port: int = 2379
     peer_port: int = 2380
@@ -43,15 +46,15 @@ class Instance:
     textfile_dir: str | None = None
     """Directory for the same metrics as a file of node_exporter's textfile collector."""
     cert_names: tuple[str, ...] = ()
-    """Further DNS names and IP addresses of its certificate, in canonical form."""
+    """Further DNS names and IP addresses for the member's certificate, in canonical form."""
     listen_address: str | None = None
     """A further IP address for clients, or the one behind a DNS name; 0.0.0.0 for all."""
     is_absent: bool = False
-    """Observed, not declared: its machine is down, and this update leaves it out."""
+    """Whether the review found the machine down, so that this update skips it."""
     zone: str | None = None
-    """The name of what fails together with its machine, such as an availability zone."""
+    """The machine's failure domain, such as an availability zone."""
     keeps_preference: bool = False
-    """Whether its machine is down and misses a change; see `plan.settings.preferred_leaders`."""
+    """Whether the machine is down, and so keeps its previous list of preferred leaders."""
 
     @property
     def name(self) -> str:
@@ -80,7 +83,7 @@ class Instance:
 
     @property
     def client_listen_hosts(self) -> tuple[str, ...]:
-        """The addresses that serve clients, for URLs. The agent needs the local one."""
+        """The addresses that the client port binds to, for URLs. The agent needs the loopback."""
         hosts = [self.node.listen_host] if self.node.is_ip or not self.listen_address else []
         if address := self.listen_address:
             hosts.append(f"[{address}]" if ":" in address else address)
@@ -104,7 +107,7 @@ class Instance:
 
     @property
     def dns_names(self) -> tuple[str, ...]:
-        """DNS names of its certificate, sorted: another order would be another certificate."""
+        """The certificate's DNS names, sorted, because a changed order would issue a new one."""
         names = {name for name in (self.node.address, *self.cert_names) if not is_ip_address(name)}
         return tuple(sorted({self.name, self.cluster, "localhost"} | names))
 
@@ -117,13 +120,14 @@ class Instance:
 
 @dataclass(frozen=True, slots=True)
 class Cluster:
-    """An etcd cluster. `instances` are sorted by `seq`."""
+    """The validated declaration of an etcd cluster, as `load` returns it."""
 
     name: str
     instances: tuple[Instance, ...]
+    """All instances, including lost ones, sorted by `seq`."""
     settings: Settings
     terms: Terms = field(default=Terms.INVENTORY, compare=False)
-    """How it was declared, and so the words of messages about it."""
+    """Whether messages name inventory parameters or a program's arguments."""
 
     @property
     def present(self) -> tuple[Instance, ...]:
@@ -132,7 +136,7 @@ class Cluster:
 
     @property
     def transport(self) -> Transport:
-        """The transport of all its steps. A lost instance has no login that could say so."""
+        """The SSH transport of all steps. Lost instances are ignored, as they have no login."""
         return next((each.node.login.transport for each in self.present), Transport.BUILTIN)
 
     @property
@@ -171,9 +175,9 @@ class Cluster:
         return "etcd.service" if self.name == "etcd" else f"etcd-{self.name}.service"
 
     def services_of(self, instance: Instance) -> list[str]:
-        """Return an instance's services as release 0.4 named them; kept for its programs.
+        """Return an instance's services as release 0.4 named them, for programs of that release.
 
-        The package itself asks `render.services`, which has all of them.
+        `render.services` has the complete list.
         """
         wanted = {
             "backup": self.settings.backup and not instance.learner,
@@ -194,7 +198,7 @@ class Cluster:
 
     @property
     def member_addresses(self) -> list[dict[str, str]]:
-        """The output `members`."""
+        """The name, address and URLs of each instance that is not lost: the output `members`."""
         return [
             {
                 "instance": instance.name,

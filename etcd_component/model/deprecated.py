@@ -67,7 +67,7 @@ def warn(former: str, current: str, frames: int = 1) -> None:
 
 
 def variable(name: str, value: Any, report: _Warn) -> tuple[str, Any]:
-    """Today's name and value of a variable of an inventory."""
+    """Return the current name and value of an inventory variable."""
     if name in PARAMETERS:
         report(message(name, PARAMETERS[name]))
         return PARAMETERS[name], value

@@ -18,18 +18,20 @@ _URN = re.compile(r"'urn:pulumi:[^']*'")
 
 
 class ReportedError(Exception):
-    """What was asked for cannot be done. Its message is printed, without a traceback.
-
-    It says why, and how to fix it.
-    """
+    """An error that is printed without a traceback. Its message gives the cause and the fix."""
 
 
 @deprecated.fields(place="location", cure="fix")
 @dataclass(frozen=True, slots=True, order=True)
 class ConfigurationError:
-    """An error in the configuration: where it is, what is wrong, how to fix it.
+    """One error in the configuration. It is a value, which `InvalidInventory` carries.
 
     It is printed, so no part of it holds a secret. A part may be a `Text`, whose terms `str` keeps.
+
+    Args:
+        location: Where the error is, such as the path of a parameter in the inventory.
+        problem: What is wrong.
+        fix: What to do about it.
     """
 
     location: str
@@ -37,7 +39,7 @@ class ConfigurationError:
     fix: str
 
     def __str__(self) -> str:
-        """One line."""
+        """Return the error as one line."""
         return Text(
             "{location}: {problem}; {fix}",
             location=self.location,
@@ -46,7 +48,7 @@ class ConfigurationError:
         )
 
     def in_terms(self, terms: Terms) -> "ConfigurationError":
-        """The error in the reader's words."""
+        """Return a copy that names inventory parameters or program arguments, as `terms` says."""
         parts = (self.location, self.problem, self.fix)
         return ConfigurationError(*(render(part, terms) for part in parts))
 
@@ -139,12 +141,17 @@ class InvalidInventory(ReportedError):  # noqa: N818 - the domain's word
         *,
         mistakes: Iterable[ConfigurationError] = (),
     ) -> None:
-        """Keep each error once, sorted by location. `mistakes` is the name in release 0.1."""
+        """Keep each error once in `errors`, sorted by location and with secrets masked.
+
+        Args:
+            errors: The errors that were found.
+            mistakes: The name of `errors` in release 0.1.
+        """
         self.errors = tuple(sorted(set(map(_without_secret, (*errors, *mistakes)))))
         super().__init__(self.errors)
 
     def __str__(self) -> str:
-        """The errors, numbered, one a line."""
+        """Return a heading, and one numbered line for each error."""
         count = len(self.errors)
         heading = f"{count} configuration error{'s' if count > 1 else ''}; no changes were made:"
         lines = [

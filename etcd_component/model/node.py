@@ -22,8 +22,9 @@ class Node:
     address: str
     """Address for members and clients: IPv4, IPv6 (canonical, no brackets) or DNS name."""
     login: Login
+    """How to connect to the machine over SSH."""
     resource_ids: frozenset[str | None] = frozenset()
-    """Digests of the IDs of the Pulumi resources that make it; None if a preview changes one."""
+    """Digests of the IDs of the machine's Pulumi resources; None for one that a preview changes."""
 
     @property
     def is_ip(self) -> bool:
@@ -50,7 +51,7 @@ class Node:
 
     @property
     def machine_keys(self) -> tuple[object, ...]:
-        """What identifies its machine: the address, and also the SSH host and port."""
+        """The two identifiers of the machine: its address, and its SSH host with the port."""
         return self.address, (self.login.host, self.login.port)
 
     def shares_machine_with(self, other: "Node") -> bool:
@@ -58,9 +59,9 @@ class Node:
         return any(key in other.machine_keys for key in self.machine_keys)
 
     def with_transport(self, transport: Transport) -> "Node":
-        """Return a lost machine with the transport that its frozen steps must keep."""
+        """Return a copy with this transport, which the recorded steps of a lost machine keep."""
         return replace(self, login=replace(self.login, transport=transport))
 
     def with_obstacle(self, problem: str, fix: str) -> "Node":
-        """Return the machine with a login that refuses to connect, for this reason."""
+        """Return a copy whose login refuses to connect, and reports `problem` and `fix`."""
         return replace(self, login=replace(self.login, obstacle=(problem, fix)))

@@ -49,7 +49,12 @@ PREPARE: Final = "prepare"
 @deprecated.order("safeguard rm_data rm_pkg", bool_at=30)  # Release 0.1.
 @dataclass(frozen=True, slots=True)
 class Settings:
-    """The settings of a cluster, the same for all instances. New fields go last."""
+    """The settings that all instances of a cluster share.
+
+    Most fields come from a parameter in `inventory/schema/parameter_table.py`. `etcd_key` names a
+    field's key in etcd's configuration file, which `render/configuration.py` writes. Add new fields
+    at the end, because programs may pass them by position.
+    """
 
     version: str
     """Release without the `v`: `3.6.14`."""
@@ -63,11 +68,11 @@ class Settings:
     election_timeout: int = field(
         default=1000, metadata=etcd_key("election-timeout", etcd_default="1000")
     )
-    """Milliseconds."""
+    """Milliseconds without a heartbeat after which a member starts an election."""
     heartbeat_interval: int = field(
         default=100, metadata=etcd_key("heartbeat-interval", etcd_default="100")
     )
-    """Milliseconds."""
+    """Milliseconds between the leader's heartbeats."""
     quota_bytes: int = field(
         default=8 * 1024**3, metadata=etcd_key("quota-backend-bytes", etcd_default="2GiB")
     )
@@ -83,15 +88,15 @@ class Settings:
     options: Mapping[str, Any] = field(default_factory=lambda: MappingProxyType({}))
     """Further keys of etcd's configuration file, from `etcd_options` and promoted parameters."""
     root_password: str | None = field(default=None, repr=False)
-    """None: a generated one, kept in the state."""
+    """The password of etcd's user root. By default one is generated, and kept in the state."""
     root_password_generation: int = 1
     """Counter: a higher value generates a new password for root."""
     roles: tuple[Role, ...] = field(default_factory=tuple)
-    """Sorted by name, without those of clients."""
+    """The declared roles, sorted by name. `Cluster.all_roles` adds those of clients."""
     users: tuple[User, ...] = field(default_factory=tuple)
-    """Sorted by name, without those of clients."""
+    """The declared users, sorted by name. `Cluster.all_users` adds those of clients and timers."""
     clients: tuple[Client, ...] = field(default_factory=tuple)
-    """Sorted by name."""
+    """The programs that use etcd, sorted by name."""
     unmanaged_access: Unmanaged = "report"
     """What happens to users and roles that are missing from the inventory."""
     auth_token: Token = field(
@@ -104,11 +109,11 @@ class Settings:
     ca_cert: str | None = None
     """PEM of an external CA."""
     ca_key: str | None = field(default=None, repr=False)
-    """PEM of its key; needed while that CA signs, unless members keep their certificates."""
+    """PEM of the external CA's key. Without it, that CA cannot issue certificates."""
     ca_trusted: tuple[Authority, ...] | None = None
-    """None: the external CA if there is one, else CA 1."""
+    """The CAs to trust. By default the external CA if there is one, or else CA 1."""
     ca_signing: Authority | None = None
-    """None: the first of `ca_trusted`."""
+    """The CA that signs certificates. By default the first of `ca_trusted`."""
     cert_generation: int = 1
     """Counter: a higher value issues all certificates again, with new keys."""
     cert_days: int = 1825
@@ -125,7 +130,7 @@ class Settings:
     rm_pkg: bool = False
     """Uninstall the software of a removed instance."""
     auth: bool | None = None
-    """Whether clients must log in. None: yes, unless an adoption found authentication off."""
+    """Whether clients must log in. By default they must, unless an adoption found it turned off."""
     named_peers: bool = True
     """Whether all members' certificates hold the cluster's name, so that peers can require it."""
     pigsty_paths: bool | None = None
@@ -138,19 +143,21 @@ class Settings:
     adoption: Adoption | None = None
     """Not a parameter. What the inspection found, once a review has completed the model."""
     version_is_default: bool = field(default=False, compare=False)
-    """Whether the inventory names no version, and no running one was known at its load."""
+    """Whether `version` is the default, since neither the inventory nor the state names one."""
     final_snapshot: bool = True
     """Keep a snapshot on each node when the cluster is destroyed."""
     defrag: Defrag | None = None
     cert_logins: bool | Literal["prepare"] = False
-    """Whether a certificate's common name is a login. With `prepare` it is not, but a CA that is
-    generated is fit for that."""
+    """Whether a client can log in by its certificate's common name.
+
+    `prepare` does not allow that yet, but makes a newly generated CA suitable for it.
+    """
     leader_zone: str | None = None
     """The zone whose voters get the leadership in a transfer."""
     proxy: str | None = None
     """URL of the HTTP proxy for the archive and for S3, without a login."""
     proxy_login: str | None = field(default=None, repr=False)
-    """`user:password`."""
+    """The login for the proxy, as `user:password`."""
     no_proxy: tuple[str, ...] = field(default_factory=tuple)
     """Domains and networks that are reached directly, sorted."""
     accept_demotion: tuple[str, ...] = field(default_factory=tuple)
@@ -163,7 +170,7 @@ class Settings:
 
     @property
     def keeps_final_snapshot(self) -> bool:
-        """Whether a destroy takes one; data that is not deleted needs none."""
+        """Whether a destroy takes a final snapshot. It takes none if it keeps the data."""
         return self.final_snapshot and self.rm_data
 
     @property
@@ -230,7 +237,7 @@ class Settings:
         return {each.name: each.delivery for each in self.clients if each.delivery}
 
     def with_deliveries(self, deliveries: Mapping[str, Delivery]) -> "Settings":
-        """Return the settings with these in place of `deliveries`."""
+        """Return a copy in which the clients have these deliveries, given by client name."""
         clients = (replace(each, delivery=deliveries.get(each.name)) for each in self.clients)
         return replace(self, clients=tuple(clients))
 

@@ -1,4 +1,7 @@
-"""The pure functions that make the plan of an update. They refuse nothing: the checks do that."""
+"""The pure functions that plan an update from the recorded state and the declared clusters.
+
+Planning never refuses an update. `plan.checks` does that, from the finished plan.
+"""
 
 from dataclasses import replace
 
@@ -37,7 +40,7 @@ def plan_stack(previous: StackRecord, configuration: Configuration, now: float) 
 
 
 def replan(plan: StackPlan, configuration: Configuration) -> StackPlan:
-    """Plan those clusters again to which an observation has added something."""
+    """Return the plan for `configuration`, planning only the clusters whose model was replaced."""
     plans = (
         former if cluster is former.cluster else plan_cluster(former.previous, cluster, plan.now)
         for former, cluster in zip(plan.clusters, configuration.clusters, strict=True)
@@ -94,7 +97,7 @@ def plan_cluster(previous: ClusterRecord, cluster: Cluster, now: float) -> Clust
 def _credentials(
     previous: ClusterRecord, cluster: Cluster, now: float
 ) -> tuple[PkiPlan, AccessPlan]:
-    """Plan both together, because logins depend on the CAs, and certificates on the logins."""
+    """Plan PKI and access together: logins depend on the CAs, and certificates on the logins."""
     trusted = trust_bundle.planned(previous, cluster.settings, now)
     logins = cert_logins.planned(previous, cluster, trusted)
     access = users.planned(previous, cluster, root_password.planned(previous, cluster), logins)
@@ -113,7 +116,10 @@ def _credentials(
 
 
 def _reads_clock(plan: ClusterPlan) -> bool:
-    """Each attempt to bootstrap, claim a node, restore or undo a destroy reads the clock again."""
+    """Return whether the update bootstraps, claims a node, restores, or undoes a destroy.
+
+    Each attempt at one of these needs the current time.
+    """
     bootstraps = plan.previous.founders is None or plan.bootstrap.is_corrected
     has_new_node = any(each.node.is_new for each in plan.present)
     return bool(bootstraps or has_new_node or plan.restore or plan.unfinished_destroy)

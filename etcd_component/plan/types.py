@@ -93,35 +93,37 @@ class NodePlan:
 
 @dataclass(frozen=True, slots=True)
 class MemberPlan:
-    """The update does this to one declared instance."""
+    """The plan for one declared instance."""
 
     instance: Instance
     action: MemberAction
     node: NodePlan
     files: MemberFiles = field(repr=False)
+    """The rendered configuration file and systemd unit."""
     peers: str
-    """A join asks these members, as `name=peer-url,...`. They include those that leave later."""
+    """The members that a join contacts, as `name=peer-url,...`, including those that will leave."""
     resumes_bootstrap: bool
     """The instance was waiting for other founders when the last update ended."""
     is_promoted: bool
     starts_early: bool
     """If its etcd is stopped, it starts before any member joins, restarts or leaves."""
     restarts: bool
+    """Whether a restart is expected, for checks and messages. The agent makes the decision."""
     raises_quota: bool
     """Its installed configuration has a lower quota than the declared one."""
     repeats_rollout: bool
-    """An interrupted update has installed other files, so the member restarts if it loaded them."""
+    """Whether the rollout must run again, because an interrupted update installed other files."""
     rejoins: bool
     """Its join replaces lost or corrupt data with that of the other members."""
     repairs: bool
-    """Its claim begins a repair."""
+    """Whether this update begins a repair, in the step that claims the node."""
     is_rejoin_raised: bool
     """`etcd_rejoin` has grown. After a destroy, `rejoins` is also true for an unchanged value."""
     is_repair_raised: bool
     """`etcd_repair` has grown since the member joined, so a repair begins or continues."""
     move: MovePlan | None
     move_number: int
-    """The member has changed its address so many times, this update included."""
+    """How often the member has changed its address, including in this update."""
 
     @property
     def name(self) -> str:

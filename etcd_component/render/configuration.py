@@ -13,7 +13,7 @@ TOKEN_LIFE = "1h"  # noqa: S105 - a duration
 
 
 def etcd_config(cluster: Cluster, instance: Instance) -> str:
-    """The configuration file, except how the member joins, which the node adds.
+    """Return the text of etcd's configuration file. The agent adds the keys for joining.
 
     etcd silently ignores unknown keys, so the file holds only keys of the declared version.
     Source: `server/embed/config.go` of each etcd release.
@@ -39,7 +39,7 @@ def etcd_config(cluster: Cluster, instance: Instance) -> str:
 
 
 def _settings(settings: Settings) -> dict[str, Any]:
-    """Keep this order: any change of the file restarts the members."""
+    """Return the keys for the settings. Keep their order: any change restarts the members."""
     return {
         **entries(settings, "heartbeat_interval", "election_timeout", "quota_bytes"),
         # Off by default in etcd; the database would grow until it reaches the quota.
@@ -56,7 +56,7 @@ def _settings(settings: Settings) -> dict[str, Any]:
 
 
 def _corruption_checks(settings: Settings) -> dict[str, Any]:
-    """The configured feature gates, and the corruption checks unless these are among them."""
+    """Return the configured feature gates, with the corruption checks on by default."""
     if not minors.like(settings.minor).feature_gates:
         return {
             "experimental-initial-corrupt-check": True,

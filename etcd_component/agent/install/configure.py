@@ -32,14 +32,16 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.options import VersionOptions
     from etcd_component.shared.members.version import VersionChange
 
-_IDENTIFYING = ("name", "data-dir", "initial-advertise-peer-urls")
-"""Keys that identify a member; if another one changed, it would be a new member."""
+_PEER_URL_KEY = "initial-advertise-peer-urls"
+_IDENTIFYING = ("name", "data-dir", _PEER_URL_KEY)
+"""The keys that identify a member. With another value, etcd would run as a different member."""
 
 
 def run(run: Run[VersionOptions]) -> None:
     """Install the configuration and the unit from standard input.
 
-    A member that is down is restarted with them. Raises Refusal.
+    A running member keeps its loaded configuration until the command `rollout` restarts it. A
+    member that is down is restarted here. Raises Refusal.
     """
     paths, state = run.paths, node_state.read(run.paths)
     if not (files.is_ours(paths.unit_file) or _has_run_here(state)):
@@ -52,7 +54,7 @@ def run(run: Run[VersionOptions]) -> None:
     files.make_directory(paths.etc)
     present = Instance.find(paths)
     change = version_change.check(run, present, state)
-    # A restore replaces the data, and compares its source with the quota.
+    # Skip the quota check before a restore, which checks the size of the backup instead.
     if present and state.is_past_restore(run.options.restored):
         space.require_room_here(present, quota_in(desired["etcd.yaml"]))
     elif present and not state.is_stopped_for_restore:
@@ -64,7 +66,7 @@ def run(run: Run[VersionOptions]) -> None:
     _note_new_endpoint(paths, desired["etcd.yaml"])
     files.atomic_write(paths.settings, desired["etcd.yaml"])
     # During a version change, the member keeps the configuration of its current version until it
-    # switches. One that moves cannot run with that, so `binary` switches it at once.
+    # switches. A moved member cannot run with its old address, so `binary` switches it at once.
     if change is None or state.is_moving:
         compose(paths)
     instance = Instance.load(paths)
@@ -94,14 +96,14 @@ def _note_new_endpoint(paths: Paths, desired: str) -> None:
 
 
 def _has_run_here(state: NodeState) -> bool:
-    """Whether the member has run on this machine, so that the unit of its name is its own."""
+    """Return whether the member has run on this machine, so that the existing unit is its own."""
     return state.has_membership or state.was_adopted
 
 
 def _refuse_another_member(
     paths: Paths, state: NodeState, desired: str, change: VersionChange | None
 ) -> None:
-    """Raises Refusal if the change would make this a new member.
+    """Raise Refusal if the new configuration would change the member's identity.
 
     The port of its peer URL may change; the rollout then announces it to the cluster. So may the
     address, once the machine is claimed with the new one.
@@ -111,9 +113,9 @@ def _refuse_another_member(
     present = files.read_text(paths.configuration)
     for key in _IDENTIFYING:
         configured, declared = value_in(present, key), value_in(desired, key)
-        if configured == declared or (key == _IDENTIFYING[-1] and state.is_moving):
+        if configured == declared or (key == _PEER_URL_KEY and state.is_moving):
             continue
-        if key != _IDENTIFYING[-1] or _host(configured) != _host(declared):
+        if key != _PEER_URL_KEY or _host(configured) != _host(declared):
             refuse(
                 Coded(
                     "joined-member-setting-changed",

@@ -1,4 +1,10 @@
-"""Command `rollout`: restart a member safely if it runs with outdated files."""
+"""Command `rollout`: restart a member safely if it runs with outdated files.
+
+The commands `config`, `tls` and `binary` have already installed the new files. If the process was
+started with other ones, the rollout waits at the health gate (`member/turns/gate.py`), transfers
+the leadership if this member has it, restarts etcd, and waits until the other voters are connected
+to it again. Pulumi starts the next member's rollout only after that.
+"""
 
 from __future__ import annotations
 
@@ -64,25 +70,25 @@ def run(run: Run[RolloutOptions]) -> None:
                 ),
             )
         )
-    _take_part(run, instance, state, session.client)
+    _await_founder(run, instance, state, session.client)
     state = node_state.read(run.paths)
     start.require_joined(instance, state)
     Rollout(run, instance, session).do(state)
 
 
-def _take_part(
+def _await_founder(
     run: Run[RolloutOptions], instance: Instance, state: NodeState, client: EtcdClient
 ) -> None:
-    """Wait for a founder that was started without the others, until the cluster is ready."""
+    """Wait until a founding member that was started before the others is ready."""
     if state.is_entering and instance.holds_member:
         readiness.start_member(run, instance, client, run.waits.start)
 
 
 class Rollout:
-    """Rolls out new files to one member."""
+    """The rollout of new files to one member."""
 
     def __init__(self, run: Run[RolloutOptions], instance: Instance, session: Session) -> None:
-        """Sends no requests yet."""
+        """Prepare the rollout, without sending a request yet."""
         self.run = run
         self.instance = instance
         self.client = session.client
@@ -90,11 +96,11 @@ class Rollout:
         self.version = run.options.version or software.linked_version(self.paths) or "none"
         self._session = session
         self._desired_peer_url = instance.new_peer_url
-        self._handed_to = ""
+        self._new_leader = ""
         self._turn = Turn(instance, run.waits.busy)
 
     def session(self) -> Session:
-        """Root's session, which is shared: each login takes etcd 0.1 s."""
+        """Return the session of etcd's user root. It is reused, because a login takes 0.1 s."""
         if not self._session.endpoint:
             self._session.choose_near(self.instance)
         return self._session
@@ -127,9 +133,9 @@ class Rollout:
         space.finish_higher_quota(self.instance, self.client, self.session)
 
     def _waits_for_new_ca(self, state: NodeState) -> bool:
-        """Restart a member whose CA expired before this rollout; whether others must follow first.
+        """Restart a member whose CA has expired, and return whether peers still reject it.
 
-        Their rollouts come after this one, and the last of them waits for the quorum.
+        Those peers restart in later rollouts, so only the last rollout can wait for the quorum.
         """
         if not expired_ca.restart_if_locked_out(self.instance, state):
             return False
@@ -184,32 +190,35 @@ class Rollout:
     # ---- the restart
 
     def _restart_safely(self, state: NodeState) -> None:
+        """Pass the health gate if the member runs, transfer the leadership, and restart etcd."""
         name, paths = self.instance.name, self.paths
-        mine = version_change.own_version(self.instance, state, self.client)
-        passed = self._prepare(mine) if self._is_active() else None
+        own_version = version_change.own_version(self.instance, state, self.client)
+        passed = self._prepare(own_version) if self._is_active() else None
         if passed is None:
             split_brain.require_safe_start(self.instance, self.run.options.peers)
-        if old_entries.must_be_left_behind(self.instance, mine, self.version):
+        if old_entries.must_be_left_behind(self.instance, own_version, self.version):
             self._transfer_leadership(passed)
             self._turn.confirm()
             state = node_state.read(paths)
-            old_entries.leave_behind(self.run, self.instance, state, self.client, mine)
+            old_entries.leave_behind(self.run, self.instance, state, self.client, own_version)
             passed = self._pass_gate()
         elif passed is None and self._is_active():
             # The member was down and has started in the meantime, so the gate has not been checked
             # yet.
-            passed = self._prepare(mine)
+            passed = self._prepare(own_version)
         if passed is not None and self._is_active():
             self._announce_peer_url()
             self._transfer_leadership(passed)
         self._turn.confirm()
-        if mine == self.version:
+        if own_version == self.version:
             compose(paths)
             software.link_version(paths, self.version)
             readiness.restart_member(self.run, self.instance, self.client)
         else:
             state = node_state.read(paths)
-            version_switch.switch(self.run, self.instance, state, self.client, mine, self.version)
+            version_switch.switch(
+                self.run, self.instance, state, self.client, own_version, self.version
+            )
         self._use_new_peer_url()
         own = gate.await_reconnection(self.run, self.instance, self.client)
         if not node_state.started_with(paths):
@@ -217,9 +226,9 @@ class Rollout:
                 f"{name} was restarted, but {RUN} has no record of it, so every update would"
                 f" restart it again. {write_errors.advice(RUN)} and run `pulumi up` again"
             )
-        after = f" after {self._handed_to} took over as leader" if self._handed_to else ""
+        after = f" after {self._new_leader} took over as leader" if self._new_leader else ""
         role = "voter" if own.is_voter else "learner"
-        self.run.result.restarted, self.run.result.new_leader = True, self._handed_to
+        self.run.result.restarted, self.run.result.new_leader = True, self._new_leader
         say(f"{name}: restarted{after}; {role}, in sync")
 
     def _is_active(self) -> bool:
@@ -230,10 +239,13 @@ class Rollout:
             self.run, self.instance, self.session(), self._turn, version=self.version
         )
 
-    def _prepare(self, mine: str) -> Pass | None:
-        """Wait at the gate, and prepare a change of the minor version."""
+    def _prepare(self, own_version: str) -> Pass | None:
+        """Wait at the health gate, and prepare a change of the minor version.
+
+        Return None if the member goes down meanwhile.
+        """
         passed = self._pass_gate()
-        if passed is None or not is_change(mine, self.version):
+        if passed is None or not is_change(own_version, self.version):
             return passed
         survey, fault = await_survey(
             self.instance, self.client, self.run.waits.survey, self.run.options.peers, self.version
@@ -243,7 +255,7 @@ class Rollout:
                 f"{self.instance.name} is not restarted: {fault}. Fix that and run `pulumi up`"
                 " again"
             )
-        change = VersionChange(self.instance.name, mine, self.version, survey)
+        change = VersionChange(self.instance.name, own_version, self.version, survey)
         if change.is_upgrade:
             downgrade.call_off(self.instance, self.session())
             state = node_state.read(self.paths)
@@ -260,9 +272,9 @@ class Rollout:
         if passed is not None:
             name = self.instance.name
             successor = transfer_if_leader(self.session(), name, passed, self._pass_gate)
-            self._handed_to = successor or self._handed_to
+            self._new_leader = successor or self._new_leader
 
-    # ---- another peer port
+    # ---- a change of the peer port
 
     def _announce_peer_url(self) -> None:
         """Announce the new peer URL to the cluster before the member listens there.

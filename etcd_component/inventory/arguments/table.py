@@ -126,7 +126,7 @@ WITHOUT_ARGUMENT: Final = frozenset(
 
 SSH: Final = _shape(
     "SshArgs",
-    "How to log in on the machines. What is unset comes from `~/.ssh`, as for `ssh`.",
+    "The SSH login for the machines. Unset values come from `~/.ssh`, as for `ssh`.",
     (*(setting for setting in SETTINGS if setting.name.startswith("ssh")), *BASTION_KEYS),
     inputs=r"user|port|sudo|bastion\w*|\w+_file",
 )
@@ -176,7 +176,7 @@ CLIENT: Final = _shape(
 )
 TARGET: Final = _shape(
     "BackupTargetArgs",
-    "A place for backups.",
+    "A destination for backups.",
     backup_fields.TARGET_FIELDS,
     required="kind",
     inputs=r"(?!kind|credentials)\w+",

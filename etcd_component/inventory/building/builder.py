@@ -46,7 +46,7 @@ class InstanceBuilder:
     login_options: Mapping[str, Any] | None
     """Arguments of `LoginSettings.login`; None if one of them is invalid."""
     vars: Vars = field(default_factory=dict)
-    """All that apply to it, inherited ones included."""
+    """All variables that apply to the host, including those of its groups."""
 
 
 @dataclass(slots=True)
@@ -61,11 +61,11 @@ class ClusterBuilder:
 
     @property
     def is_adopted(self) -> bool:
-        """Whether it ran before this stack took it over, or is to be taken over."""
+        """Whether this stack has adopted the cluster, or is about to."""
         return bool(self.settings.adopt or self.previous.adoption.found)
 
     def option_path(self, key: str) -> str:
-        """What sets a key of `Settings.options`: `etcd_options.KEY`, or a promoted parameter."""
+        """Return what sets a key of `Settings.options`: `etcd_options.KEY`, or a parameter."""
         return promoted.path_of(key, self.settings.minor, self.group.vars)
 
     def option_location(self, key: str) -> str:
@@ -90,7 +90,7 @@ def build_cluster(group: Group, context: BuildContext, diagnostics: Diagnostics)
     context = default_version.with_recorded_checksums(name, context)
     previous = context.previous.cluster(name)
     if "version" not in values and "adopt" in values and not previous.release:
-        # The inspection replaces it with the running one.
+        # The adoption's inspection replaces this default with the version that the cluster runs.
         values |= {"version": PARAMETERS["etcd_version"].default, "version_is_default": True}
     if "version" not in values:
         values["version"] = default_version.choose(name, group.location, context, diagnostics)
@@ -107,7 +107,7 @@ def build_cluster(group: Group, context: BuildContext, diagnostics: Diagnostics)
 
 
 def _with_defaults(vars_: Vars, defaults: Vars, diagnostics: Diagnostics) -> Vars:
-    """The stack's settings apply where the inventory has no value, or one for Ansible alone."""
+    """Add the stack's `defaults`, which also replace values that only Ansible can evaluate."""
     merged = {**defaults, **vars_}
     for name in defaults.keys() & vars_.keys():
         try:
@@ -126,7 +126,7 @@ def _with_defaults(vars_: Vars, defaults: Vars, diagnostics: Diagnostics) -> Var
 
 
 def _values(vars_: Vars, levels: set[Level], diagnostics: Diagnostics) -> dict[str, Any]:
-    """The valid values of the parameters of these levels, by the model's field names."""
+    """Parse the parameters of these levels. Return the valid values by the model's field names."""
     values = {}
     for name, row in PARAMETERS.items():
         if name in vars_ and row.level in levels:
@@ -170,10 +170,11 @@ def _build_settings(
     if "archive_file" in values:
         values["archive_file"] = str(context.resolve(values["archive_file"]))
     settings = Settings(**values)
-    # Adopted members keep the programs that they run. `plan` refuses new members without checksum.
-    is_copied = default_version.is_adopted(name, settings, context)
-    unknown = Diagnostics() if is_copied else diagnostics
-    checksums = _checksums(location, settings, vars_, context, unknown)
+    # Adopted members keep their binaries, so a missing checksum is no error here. `plan` refuses to
+    # add a member without one.
+    is_adopted = default_version.is_adopted(name, settings, context)
+    checksum_errors = Diagnostics() if is_adopted else diagnostics
+    checksums = _checksums(location, settings, vars_, context, checksum_errors)
     settings = replace(settings, archive_sha256=checksums)
     _check_times(settings, vars_, diagnostics)
     if settings.install in {"package", "preinstalled"} and "etcd_version" not in vars_:
@@ -207,10 +208,10 @@ def _check_archive_files(cluster: ClusterBuilder, vars_: Vars, diagnostics: Diag
 def _read_options(
     values: dict[str, Any], vars_: Vars, diagnostics: Diagnostics
 ) -> Mapping[str, Any]:
-    """`etcd_options` with the promoted parameters, which are taken out of `values`.
+    """Merge `etcd_options` with the parameters that stand for an option, popped from `values`.
 
-    They are sorted by the keys as written. A parameter gets the place of its option, so replacing
-    one with the other leaves the file as it is.
+    The result is sorted by the keys as written, and such a parameter sorts as its option does. So
+    replacing one with the other does not change etcd's configuration file, and restarts nothing.
     """
     minor = minor_of(values["version"])
     merged: dict[str, Any] = {}
@@ -317,7 +318,7 @@ def _build_instance(
     with diagnostics.at(host.location):
         node_address = address(host.key)
         login_options = context.pop_login_options(ssh_host(host.key), values)
-        # The login until keys are looked up for all nodes at once. A lost machine keeps it.
+        # `look_up_logins` completes this login later, except for a lost machine.
         given = context.login_settings.as_given(login_options)
         bare = ssh.Login(given.host, given.port, given.user, transport=given.transport)
         node = Node(node_address, bare)

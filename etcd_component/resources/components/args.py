@@ -12,7 +12,7 @@ from pulumi import Input
 
 @dataclass(kw_only=True)
 class SshArgs:
-    """How to log in on the machines. What is unset comes from `~/.ssh`, as for `ssh`."""
+    """The SSH login for the machines. Unset values come from `~/.ssh`, as for `ssh`."""
 
     transport: Literal["builtin", "openssh"] | None = None
     """The SSH client. builtin is that of Pulumi's plugin. openssh is each person's own ssh, with
@@ -224,7 +224,7 @@ class ClientArgs:
 
 @dataclass(kw_only=True)
 class BackupTargetArgs:
-    """A place for backups."""
+    """A destination for backups."""
 
     kind: Literal["directory", "s3", "sftp"]
     """Required. directory: on each node, or a mounted file system; s3: any S3-compatible store;

@@ -23,26 +23,29 @@ class MockedResource:
     type: str
     name: str
     inputs: Mapping[str, Any] = field(repr=False)
-    """By the provider's names, such as `privateKey`; secrets are plain values."""
+    """The inputs by the provider's names, such as `privateKey`. Secrets are plain values."""
 
 
 class EtcdMocks(Mocks):
-    """Records all resources, and answers like the providers `tls` and `command`.
+    """Pulumi mocks that record all resources, and imitate the providers `tls` and `command`.
 
-    Call `run`, or pass it to `pulumi.runtime.set_mocks`. The stack is always a new one.
+    Call `run`, or pass the object to `pulumi.runtime.set_mocks`. The stack is always a new one.
     """
 
     resources: list[MockedResource]
-    """In the order of their registration."""
+    """The registered resources, in the order of their registration."""
     warnings: list[str]
-    """Those of the last `run`."""
+    """The warnings that the last `run` logged."""
 
     def __init__(
         self, others: Mocks | None = None, *, outputs: Mapping[str, Mapping[str, Any]] | None = None
     ) -> None:
-        """`others` are the mocks of the program's own resources and functions.
+        """Create the mocks.
 
-        `outputs` are further outputs of those, by a resource's name or type or a function's token.
+        Args:
+            others: Mocks for the program's own resources and provider functions.
+            outputs: Outputs to return, by a resource's name or type, or by a function's token. They
+                take precedence over `others`.
         """
         _ensure_event_loop()  # `set_mocks` needs one, and the caller may pass this object to it.
         self._others = others
@@ -50,7 +53,14 @@ class EtcdMocks(Mocks):
         self.resources, self.warnings = [], []
 
     def new_resource(self, args: MockResourceArgs) -> tuple[str | None, dict[str, Any]]:
-        """The ID and the outputs of a resource."""
+        """Record a resource. Pulumi calls this method.
+
+        Args:
+            args: The resource's type, name and inputs.
+
+        Returns:
+            The resource's ID and outputs.
+        """
         inputs = mock_outputs.unwrapped(args.inputs)
         self.resources.append(MockedResource(args.typ, args.name, inputs))
         outputs = dict(args.inputs)
@@ -67,22 +77,49 @@ class EtcdMocks(Mocks):
         return outputs.pop("id", f"{args.name}-id"), outputs
 
     def call(self, args: MockCallArgs) -> tuple[dict[str, Any], list[tuple[str, str]] | None]:
-        """The result of a provider's function."""
+        """Answer the call of a provider function. Pulumi calls this method.
+
+        Args:
+            args: The function's token and arguments.
+
+        Returns:
+            The function's result, which is empty unless it is mocked, and its failures.
+        """
         if self._others and args.token not in self._outputs:
             return self._others.call(args)
         return dict(self._outputs.get(args.token, {})), []
 
     def inputs(self, name: str, type_: str | None = None) -> Mapping[str, Any]:
-        """The inputs of a resource. Raises LookupError unless exactly one matches."""
+        """Look up the inputs of a registered resource.
+
+        Args:
+            name: The logical name of the resource.
+            type_: Its type token, needed if several resources have that name.
+
+        Returns:
+            The inputs, as in `MockedResource.inputs`.
+
+        Raises:
+            LookupError: No resource matches, or several do.
+        """
         found = [each for each in self.resources if each.name == name if type_ in {None, each.type}]
         if len(found) != 1:
             raise LookupError(f"{len(found)} resources are named {name}: {found or self.resources}")
         return found[0].inputs
 
     def run(self, program: Callable[[], object], *, preview: bool = False) -> dict[str, Any]:
-        """Run a program to its end; its exports as plain values, None for those not known.
+        """Run a Pulumi program under these mocks, and wait for all its resources.
 
-        Raises what the program raises: `pulumi.RunError` for invalid arguments.
+        Args:
+            program: A function that registers resources and exports values.
+            preview: Whether to run it as a preview.
+
+        Returns:
+            The exports as plain values by name. An unknown value is None.
+
+        Raises:
+            pulumi.RunError: A component has invalid arguments. Other errors of the program
+                propagate too.
         """
         self.resources, self.warnings = [], []
         logger = logging.Logger(__name__, logging.WARNING)  # noqa: LOG001 - of this run alone

@@ -23,32 +23,35 @@ if TYPE_CHECKING:
     from etcd_component.shared.members.next_start import StartObstacle
 
 _PAUSES = (0, 0.2, 0.4)
-"""Seconds before each look. etcd purges its WAL and replaces its database in a moment."""
+"""Seconds before each check. A file may be missing briefly while etcd purges or replaces it."""
 
 
 def look(instance: Instance, version: str = "") -> list[StartObstacle]:
-    """The obstacles to a start with this version, or the linked one; none unless it serves."""
+    """Return what would keep a running member from starting with `version`, or the linked one."""
     paths = instance.paths
     pid = _serving(paths.unit)
     if not pid:
         return []
     program = (VERSIONS / version if version else paths.current) / "bin" / "etcd"
     return [
-        *_lasting(instance, paths.unit, pid, version),
+        *_persistent_obstacles(instance, paths.unit, pid, version),
         *installation_check.look(instance, pid, program),
     ]
 
 
 def for_report(instance: Instance, state: NodeState) -> tuple[StartObstacle, ...]:
-    """The same for a status. Until an adoption's switch, our unit's name may be another tool's."""
+    """Return the obstacles for `status`.
+
+    Skip the check until an adoption has switched units: the unit may still be another tool's.
+    """
     return () if state.awaits_switch else tuple(look(instance))
 
 
 def in_data(instance: Instance, unit: str = "", version: str = "") -> list[StartObstacle]:
-    """Those in its data. `unit` runs the member, if not its own one."""
+    """Return only the obstacles in the data. `unit` runs the member, if that is not our unit."""
     unit = unit or instance.paths.unit
     pid = _serving(unit)
-    return _lasting(instance, unit, pid, version) if pid else []
+    return _persistent_obstacles(instance, unit, pid, version) if pid else []
 
 
 def lost_database(unit: str, data: Path) -> Path | None:
@@ -57,7 +60,10 @@ def lost_database(unit: str, data: Path) -> Path | None:
     return data_check.lost_database(data.resolve(), pid) if pid else None
 
 
-def _lasting(instance: Instance, unit: str, pid: int, version: str) -> list[StartObstacle]:
+def _persistent_obstacles(
+    instance: Instance, unit: str, pid: int, version: str
+) -> list[StartObstacle]:
+    """Return the obstacles in the data that every one of several checks finds."""
     version = version or software.linked_version(instance.paths)
     found: list[StartObstacle] | None = None
     for pause in _PAUSES:

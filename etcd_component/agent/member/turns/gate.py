@@ -1,4 +1,7 @@
-"""The gate before a restart: wait until the cluster can lose this member for a moment."""
+"""The health gate before a restart: wait until the cluster can do without this member.
+
+The functions here observe the cluster and wait. `shared/members/gate.py` makes the decision.
+"""
 
 from __future__ import annotations
 
@@ -54,10 +57,21 @@ _RECONNECTION_PAUSE = 0.03
 def pass_gate(
     run: Run, instance: Instance, session: Session, turn: Turn, unit: str = "", version: str = ""
 ) -> Pass | None:
-    """Wait until this member has the turn and may restart. Raises Refusal if it may not.
+    """Take the restart lock, and wait until this member may restart.
 
-    None if it goes down while waiting: then a restart does no harm. `unit` runs the member, if not
-    its own one. `version` is the one that it will start with, if not the linked one.
+    Args:
+        run: The agent's current command, with its timeouts.
+        instance: The member to restart.
+        session: The session of etcd's user root.
+        turn: The lock that lets only one member restart at a time.
+        unit: The systemd unit that runs the member, if that is not ours, as in an adoption.
+        version: The version that the member will start with. By default, the linked one.
+
+    Returns:
+        The gate's decision, or None if the member went down, so that a restart does no harm.
+
+    Raises:
+        Refusal: The restart would endanger the cluster, or the member could not start again.
     """
     paths = instance.paths
     if not markers.can_note_start(paths, start.start_inputs(paths)):
@@ -66,7 +80,7 @@ def pass_gate(
             f" with, is not writable. {write_errors.advice(RUN)} and run `pulumi up` again"
         )
     turn.take()
-    # A former unit has its own installation, to which a failed switch returns.
+    # In an adoption, check only the data: a failed switch returns to the previous installation.
     found = next_start.in_data(instance, unit) if unit else next_start.look(instance, version)
     next_start.require_none(instance, found)
     remaining = attempts(run.waits.gate, _PAUSE)
@@ -75,14 +89,14 @@ def pass_gate(
         view = turn.look(partial(_view_with_reconnect_check, instance, session), _is_open)
         result = decide(view)
         if isinstance(result, Pass):
-            _treat_learners(instance, session, result)
+            _handle_learners(instance, session, result)
             for fault in result.absent_voters:
                 warn(f"{instance.name}: the higher quota is rolled out although {fault}")
             return result
         if not systemd.is_active(unit or paths.unit):
             return None
         may_disarm = view.is_full and not view.has_full_disk
-        if isinstance(result, LacksSpace) and not (may_disarm and _disarms(session, view)):
+        if isinstance(result, LacksSpace) and not (may_disarm and _try_disarm(session, view)):
             refuse(f"{instance.name} is not restarted: " + result.reason)
         reason = result.reason
         # A member gives no status while it is defragmented, which may take longer than the gate.
@@ -107,13 +121,13 @@ def pass_gate(
 
 
 def _view_with_reconnect_check(instance: Instance, session: Session) -> View:
-    """Raises Refusal if the members allow the restart, but the network does not.
+    """Return the state of all members, after checking for faults that waiting does not fix.
 
-    It does so in a split brain too, which waiting does not end.
+    Raises Refusal in a split brain, or if the member could not reconnect after its restart.
     """
     view = view_of(instance, session)
     if not view.raises_quota:
-        # A closed gate waits for the silent members, and names them if it gives up.
+        # Warn only if the gate is open. Otherwise its own error names the unreachable members.
         denial = f"{instance.name} is not restarted"
         split_brain.require_one_running(instance, denial, warns=_is_open(view))
     if _is_open(view):
@@ -127,7 +141,7 @@ def _is_open(view: View) -> bool:
     return isinstance(decide(view), Pass)
 
 
-def _disarms(session: Session, view: View) -> bool:
+def _try_disarm(session: Session, view: View) -> bool:
     """Disarm NOSPACE if the members have room, as after a move or an adoption raised the quota."""
     with refusing(ApiError, "the alarm NOSPACE cannot be checked", "Run `pulumi up` again"):
         return not space.disarm(
@@ -136,7 +150,10 @@ def _disarms(session: Session, view: View) -> bool:
 
 
 def await_others(run: Run, instance: Instance, client: EtcdClient, turn: Turn, verb: str) -> None:
-    """The gate, as far as it can be checked without a login. Raises Refusal: it is not `verb`."""
+    """Wait at the health gate, with only the checks that need no login.
+
+    Raises Refusal with the message "NAME is not `verb`", for example "is not restarted".
+    """
     doing("checking the other members before the restart")
     split_brain.require_one_running(instance, f"{instance.name} is not {verb}")
     with refusing(ApiError, f"{instance.name} does not return its member list", "Run this again"):
@@ -197,7 +214,8 @@ def view_of(instance: Instance, session: Session, down: Collection[int] = ()) ->
     return replace(view, others=tuple(for_each(look, others)))
 
 
-def _treat_learners(instance: Instance, session: Session, passed: Pass) -> None:
+def _handle_learners(instance: Instance, session: Session, passed: Pass) -> None:
+    """Remove the abandoned learners, which never started, and warn about unhealthy ones."""
     for learner in passed.abandoned:
         described = (
             f"the member {learner.id:x} at {learner.peer_url}, a learner that never started,"
@@ -254,7 +272,7 @@ def await_reconnection(run: Run, instance: Instance, client: EtcdClient) -> Memb
 
 
 def _streams(client: EtcdClient, voter: Member, peer: int) -> int | None:
-    """The number of streams from a voter to the peer with that ID; None if it is away."""
+    """Return the voter's number of connections to `peer`; None if it is down or has no leader."""
     text = client.metrics(voter.client_url)
     if not re.search("^etcd_server_has_leader 1", text, re.MULTILINE):
         return None

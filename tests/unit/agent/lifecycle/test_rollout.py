@@ -416,7 +416,7 @@ def take_part(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, *names: str) -> b
     run: Any = SimpleNamespace(waits=Waits())
     client: Any = None
     founder = replace(instance(), data=tmp_path)
-    rollout._take_part(run, founder, node_state.read(founder.paths), client)
+    rollout._await_founder(run, founder, node_state.read(founder.paths), client)
     return bool(starts)
 
 
