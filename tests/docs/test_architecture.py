@@ -1,4 +1,4 @@
-"""The resources, folders and modules on the architecture page are those of the code."""
+"""The resources, folders and modules on the architecture's pages are those of the code."""
 
 import dataclasses
 import re
@@ -16,11 +16,16 @@ from tests.unit.helpers.program import recording
 from tests.unit.helpers.source_code import PACKAGE, parsed
 from tests.unit.helpers.state.states import after
 
-PAGE = (ROOT / "docs/contributing/architecture.md").read_text()
-SECTION = PAGE.partition("## Resources and their commands")[2].partition("\n## ")[0]
+FILES = [
+    ROOT / "docs/contributing/architecture.md",
+    *sorted(ROOT.glob("docs/contributing/code-*.md")),
+]
+TEXT = "".join(file.read_text() for file in FILES)
+SECTION = TEXT.partition("## Resources and their commands")[2].partition("\n## ")[0]
 ROWS = [line.split("|")[1:-1] for line in SECTION.splitlines() if line.startswith("| ")][1:]
-TOUR = PAGE.partition("## One command, from")[2].partition("\n## ")[0]
-STOPS = [line.split("|")[1:3] for line in TOUR.splitlines() if line.startswith("| `")]
+TOUR = TEXT.partition("## One command, from")[2].partition("\n## ")[0]
+RESTART = TEXT.partition("## How a changed setting")[2].partition("\n## ")[0]
+STOPS = [line.split("|")[1:3] for line in (TOUR + RESTART).splitlines() if line.startswith("| `")]
 
 
 def quoted(text):
@@ -50,7 +55,7 @@ def test_a_row_names_the_module_of_its_command_and_fields_of_a_result(
 @pytest.mark.parametrize("layer", ["plan", "resources", "status", "status/findings"])
 def test_every_folder_of_a_layer_has_a_row(layer):
     folders = {file.parent.name for file in ROOT.glob(f"etcd_component/{layer}/*/__init__.py")}
-    assert {*re.findall(rf"^\| `{layer}/(\w+)` \|", PAGE, re.MULTILINE)} == folders
+    assert {*re.findall(rf"^\| `{layer}/(\w+)` \|", TEXT, re.MULTILINE)} == folders
 
 
 def test_every_module_that_the_page_names_exists():
@@ -58,7 +63,7 @@ def test_every_module_that_the_page_names_exists():
         file for top in ("etcd_component", "dev", "tests") for file in (ROOT / top).rglob("*.py")
     ]
     paths = "".join(f"{file}\n" for file in files)
-    assert [name for name in re.findall(r"`([\w/]+\.py)`", PAGE) if f"/{name}\n" not in paths] == []
+    assert [name for name in re.findall(r"`([\w/]+\.py)`", TEXT) if f"/{name}\n" not in paths] == []
 
 
 def test_the_command_that_the_page_follows_is_the_one_that_is_registered():
@@ -68,7 +73,7 @@ def test_the_command_that_the_page_follows_is_the_one_that_is_registered():
 
 
 def test_each_function_on_its_way_is_in_the_named_file():
-    assert len(STOPS) > 10
+    assert len(STOPS) > 20
     for function, file in STOPS:
         (name,), (path,) = quoted(function), quoted(file)
         node = parsed((PACKAGE / path).read_text())

@@ -192,6 +192,10 @@ def test_every_link_has_an_existing_target(page: Path) -> None:
     [
         ROOT / "CONTRIBUTING.md",
         ROOT / "docs/contributing/architecture.md",
+        *(
+            ROOT / f"docs/contributing/code-{name}.md"
+            for name in ("agent", "map", "messages", "plan", "steps")
+        ),
         ROOT / "docs/contributing/recipes.md",
         *READMES_BESIDE_CODE,
     ],
