@@ -68,8 +68,8 @@ class CheckStage(Enum):
     """The nodes would refuse. They may know more than the state, so an update skips this stage."""
     STORED_LOGINS = auto()
     """The logins of the Patronis in `hosts` were tried, if the update ends their tokens."""
-    MENDED = auto()
-    """An update has mended those logins. That changes servers, so all other refusals come first."""
+    CORRECTED_LOGINS = auto()
+    """An update has corrected those logins. That changes servers, so other refusals come first."""
     ADVICE = auto()
     """The summary was shown. Most warnings belong here."""
     UNDECLARED = auto()
@@ -82,8 +82,10 @@ class CheckStage(Enum):
     """A preview has tried the logins of the steps that will run."""
 
 
-BEFORE_SUMMARY: Final = tuple(takewhile(lambda stage: stage is not CheckStage.ADVICE, CheckStage))
-"""A review runs these stages before it describes the update."""
+BEFORE_CORRECTION: Final = tuple(
+    takewhile(lambda stage: stage is not CheckStage.CORRECTED_LOGINS, CheckStage)
+)
+"""A review runs these stages before it changes anything on Patroni's servers."""
 OF_MACHINES: Final = frozenset(
     {
         CheckStage.MACHINES,
@@ -91,12 +93,12 @@ OF_MACHINES: Final = frozenset(
         CheckStage.UNDO_DESTROY,
         CheckStage.CONNECTIONS,
         CheckStage.STORED_LOGINS,
-        CheckStage.MENDED,
+        CheckStage.CORRECTED_LOGINS,
     }
 )
 """The stages that judge only the answers of machines. A review without machines skips them."""
 PREFLIGHT: Final = tuple(
-    stage for stage in BEFORE_SUMMARY if stage not in {*OF_MACHINES, CheckStage.OBSERVED}
+    stage for stage in BEFORE_CORRECTION if stage not in {*OF_MACHINES, CheckStage.OBSERVED}
 )
 """`etcd-cluster preflight` runs these stages, and then the agent's checks on each machine."""
 
@@ -156,7 +158,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(lost_voters.no_quorum_to_remove),
     ],
     CheckStage.STORED_LOGINS: [stored_logins.refusals, learners.reached_by_primary],
-    CheckStage.MENDED: [
+    CheckStage.CORRECTED_LOGINS: [
         stored_logins.refusals,
         learners.reached_by_primary,
         deletions.last_sound_data,

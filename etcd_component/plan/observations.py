@@ -145,8 +145,8 @@ class LoginsView:
     """The clients of Patroni whose bundle has a certificate, and a password that etcd accepts."""
     reports: Mapping[str, Mapping[str, DeliveryReport]] = field(default_factory=dict)
     """By client and address."""
-    is_mended: bool = False
-    """Whether the reports are from after the update's attempt to mend the logins."""
+    is_corrected: bool = False
+    """Whether the reports are from after the update's attempt to correct the logins."""
     skipped: str = ""
     """Why no server was asked."""
 

@@ -97,7 +97,8 @@ def test_only_the_packer_knows_the_agent():
 def test_only_the_steps_of_the_review_observe_or_ask_the_preview():
     parts = {path.stem for path in (PACKAGE / "observe").iterdir()} - {"pulumi_arguments"}
     modules = ["etcd_component.preview", *(f"etcd_component.observe.{part}" for part in parts)]
-    assert importers("resources", *modules) <= {"phases", "reporter", "observation", "machines"}
+    review = {"phases", "reporter", "observation", "machines", "login_correction"}
+    assert importers("resources", *modules) <= review
 
 
 @pytest.mark.parametrize("folder", ["plan", "preview"])

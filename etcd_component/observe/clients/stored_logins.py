@@ -25,7 +25,7 @@ from etcd_component.status.collect.scopes import ScopeReader
 from etcd_component.status.collect.visit import Visit, visit
 
 _CURE_SECONDS, _CURE_VISIT_SECONDS = 45, 20
-"""A cure of etcd waits this long for the trial and again for the mend, and less for each visit."""
+"""A cure of etcd waits this long for the trial, again for the correction, and less per visit."""
 
 
 def observed(stack: StackPlan) -> dict[str, LoginsView]:

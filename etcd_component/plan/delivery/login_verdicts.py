@@ -30,7 +30,7 @@ class Verdict(Enum):
     SAFE = auto()
     UNKNOWN = auto()
     """The update warns, and goes on."""
-    TO_MEND = auto()
+    TO_CORRECT = auto()
     """The update delivers the recorded files, reloads Patroni, and decides again."""
     UNSAFE = auto()
     """Its login is rejected or was not seen to be loaded, and the update cannot change that."""
@@ -121,10 +121,10 @@ def having(verdict: Verdict, plan: ClusterPlan, seen: LoginsView) -> list[Patron
     return [each for each in judged(seen, *prefixes(plan)) if each.verdict is verdict]
 
 
-def to_mend(stack: StackPlan, plan: ClusterPlan) -> list[Trial]:
+def to_correct(stack: StackPlan, plan: ClusterPlan) -> list[Trial]:
     """Return the trials of the Patronis that get the recorded files before the steps."""
     seen = stack.observed.logins.get(plan.cluster.name, LoginsView())
-    return trials_of(having(Verdict.TO_MEND, plan, seen))
+    return trials_of(having(Verdict.TO_CORRECT, plan, seen))
 
 
 def trials_of(patronis: list[Patroni]) -> list[Trial]:
@@ -160,7 +160,7 @@ def renewed_clients(plan: ClusterPlan, trials: list[Trial]) -> list[str]:
 
 
 def _trials(key: str, seen: LoginsView) -> list[Trial | None]:
-    """Return one for each server. Of two clients there, the one that can mend Patroni counts."""
+    """Return one for each server. Of two clients there, the one that can fix Patroni counts."""
     found = [
         Trial(client, address, login, report)
         for client, reports in seen.reports.items()
@@ -183,4 +183,4 @@ def _verdict(trial: Trial | None, seen: LoginsView) -> Verdict:
     if trial.client not in seen.deliverable:
         # Without working files, no update can watch a reload, so a refusal would have no way out.
         return Verdict.UNSAFE if login.is_rejected else Verdict.UNKNOWN
-    return Verdict.TO_MEND if trial.takes_delivery and not seen.is_mended else Verdict.UNSAFE
+    return Verdict.TO_CORRECT if trial.takes_delivery and not seen.is_corrected else Verdict.UNSAFE

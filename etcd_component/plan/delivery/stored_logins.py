@@ -100,7 +100,7 @@ def warnings(stack: StackPlan) -> Iterator[Problem]:
 
 
 def fault(trial: Trial) -> str:
-    """Return why a Patroni is unsafe or to be mended, as a clause."""
+    """Return why a Patroni is unsafe or needs a correction, as a clause."""
     if trial.login.is_rejected:
         return f"the stored login of Patroni on {trial.address} fails ({trial.login.error})"
     return f"Patroni on {trial.address} was not seen to load its files since they changed"
@@ -123,7 +123,7 @@ def _ways_out(stack: StackPlan, plan: ClusterPlan, seen: LoginsView, *more: str)
     blocking = login_verdicts.blocking(plan, seen)
     lines = [_corrections(seen, blocking)]
     trials = trials_of(blocking)
-    if seen.is_mended and any(each.login.is_rejected for each in trials):
+    if seen.is_corrected and any(each.login.is_rejected for each in trials):
         lines.append(_new_certificate(plan, trials))
     scopes = sorted({each.scope.name for each in blocking})
     accept = accepting(scopes, plan.cluster.settings.accept_demotion)

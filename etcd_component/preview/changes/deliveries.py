@@ -47,10 +47,10 @@ def changes(plan: ClusterPlan, *, names_cluster: bool = False) -> Iterator[str]:
     return (f"Client {name}{of_cluster}: {'; '.join(each)}." for name, each in clauses.items())
 
 
-def mending(stack: StackPlan) -> Iterator[str]:
+def login_corrections(stack: StackPlan) -> Iterator[str]:
     """Name each Patroni that gets a login before the steps, with the reason."""
     for plan in stack.clusters:
-        if faults := [*map(stored_logins.fault, login_verdicts.to_mend(stack, plan))]:
+        if faults := [*map(stored_logins.fault, login_verdicts.to_correct(stack, plan))]:
             yield (
                 f"Cluster {plan.cluster.name}: {'; '.join(faults)}. Before any member changes,"
                 f" Patroni gets the files of the last update there and is reloaded, {_PENDING}."

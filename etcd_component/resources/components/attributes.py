@@ -19,7 +19,7 @@ if TYPE_CHECKING:
         default=_Arguments | Cluster,
         covariant=True,
     )
-else:  # Python's own takes a default from 3.13 on.
+else:  # `typing.TypeVar` takes a default from 3.13 on.
     Args_co = TypeVar("Args_co", covariant=True)
 _OfModel = TypeVar("_OfModel")
 _OfArguments = TypeVar("_OfArguments")
@@ -30,7 +30,7 @@ OUTPUTS: Final = {
     "client_key": "client.key",
     "clients": "client_bundles",
 }
-"""Each output takes its value from this attribute."""
+"""The attribute that each stack output takes its value from."""
 
 
 class MadeFrom(Generic[Args_co]):
@@ -59,4 +59,4 @@ class Attribute(Generic[_OfModel, _OfArguments]):
 
 
 Always: TypeAlias = Attribute[_OfModel, _OfModel]
-"""Such an attribute has one type, however the cluster was made."""
+"""An attribute that has the same type for a model and for arguments."""

@@ -1,4 +1,4 @@
-"""Arguments that are Inputs: waiting for them, and Outputs of what is registered then."""
+"""The resolution of a component's Inputs, and the registration that has to wait for it."""
 
 import asyncio
 import inspect
@@ -34,7 +34,7 @@ class Inputs:
     """The arguments of one component."""
 
     def __init__(self, args: Any) -> None:
-        """Copy them: the program may go on to change its lists and dicts."""
+        """Copy the arguments, because the program may go on to change its lists and dicts."""
         self._args = as_mapping(args)
         self._secrets: set[str] = set()
         self._hosts: dict[str, Any] = {}
@@ -85,7 +85,8 @@ class Inputs:
             found = as_mapping(found, place) if has_value else pulumi.UNKNOWN
             found = await self._resolve(found, place)
             if found is None and not (sdk.is_mocked() or _LOGIN.match(place)):
-                # As for a misspelt output of another stack. The default may be no encryption.
+                # A misspelt output of another stack is None. Using the default instead could turn
+                # off the encryption of backups.
                 raise display.run_error(
                     f"{place or 'args'} is an output without a value; no changes were made. Fix:"
                     " pass an output that has one, or omit the argument to get its default"
@@ -158,7 +159,8 @@ class Inputs:
             except Exception as error:
                 if not sdk.is_failed_dependency(error):
                     raise
-                # The SDK lets a program succeed with its own, which would delete all our children.
+                # The SDK ignores its own error for a failed dependency. The program would then
+                # succeed, and Pulumi would delete all our children, so raise another error.
                 text, cause = str(error) + "; " + _NO_CHANGES, error
             text = self.without_secrets(text)
             kind = sdk.FailedDependency if sdk.is_failed_dependency(cause) else pulumi.RunError

@@ -1,4 +1,4 @@
-"""The monitor is one machine that watches all clusters of the stack."""
+"""`Monitor`, the Pulumi component for the machine that monitors all clusters of a stack."""
 
 import asyncio
 import os
@@ -20,9 +20,9 @@ from etcd_component.resources import sdk
 from etcd_component.resources.components import inputs
 from etcd_component.resources.components.args import MonitorSettingsArgs
 from etcd_component.resources.components.cluster import EtcdCluster
+from etcd_component.resources.components.options import prepare_options
 from etcd_component.resources.engine import run, sdk_check
-from etcd_component.resources.engine.placeholders import leave_secrets_open, mask_inputs
-from etcd_component.resources.guards import transport_guard, urn_check
+from etcd_component.resources.guards import transport_guard
 from etcd_component.resources.messages import display
 from etcd_component.resources.review.phases import UpdateReview
 from etcd_component.resources.steps.cluster_resources import ClusterResources
@@ -32,7 +32,13 @@ from etcd_component.state import formats
 
 @dataclass(frozen=True, slots=True)
 class MonitorArgs:
-    """A monitor takes its settings and all clusters of the stack."""
+    """The arguments of `Monitor`.
+
+    Args:
+        monitor: `MonitorSettingsArgs` or an equivalent dict, whose values may be Outputs. Or the
+            model of an inventory's monitor, from `ReviewedStack` or `load`.
+        clusters: All clusters of the stack.
+    """
 
     monitor: MonitorSettingsArgs | Mapping[str, Any] | Model
     clusters: Sequence[EtcdCluster]
@@ -42,77 +48,122 @@ class Monitor(pulumi.ComponentResource):
     """VictoriaMetrics and vmalert on a machine of their own.
 
     It is installed after the clusters, so that a monitor that fails delays none of them.
+
+    Example:
+        import pulumi
+        from etcd_component import Monitor, MonitorArgs, MonitorSettingsArgs
+
+        settings = MonitorSettingsArgs(host="10.10.10.20", listen="10.10.10.20:8428")
+        monitor = Monitor("monitor", MonitorArgs(settings, clusters=[cluster]))
+        pulumi.export("monitor_url", monitor.outputs["monitor_url"])
+
+    `MonitorResources` registers the children: the Commands that install, configure and start both
+    services, and a certificate and a password if other machines can connect.
     """
+
+    _pending: asyncio.Future[Configuration] | None = None
 
     @deprecated.monitor_call(display.warn, MonitorArgs)
     def __init__(
         self, name: str, args: MonitorArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:
-        """Install and start the monitor.
+        """Validate and register the monitor.
 
-        Raises ValueError unless `name` is `monitor`: a preview's summary finds it by that name.
+        Args:
+            name: Must be `monitor`, because a preview's summary finds the component by that name.
+            args: The monitor's settings, and the clusters to scrape.
+            opts: Pulumi's resource options.
+
+        Raises:
+            pulumi.RunError: The settings are invalid, or the update is unsafe. Arguments are
+                checked once they resolve, so their errors fail the program later.
+            ValueError: `name` is not `monitor`.
         """
         if name != resource_names.MONITOR:
             raise ValueError(f"the resource of the monitor is named {name}: name it monitor")
         self._previous = run.current().previous
         if isinstance(args.monitor, Model):
-            transport_guard.require_recorded(self._previous, args.monitor)
-        run.current().has_prerequisites |= bool(opts and opts.depends_on)
-        opts = urn_check.same_place(self._previous, resource_types.MONITOR, name, opts)
-        opts = opts.merge(pulumi.ResourceOptions(transformations=[mask_inputs, leave_secrets_open]))
-        super().__init__(resource_types.MONITOR, name, None, opts)
-        sdk_check.require_intercepted(self)
-        self._is_retained = bool(opts.retain_on_delete)
-        self._sources: list[pulumi.Resource] = []
-        self._pending: asyncio.Future[Configuration] | None = None
-        clusters = [cluster.registered for cluster in args.clusters]
-        ready = [each for each in clusters if isinstance(each, ClusterResources)]
-        if isinstance(args.monitor, Model) and ready == clusters:
-            self._install(name, args.monitor, ready)
+            self._init_from_model(args.monitor, args.clusters, opts)
         else:
-            arguments = inputs.Inputs({} if isinstance(args.monitor, Model) else args.monitor)
-            self._pending = arguments.start(name, self._register(name, args, arguments))
+            self._init_from_arguments(args, opts)
 
-    async def _register(
-        self, name: str, args: MonitorArgs, arguments: inputs.Inputs
-    ) -> Configuration:
-        clusters = [
-            each if isinstance(each, ClusterResources) else await each
-            for each in [cluster.registered for cluster in args.clusters]
+    def _init_from_model(
+        self, model: Model, clusters: Sequence[EtcdCluster], opts: pulumi.ResourceOptions | None
+    ) -> None:
+        """Register the children now, unless a cluster still waits for its own arguments."""
+        transport_guard.require_recorded(self._previous, model)
+        self._register_component(opts)
+        ready = [
+            each.registered for each in clusters if isinstance(each.registered, ClusterResources)
         ]
-        models = [cluster.model for cluster in clusters]
-        if isinstance(args.monitor, Model):
-            configuration = Configuration((), (), args.monitor)
-        else:
+        if len(ready) == len(clusters):
+            self._register_children(model, ready, sources=[])
+            return
+
+        async def register_later() -> Configuration:
+            configuration = Configuration((), (), model)
+            await self._review_and_register(configuration, await _children_of(clusters), sources=[])
+            return configuration
+
+        self._pending = inputs.Inputs({}).start(resource_names.MONITOR, register_later())
+
+    def _init_from_arguments(self, args: MonitorArgs, opts: pulumi.ResourceOptions | None) -> None:
+        """Register the children once the clusters and the Outputs in `args` have resolved."""
+        self._register_component(opts)
+        arguments = inputs.Inputs(args.monitor)
+
+        async def register_later() -> Configuration:
+            clusters = await _children_of(args.clusters)
+            models = [cluster.model for cluster in clusters]
             load = partial(load_monitor, await arguments.resolve(), models, os.environ)
             configuration = await inputs.in_thread(
                 lambda: load(previous=self._previous, offline=sdk.is_mocked())
             )
-            self._sources = arguments.needed_by()
             transport_guard.require_recorded(self._previous, cast("Model", configuration.monitor))
+            await self._review_and_register(configuration, clusters, arguments.needed_by())
+            return configuration
+
+        self._pending = arguments.start(resource_names.MONITOR, register_later())
+
+    def _register_component(self, opts: pulumi.ResourceOptions | None) -> None:
+        type_, name = resource_types.MONITOR, resource_names.MONITOR
+        opts = prepare_options(run.current(), type_, name, opts, has_inputs=True)
+        self._is_retained = bool(opts.retain_on_delete)
+        super().__init__(type_, name, None, opts)
+        sdk_check.require_intercepted(self)
+
+    async def _review_and_register(
+        self,
+        configuration: Configuration,
+        clusters: Sequence[ClusterResources],
+        sources: Sequence[pulumi.Resource],
+    ) -> None:
+        # The URN resolves after the component's `depends_on`, which may set up the machine.
         await self.urn.future()
         review = await inputs.in_thread(
             UpdateReview(configuration, words=in_argument_terms).perform
         )
-        review.summarise_monitor(models)
-        self._install(name, cast("Model", review.configuration.monitor), clusters)
+        review.summarise_monitor([cluster.model for cluster in clusters])
+        self._register_children(cast("Model", review.configuration.monitor), clusters, sources)
         review.check_logins(self.urn)
-        return configuration
 
-    def _install(self, name: str, model: Model, clusters: Sequence[ClusterResources]) -> None:
+    def _register_children(
+        self, model: Model, clusters: Sequence[ClusterResources], sources: Sequence[pulumi.Resource]
+    ) -> None:
+        """Register the children and the outputs. `sources` are the resources behind the Inputs."""
         models = [cluster.model for cluster in clusters]
         model = transport_guard.as_recorded_if_lost(self._previous, model)
         plan = plan_monitor(self._previous.monitor, model, models, time.time()).declared
         assert plan is not None
-        self._values = MonitorResources(self, plan, clusters, self._sources).values
+        self._values = MonitorResources(self, plan, clusters, sources).values
         node = resource_names.of_step(resource_names.monitor_on(model.node.address), "node")
         lost = [node] if model.lost else []
-        options = {"retainOnDelete": [name, *lost] if self._is_retained else lost}
+        options = {"retainOnDelete": [resource_names.MONITOR, *lost] if self._is_retained else lost}
         self.register_outputs({"format": formats.CURRENT, "url": model.url, "options": options})
 
     @property
     def outputs(self) -> dict[str, str | pulumi.Output[str]]:
-        """Return what a stack exports for its monitor; the password is secret."""
+        """The values for a stack to export, by name. The password is secret."""
         names = ("monitor_url", "monitor_ca", "monitor_user", "monitor_password")
         pending = self._pending
         if pending is None:
@@ -122,3 +173,9 @@ class Monitor(pulumi.ComponentResource):
             return pulumi.UNKNOWN if (await pending).placeholders else self._values[index]
 
         return {name: inputs.output(value(index), self) for index, name in enumerate(names)}
+
+
+async def _children_of(clusters: Sequence[EtcdCluster]) -> list[ClusterResources]:
+    """Wait until each cluster has registered its children, and return them."""
+    registered = [cluster.registered for cluster in clusters]
+    return [each if isinstance(each, ClusterResources) else await each for each in registered]

@@ -19,10 +19,10 @@ from etcd_component.shared.protocol.delivery import DeliveryReport
 from etcd_component.status.collect.visit import Visit
 
 _Look = Callable[[Sequence[Client]], dict[str, dict[str, DeliveryReport]]]
-_SPARED = "It was not reloaded, because that failed on a replica"
+_NOT_RELOADED = "It was not reloaded, because that failed on a replica"
 
 
-def mend(
+def redeliver(
     plan: ClusterPlan, seen: LoginsView, trials: Sequence[Trial], visit: Visit, look: _Look
 ) -> LoginsView:
     """Deliver and reload. Return what `look` finds on those servers afterwards, with any errors."""
@@ -34,12 +34,12 @@ def mend(
     reports = {client: {**each} for client, each in seen.reports.items()}
     for place in places:
         before, now = (each[place.client][place.address] for each in (seen.reports, again))
-        spared = _SPARED if place in deployer.spared else ""
+        skipped = _NOT_RELOADED if place in deployer.spared else ""
         reports[place.client][place.address] = replace(
             now if _supersedes(now, before) else before,
-            error=deployer.reports[place].error or now.error or spared,
+            error=deployer.reports[place].error or now.error or skipped,
         )
-    return replace(seen, reports=reports, is_mended=True)
+    return replace(seen, reports=reports, is_corrected=True)
 
 
 def _deliver(
@@ -54,7 +54,7 @@ def _deliver(
         # The tokens end anyway, so a primary needs its reload even if that of a replica fails.
         accepted = tuple(each.prefix for each in seen.reading.scopes)
     deployer = Deployer(visit, lambda: seen.reading, accepted, payloads)
-    display.progress(f"Mending the login of Patroni on {_addresses(places)}")
+    display.progress(f"Correcting the login of Patroni on {_addresses(places)}")
     run.current().has_acted = True
 
     def limited(payload: Payload) -> Payload:
@@ -70,7 +70,7 @@ def _deliver(
 
 
 def _supersedes(now: DeliveryReport, before: DeliveryReport) -> bool:
-    """Tell whether a second report counts. Silence does not take back a fault that was seen."""
+    """Return whether the new report replaces the old. A rejection stands until etcd answers."""
     tried = {each.member for each in now.stored_logins}
     answered = {each.member for each in now.stored_logins if each.is_rejected or not each.error}
     return all(e.member in (answered if e.is_rejected else tried) for e in before.stored_logins)

@@ -14,9 +14,13 @@ from etcd_component.ssh import launcher
 from etcd_component.ssh.errors import InspectionError
 
 
+class _Hashes(dict[str, str]):
+    """The SHA-256 of each file that a run has read, by its local path."""
+
+
 def sha256(source: str) -> str:
     """Return the hash of a file, which a run reads once. Raises RunError."""
-    known = run.current().file_hashes
+    known = run.current().state(_Hashes)
     if source not in known:
         try:
             with Path(source).open("rb") as stream:

@@ -5,97 +5,76 @@ import shutil
 import signal
 import tempfile
 import threading
-from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import Future, ThreadPoolExecutor
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from contextvars import ContextVar, copy_context
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from types import FrameType
+from typing import TypeVar, cast
 
 import pulumi
 
-from etcd_component.advice.message import ShownMessages
 from etcd_component.debug_log import handlers
 from etcd_component.debug_log.errors import ignoring
-from etcd_component.model import Cluster, Login, message_protocol
+from etcd_component.model import message_protocol
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.stack_name import NO_ORGANIZATION
 from etcd_component.observe.pulumi_arguments import Invocation, invocation
-from etcd_component.plan.patroni.types import Departure, Wait
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import interceptor, sdk_check
 from etcd_component.resources.engine.open_connections import OpenConnections
+from etcd_component.resources.engine.registered_steps import RegisteredSteps
 from etcd_component.resources.guards import failed_steps
 from etcd_component.resources.messages import display, interruption
-from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.state import reading, saved_plan
 from etcd_component.state.former_inputs import FormerInputs
 from etcd_component.state.records.stack import StackRecord
 from etcd_component.state.saved_plan import SavedPlan
 
+_State = TypeVar("_State")
+
 
 @dataclass(slots=True)
 class EngineRun:
-    """The state before the run, and what the program has done so far."""
+    """One preview or update: its inputs, its progress, and what to release at its end."""
 
     previous: StackRecord = field(default_factory=StackRecord)
+    """The stack's state before this run."""
     former_inputs: FormerInputs = field(default_factory=FormerInputs)
-    """For `rerun_triggers` alone."""
-    declared: set[str] = field(default_factory=set)
-    """The names of the clusters whose constructor was called."""
-    reviewed: set[str] = field(default_factory=set)
-    """The names of the clusters that a `Review` has spoken of."""
-    clusters: dict[str, Cluster] = field(default_factory=dict, repr=False)
-    """Their models by name, to check those of different calls against each other."""
-    plans: dict[str, ClusterPlan] = field(default_factory=dict, repr=False)
-    """A review leaves their plans here, by name, for the components to register."""
-    scopes: dict[str, Future[ScopesReading]] = field(default_factory=dict)
-    """A review leaves here what it reads of Patroni at the start of an update, by cluster."""
-    waits: dict[str, Callable[[Sequence[Departure]], Wait | None]] = field(
-        default_factory=dict, repr=False
-    )
-    """The review's function that asks the nodes how long some departures must wait."""
-    proven: dict[str, frozenset[str]] = field(default_factory=dict)
-    """By cluster, the prefixes of the scopes whose servers are ready for its change of TLS."""
-    comparisons: list[Callable[[], tuple[str, bool]]] = field(default_factory=list, repr=False)
-    """Each says at the end what has become of one cluster's scopes, and whether it warns."""
-    commands: set[str] = field(default_factory=set)
-    """The names of the steps with scripts that were registered."""
+    """The recorded inputs of the steps. Only `rerun_triggers` reads them."""
+    invoked: Invocation = field(default_factory=Invocation)
+    """How `pulumi` was called."""
+    saved_plan: SavedPlan | None = None
+    """The plan that was passed to `pulumi up --plan`."""
+
     has_acted: bool = False
     """Whether a step, a leader transfer or a delivery may have changed a machine so far."""
-    will_run: dict[Login, list[Callable[[], pulumi.Output[bool]]]] = field(default_factory=dict)
-    """For each Command of a login, a function that says whether the update runs it."""
-    has_prerequisites: bool = False
-    """Whether a cluster or the monitor waits for other resources, which may set up its logins."""
     finished: list[pulumi.Resource] = field(default_factory=list)
     """The last resource of each cluster."""
     failed: list[str] = field(default_factory=list)
     """The names of the resources that have failed so far, or were skipped because of that."""
+
+    connections: OpenConnections = field(default_factory=OpenConnections, repr=False)
+    """The SSH connections that stay open between steps."""
     clean_ups: list[Callable[[], None]] = field(default_factory=list)
-    """What removes temporary private keys if the run is interrupted."""
-    invoked: Invocation = field(default_factory=Invocation)
-    """How `pulumi` was called."""
-    saved_plan: SavedPlan | None = None
-    """That of `pulumi up --plan`."""
-    machines: dict[str, tuple[str, int]] = field(default_factory=dict)
-    """The address and the SSH port for each step, by its name, for `error_hook`."""
-    error_hook: pulumi.ErrorHook | None = None
-    log_hook: pulumi.ErrorHook | None = None
+    """The functions that remove temporary private keys if the run is interrupted."""
     omit_advice: Callable[[], None] = lambda: None
     """Withdraws the advice for Ctrl-C, because a failed step has its own."""
-    warning_hook: pulumi.ResourceHook | None = None
-    drift_shown: list[pulumi.Output[None]] = field(default_factory=list)
-    """For each review in a preview, an Output that resolves once it has shown the drift."""
-    warned: ShownMessages = field(default_factory=ShownMessages)
-    """The warnings about nodes that were shown."""
-    follows_deletions: bool = False
-    """Whether those of deletions will be."""
-    file_hashes: dict[str, str] = field(default_factory=dict)
-    """The SHA-256 of each file that is uploaded, by its local path."""
-    connections: OpenConnections = field(default_factory=OpenConnections, repr=False)
+
+    _states: dict[type, object] = field(default_factory=dict, repr=False)
+
+    def state(self, kind: type[_State]) -> _State:
+        """Return this run's only instance of a class, which is created at its first use.
+
+        A module keeps its state this way instead of in a global variable, which the concurrent
+        runs of the Automation API would share.
+        """
+        # `setdefault` is atomic, so the reviews in several threads get the same instance.
+        return cast("_State", self._states.setdefault(kind, kind()))
 
     @contextmanager
     def key_directory(self, prefix: str) -> Iterator[Path]:
@@ -104,22 +83,15 @@ class EngineRun:
             self.clean_ups.append(partial(shutil.rmtree, directory, ignore_errors=True))
             yield Path(directory)
 
-    def has_touched(self, plan: ClusterPlan) -> bool:
-        """Return whether this update may concern a cluster's clients. Ask after its delivery.
+    def may_affect_clients(self, plan: ClusterPlan) -> bool:
+        """Return whether this update may have affected a cluster's clients. Ask after its delivery.
 
-        Pulumi tells a program of no deletion, so each one that is due counts.
+        Pulumi does not report deletions to a program, so each deletion that is due counts.
         """
         deletable = {e.name for e in self.previous.deletions if e.cluster == plan.cluster.name}
-        deletes = deletable - self.commands or plan.deletes_instances or self.invoked.line.replaced
+        deleted = deletable - self.state(RegisteredSteps).names
+        deletes = deleted or plan.deletes_instances or self.invoked.line.replaced
         return bool(self.has_acted or self.failed or deletes or plan.has_operation)
-
-    def declare(self, name: str) -> None:
-        """Note a cluster. Raises RunError for a second one of that name, whatever its parent."""
-        if name in self.declared:
-            raise display.run_error(
-                f"the stack has two clusters named {name}. Fix: rename the new one"
-            )
-        self.declared.add(name)
 
 
 _MOCKED: ContextVar[EngineRun] = ContextVar("run")
@@ -247,7 +219,11 @@ def _read(*, inline: bool) -> reading.Past:
 
 
 def read_state() -> None:
-    """Read the stack's state now. Not needed: whatever uses the state reads it."""
+    """Read the stack's state now. Calling this is optional: the components read it on demand.
+
+    Raises:
+        pulumi.RunError: The state cannot be read, or this version of Pulumi is not supported.
+    """
     current()
 
 

@@ -5,6 +5,7 @@ A program sees a step's output only after the step has ended, and never after a 
 
 import logging
 import os
+from dataclasses import dataclass
 from typing import Any
 
 import pulumi
@@ -16,6 +17,11 @@ from etcd_component.resources.engine import rerun_triggers, run
 _LOG = logging.getLogger(__name__)
 _SHORTEST_ECHO = 8
 """A shorter line of input, such as `done`, is also part of ordinary sentences."""
+
+
+@dataclass(slots=True)
+class _RunState:
+    hook: pulumi.ErrorHook | None = None
 
 
 def _is_wanted() -> bool:
@@ -40,9 +46,9 @@ def hooks() -> pulumi.ResourceOptions:
     """Return the options that log the lines of a failed step, which has no outputs."""
     if not (_is_wanted() and run.can_hook()):
         return pulumi.ResourceOptions()
-    current = run.current()
-    current.log_hook = current.log_hook or pulumi.ErrorHook("etcd-log", _log_failure)
-    return pulumi.ResourceOptions(hooks=pulumi.ResourceHookBinding(on_error=[current.log_hook]))
+    state = run.current().state(_RunState)
+    state.hook = state.hook or pulumi.ErrorHook("etcd-log", _log_failure)
+    return pulumi.ResourceOptions(hooks=pulumi.ResourceHookBinding(on_error=[state.hook]))
 
 
 async def _log_failure(failed: pulumi.ErrorHookArgs) -> bool:

@@ -9,6 +9,7 @@ from etcd_component.advice.text import Text
 from etcd_component.model import resource_types
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.engine import ordering
+from etcd_component.resources.engine.declarations import Declarations
 from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.messages import display
 
@@ -26,7 +27,7 @@ def only_after(run: EngineRun, plan: ClusterPlan, steps: Sequence[pulumi.Resourc
     )
 
     def deletes() -> bool:
-        gone = plan.deletes_instances or recorded - Counter(run.declared)
+        gone = plan.deletes_instances or recorded - Counter(run.state(Declarations).names)
         return bool(not previous.available or gone)
 
     def check(unfinished: Sequence[pulumi.Resource]) -> None:

@@ -14,25 +14,27 @@ from etcd_component.plan.patroni.types import DepartureKind, Wait
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.engine import ordering, run
 from etcd_component.resources.messages import display
+from etcd_component.resources.review.result import PatroniBaseline
 
 _PROGRESS_SECONDS = 30
 
 
 def wait_before(
-    plan: ClusterPlan, change: DepartureKind, earlier: Sequence[pulumi.Resource] = ()
+    plan: ClusterPlan,
+    patroni: PatroniBaseline | None,
+    change: DepartureKind,
+    earlier: Sequence[pulumi.Resource] = (),
 ) -> pulumi.ResourceOptions:
     """Return options that hold a resource back for any wait, which begins after `earlier`."""
     departures = [each for each in plan.departures if each.change is change]
-    # Only an update of real machines has this function.
-    ask = run.current().waits.get(plan.cluster.name) if departures else None
-    if ask is None:
+    if patroni is None or not departures:
         return pulumi.ResourceOptions()
     unfinished, failed = ordering.unfinished(earlier), run.current().failed
 
     async def waited() -> Sequence[pulumi.Resource]:
         # A new step that `--target` leaves out is unfinished too, but it stops no deletion.
         has_stopped = await unfinished.future() and failed
-        if not has_stopped and (wait := await asyncio.to_thread(ask, departures)):
+        if not has_stopped and (wait := await asyncio.to_thread(patroni.required_wait, departures)):
             await _sit_out(plan, wait)
         return []
 

@@ -4,7 +4,7 @@ The check is no Command and changes no input, so it restarts nothing and saved p
 """
 
 import asyncio
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 
 import pulumi
 
@@ -12,7 +12,9 @@ from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.text import render
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import ordering, run
+from etcd_component.resources.engine.declarations import Declarations
 from etcd_component.resources.messages import display
+from etcd_component.resources.review.result import PatroniBaseline
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.trust_change import outcomes
@@ -32,7 +34,7 @@ class TrustGuard:
         if pulumi.runtime.is_dry_run() or sdk.is_mocked() or not self._voters[1:]:
             self._pending = ()
         self._watch: TrustChangeWatch | None = None
-        self._proven = run.current().proven.get(context.cluster.name, frozenset())
+        self._proven = context.patroni.ready_for_tls_change if context.patroni else frozenset()
 
     def before(self, name: str, earlier: Sequence[pulumi.Resource]) -> pulumi.ResourceOptions:
         """Return the options for a member's step, which is checked after the `earlier` ones."""
@@ -41,7 +43,7 @@ class TrustGuard:
 
         async def checked() -> Sequence[pulumi.Resource]:
             context = self._context
-            if not await _may_have_patroni(context.cluster.name, besides=self._proven):
+            if not await _may_have_patroni(context.patroni):
                 return []
             failed = await ordering.unfinished(earlier).future()
             owner, logins = await context.owner.future(), await context.root.logins.future()
@@ -69,17 +71,17 @@ class TrustGuard:
                 display.warn(Message(text, rank=Rank.URGENT))
         except outcomes.StopError as stop:
             sdk.show_errors_once()
-            is_shared = len(run.current().clusters) > 1
+            is_shared = len(run.current().state(Declarations).models) > 1
             new_files = stop.new_files(plan, run.stack_name(), is_shared=is_shared)
             message = stop.message(name, restarts=self._restarts, new_files=new_files)
             text = render(message, plan.cluster.terms)
             raise display.run_error(f"{plan.place}: " + text) from None
 
 
-async def _may_have_patroni(cluster: str, besides: Collection[str]) -> bool:
-    """Use the reading of the review, so that a cluster without Patroni waits for nothing."""
-    future = run.current().scopes.get(cluster)
-    if future is None:
+async def _may_have_patroni(patroni: PatroniBaseline | None) -> bool:
+    """Return whether a Patroni that is not known to accept the change may use the cluster."""
+    if patroni is None:
         return True
-    reading = await asyncio.wrap_future(future)
-    return bool(reading.doubt) or any(s.servers for s in reading.scopes if s.prefix not in besides)
+    reading = await asyncio.wrap_future(patroni.reading)
+    at_risk = (each for each in reading.scopes if each.prefix not in patroni.ready_for_tls_change)
+    return bool(reading.doubt) or any(each.servers for each in at_risk)

@@ -5,6 +5,7 @@ destroy runs no program; the engine then ignores the hook that the state names.
 """
 
 from collections.abc import Callable
+from dataclasses import dataclass, field
 from functools import cache, partial
 
 import pulumi
@@ -19,17 +20,25 @@ _CANCELLED = "context canceled"
 """The error of a step that Ctrl-C has ended before it had a connection."""
 
 
+@dataclass(slots=True)
+class _RunState:
+    hook: pulumi.ErrorHook | None = None
+    machines: dict[str, tuple[str, int]] = field(default_factory=dict)
+    """The address and the SSH port of each step's machine, by step name."""
+
+
 def explained(name: str, address: str, port: int) -> pulumi.ResourceOptions:
     """The options of the step `name`, which connects to the machine with this address and port."""
     if not run.can_hook():
         return pulumi.ResourceOptions()
     current = run.current()
-    current.machines[name] = address, port
-    if current.error_hook is None:
+    state = current.state(_RunState)
+    state.machines[name] = address, port
+    if state.hook is None:
         sign_of_life = cache(partial(signs_of_life.of_machine, current.previous))
         report = partial(_report, current, sign_of_life)
-        current.error_hook = pulumi.ErrorHook("etcd-ssh", report)
-    return pulumi.ResourceOptions(hooks=pulumi.ResourceHookBinding(on_error=[current.error_hook]))
+        state.hook = pulumi.ErrorHook("etcd-ssh", report)
+    return pulumi.ResourceOptions(hooks=pulumi.ResourceHookBinding(on_error=[state.hook]))
 
 
 def _report(
@@ -38,7 +47,7 @@ def _report(
     failed: pulumi.ErrorHookArgs,
 ) -> bool:
     # A step that is deleted was not registered in this run.
-    address, port = current.machines.get(failed.name, ("", DEFAULT_PORT))
+    address, port = current.state(_RunState).machines.get(failed.name, ("", DEFAULT_PORT))
     if text := explanation(failed.name, address, port, failed.errors[0], sign_of_life):
         display.warn(text)
     if _CANCELLED not in failed.errors[0]:

@@ -8,6 +8,7 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import copy_context
+from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
@@ -18,19 +19,28 @@ from etcd_component.model import Login, message_protocol
 from etcd_component.remote_agent import transcript
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import interceptor, rerun_triggers, run
+from etcd_component.resources.engine.registered_steps import RegisteredSteps
 from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.messages import display
+from etcd_component.resources.messages.shown_warnings import ShownWarnings
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.collect.journal import Follower
 
 
+@dataclass(slots=True)
+class _RunState:
+    hook: pulumi.ResourceHook | None = None
+    follows_deletions: bool = False
+
+
 def show(current: EngineRun, step: str, stdout: str) -> None:
     """Show the warnings in the output of a step of this update, each once."""
+    shown = current.state(ShownWarnings)
     for each in transcript.warnings(step, stdout.split("\n")):
-        if each not in current.warned:
-            current.warned.add(each)
+        if each not in shown:
+            shown.add(each)
             display.warn(each)
 
 
@@ -47,11 +57,11 @@ def hooks() -> pulumi.ResourceOptions:
     async def ran(step: pulumi.ResourceHookArgs) -> None:  # The SDK needs a function with a name.
         await _ran(current, step)
 
-    if current.warning_hook is None:
+    state = current.state(_RunState)
+    if state.hook is None:
         options = pulumi.ResourceHookOptions(ignore_errors=True)
-        current.warning_hook = pulumi.ResourceHook("etcd-warnings", ran, options)
-    hook = current.warning_hook
-    binding = pulumi.ResourceHookBinding(after_create=[hook], after_update=[hook])
+        state.hook = pulumi.ResourceHook("etcd-warnings", ran, options)
+    binding = pulumi.ResourceHookBinding(after_create=[state.hook], after_update=[state.hook])
     return pulumi.ResourceOptions(hooks=binding)
 
 
@@ -87,15 +97,16 @@ def follow_deletions() -> None:
     if sdk.is_mocked() or pulumi.runtime.is_dry_run():
         return
     current = run.current()
-    if not (current.follows_deletions or message_protocol.runs_under_cli()):
-        current.follows_deletions = True
+    state = current.state(_RunState)
+    if not (state.follows_deletions or message_protocol.runs_under_cli()):
+        state.follows_deletions = True
         interceptor.around_deletions(partial(_following, current))
 
 
 @contextmanager
 def _following(current: EngineRun) -> Iterator[None]:
     possible = () if current.failed else current.previous.deletions
-    deleted = (each for each in possible if each.name not in current.commands)
+    deleted = (each for each in possible if each.name not in current.state(RegisteredSteps).names)
     logins, context = {each.login for each in deleted}, copy_context()
 
     def follow(keys: Path, login: Login) -> Follower | None:

@@ -6,7 +6,7 @@ An update that has touched nothing reads the keys once, and waits for no renewal
 
 import asyncio
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
 from typing import Any
@@ -18,9 +18,9 @@ from etcd_component.advice.message import Rank
 from etcd_component.advice.text import join
 from etcd_component.model import Cluster
 from etcd_component.plan.types import ClusterPlan
-from etcd_component.resources import sdk
 from etcd_component.resources.engine import interceptor, ordering, run
 from etcd_component.resources.messages import display
+from etcd_component.resources.review.result import PatroniBaseline
 from etcd_component.shared.io import crashes
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.patroni.scope import ScopesReading
@@ -29,8 +29,13 @@ from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
 from etcd_component.status.output.primaries import compared, protection, uncompared, unproven
 
 
+class _Comparisons(list[Callable[[], tuple[str, bool]]]):
+    """A function for each cluster that returns its closing text, and whether that is a warning."""
+
+
 def report(
     plan: ClusterPlan,
+    patroni: PatroniBaseline | None,
     steps: Sequence[pulumi.Resource],
     finished: pulumi.Output[Any],
     *credentials: pulumi.Output[str],
@@ -40,15 +45,12 @@ def report(
     `credentials` are the CAs, a client's certificate and key, and root's password after `steps`.
     The comparison waits until the delivery and the leader transfer are `finished`.
     """
-    if sdk.is_mocked() or pulumi.runtime.is_dry_run():
+    if patroni is None:
         return
     current = run.current()
-    reading = current.scopes.get(plan.cluster.name)
-    if reading is None:
-        return
 
     async def prepare(known: Sequence[Any]) -> Any:
-        before = await asyncio.wrap_future(reading)
+        before = await asyncio.wrap_future(patroni.reading)
         if not any(each.servers for each in before.scopes):
             if text := uncompared(plan, before):
                 display.summary(text)
@@ -59,7 +61,7 @@ def report(
         is_package = pulumi.runtime.get_root_resource() is None
 
         def compare() -> tuple[str, bool]:
-            waits = bool(known[0]) or current.has_touched(plan)
+            waits = bool(known[0]) or current.may_affect_clients(plan)
             text, is_warning = _compare(before, updated, waits=waits)
             if is_package and not is_warning and _deletes_later(plan):
                 text = unproven(updated.name, "users and members are removed after its last look")
@@ -70,9 +72,10 @@ def report(
             text, is_warning = await asyncio.to_thread(compare)
             display.summary(text, Rank.URGENT if is_warning else Rank.NOTE)
             return
-        if not current.comparisons:
-            interceptor.around_deletions(partial(_comparing_afterwards, current))
-        current.comparisons.append(compare)
+        comparisons = current.state(_Comparisons)
+        if not comparisons:
+            interceptor.around_deletions(partial(_comparing_afterwards, comparisons))
+        comparisons.append(compare)
 
     pulumi.Output.all(ordering.unfinished(steps).apply(len), finished, *credentials).apply(prepare)
 
@@ -97,11 +100,11 @@ def as_updated(
 
 
 @contextmanager
-def _comparing_afterwards(current: run.EngineRun) -> Iterator[None]:
+def _comparing_afterwards(comparisons: _Comparisons) -> Iterator[None]:
     try:
         yield
     finally:
-        for text, is_warning in sorted(for_each(lambda compare: compare(), current.comparisons)):
+        for text, is_warning in sorted(for_each(lambda compare: compare(), comparisons)):
             display.summary(text, Rank.URGENT if is_warning else Rank.NOTE)
 
 

@@ -24,6 +24,7 @@ from etcd_component.resources import sdk
 from etcd_component.resources.engine import run
 from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.messages import display
+from etcd_component.resources.messages.shown_warnings import ShownWarnings
 from etcd_component.ssh.settings import route
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.collect import signs_of_life
@@ -44,7 +45,7 @@ def report(
     """
     if sdk.is_mocked():
         return
-    cluster, current = plan.cluster, run.current()
+    cluster, shown = plan.cluster, run.current().state(ShownWarnings)
     if pulumi.runtime.is_dry_run():
         cluster = before_update(plan.previous, cluster)
 
@@ -55,12 +56,11 @@ def report(
 
     async def check(name: str, known: Sequence[str | None]) -> None:
         # The output of a join Command is known once the member has joined.
-        if known[0] and (warning := (await unreachable()).get(name)):
-            # The check for drift knows the cause, so its warning is the better one.
-            await pulumi.Output.all(*current.drift_shown).future()
-            if not (current.drift_shown and warning in current.warned):
-                current.warned.add(warning)
-                display.warn(warning.rendered(lambda text: render(text, cluster.terms)))
+        warning = (await unreachable()).get(name) if known[0] else None
+        # The check for drift knows the cause, so its warning is the better one.
+        if warning and not await shown.is_in_drift_report(warning):
+            shown.add(warning)
+            display.warn(warning.rendered(lambda text: render(text, cluster.terms)))
 
     done = [] if pulumi.runtime.is_dry_run() else [resource.urn for resource in finished]
     for name, member in members.items():

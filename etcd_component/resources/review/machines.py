@@ -3,7 +3,7 @@
 import asyncio
 import hashlib
 import threading
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Mapping
 from dataclasses import replace
 
 import pulumi
@@ -15,6 +15,7 @@ from etcd_component.plan.build import replan
 from etcd_component.plan.types import StackPlan
 from etcd_component.resources import sdk
 from etcd_component.resources.components.inputs import Inputs
+from etcd_component.resources.engine.registered_steps import RegisteredSteps
 from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.messages import display
 
@@ -24,7 +25,7 @@ async def identified(
 ) -> Configuration:
     """Add the nodes' `resource_ids` to the configuration.
 
-    `places` are their arguments by number.
+    `places` has the path of each node in the arguments, such as `nodes[0]`, by its `seq`.
     """
     nodes = {}
     for instance in configuration.clusters[0].instances:
@@ -67,16 +68,9 @@ async def with_refused_logins(plan: StackPlan, run: EngineRun) -> StackPlan:
     names = [
         name
         for name, node in plan.configuration.nodes.items()
-        if await _any_runs(run.will_run.get(node.login, ()))
+        if await run.state(RegisteredSteps).will_use(node.login)
     ]
     return await asyncio.to_thread(refused_logins.observed, plan, names)
-
-
-async def _any_runs(steps: Iterable[Callable[[], pulumi.Output[bool]]]) -> bool:
-    for will_run in steps:
-        if await will_run().future():
-            return True
-    return False
 
 
 def _with_moved_monitor(configuration: Configuration, run: EngineRun) -> Configuration:

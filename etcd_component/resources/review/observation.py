@@ -2,7 +2,6 @@
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
-from functools import partial
 
 from etcd_component.model import Cluster, releases
 from etcd_component.observe.clients import patroni, stored_logins
@@ -16,11 +15,8 @@ from etcd_component.observe.restore.restore_progress import with_progress
 from etcd_component.observe.restore.restore_scopes import with_scopes
 from etcd_component.observe.restore.restore_source import FoundBackup, locate
 from etcd_component.plan.build import replan
-from etcd_component.plan.delivery.login_verdicts import to_mend
-from etcd_component.plan.delivery.stored_logins import deferral
 from etcd_component.plan.types import StackPlan
 from etcd_component.preview import dependent_units
-from etcd_component.resources.delivery import before_steps
 from etcd_component.resources.engine.run import EngineRun
 
 _Warn = Callable[[str], None]
@@ -115,24 +111,6 @@ def patroni_logins(stack: StackPlan) -> StackPlan:
     pending = stored_logins.restart_pending(stack)
     stack = replace(stack, observed=replace(stack.observed, restart_pending=pending))
     return replace(stack, observed=replace(stack.observed, logins=stored_logins.observed(stack)))
-
-
-def mended_logins(stack: StackPlan) -> StackPlan:
-    """In an update, mend Patroni's logins, try them again, and defer what they still rule out."""
-    if stack.run.is_preview:
-        return stack
-    views = {**stack.observed.logins}
-    for plan in stack.clusters:
-        if trials := to_mend(stack, plan):
-            seen = views[plan.cluster.name]
-            visit = stored_logins.visitor(seen)
-            look = partial(stored_logins.reports, plan, seen, send=visit)
-            views[plan.cluster.name] = before_steps.mend(plan, seen, trials, visit, look)
-    stack = replace(stack, observed=replace(stack.observed, logins=views))
-    clusters = tuple(replace(plan, deferral=deferral(stack, plan)) for plan in stack.clusters)
-    # A deferral removes members itself, and never gets to the checks of the deletions.
-    shrinking = tuple(plan for plan in clusters if plan.deferral and plan.deferral.leaving)
-    return replace(last_sound_data.observed(replace(stack, clusters=shrinking)), clusters=clusters)
 
 
 def deletions(plan: StackPlan) -> StackPlan:

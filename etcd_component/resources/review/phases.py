@@ -17,16 +17,19 @@ from etcd_component.observe.clients import known_members, scopes
 from etcd_component.observe.clients.client_servers import PreviewLook
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.plan.build import plan_stack
-from etcd_component.plan.checks import BEFORE_SUMMARY, OF_MACHINES, CheckStage, checked
+from etcd_component.plan.checks import BEFORE_CORRECTION, OF_MACHINES, CheckStage, checked
 from etcd_component.plan.delivery.early_edits import Evidence
-from etcd_component.plan.types import StackPlan
+from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview import removals
 from etcd_component.preview.changes.summary import planned
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import interceptor, run
+from etcd_component.resources.engine.declarations import Declarations
 from etcd_component.resources.messages import node_warnings
-from etcd_component.resources.review import machines, observation, planning
+from etcd_component.resources.messages.shown_warnings import ShownWarnings
+from etcd_component.resources.review import login_correction, machines, observation, planning
 from etcd_component.resources.review.reporter import Reporter
+from etcd_component.resources.review.result import PatroniBaseline, ReviewedClusters, ReviewResult
 
 
 class _Registered(Protocol):
@@ -39,6 +42,8 @@ class UpdateReview:
     Call `perform` before its clusters are registered, and `finish` after.
     """
 
+    results: dict[str, ReviewResult]
+    """The result for each cluster by name, after `perform`."""
     _plan: StackPlan
 
     def __init__(
@@ -52,7 +57,7 @@ class UpdateReview:
 
         With `whole_stack`, the program has no cluster and no monitor outside `configuration`.
         """
-        self._run, self._given, self._whole_stack = run.current(), configuration, whole_stack
+        self._run, self._requested, self._whole_stack = run.current(), configuration, whole_stack
         self._report = Reporter(self._run, words)
         self._has_machines = not (configuration.placeholders or sdk.is_mocked())
         is_offline = pulumi.runtime.is_dry_run() and not configuration.drift
@@ -62,30 +67,31 @@ class UpdateReview:
 
     @property
     def configuration(self) -> Configuration:
-        """Return what to register, with all that `perform` has found."""
+        """The models to register, completed with facts from the machines, such as host keys."""
         return self._plan.configuration
 
     def perform(self) -> Self:
         """Run the phases before the registration. Raises InvalidInventory or RunError."""
-        plan = self._in_context(planning.first_plan(self._given, self._run))
-        self._plan = edit.observed(plan, may_connect=self._may_connect)
-        for stage in filter(self._applies, BEFORE_SUMMARY):
-            plan = self._observed_for(stage, self._plan) if self._has_machines else self._plan
-            self._plan = self._check(stage, plan)
+        self._plan_update()
+        self._observe_and_check()
+        self._correct_patroni_logins()
         if self._plan.run.is_preview:
             self._start_drift()
-        elif self._may_connect:
-            self._start_reading_scopes()
-        self._run.plans.update({each.cluster.name: each for each in self._plan.clusters})
+        self._publish_results()
         node_warnings.follow_deletions()
         self._describe(self._in_context(self._plan))
         return self
 
     def finish(self, clusters: Sequence[_Registered]) -> None:
-        """Run the phases that wait until the reviewed `clusters` are registered."""
+        """Schedule the remaining checks, which need to know all steps. A refusal fails the program.
+
+        Args:
+            clusters: The `EtcdCluster` of each reviewed model.
+        """
         finished = pulumi.Output.all(*(cluster.finished.urn for cluster in clusters))
         if self._drift:
-            self._run.drift_shown.append(finished.apply(partial(self._show_drift, self._drift)))
+            shown = finished.apply(partial(self._show_drift, self._drift))
+            self._run.state(ShownWarnings).expect_drift_report(shown)
         if self._servers:
             finished.apply(partial(self._show_servers, self._servers))
         if not self._whole_stack and self._in_context(self._plan).run.undeclared:
@@ -101,6 +107,23 @@ class UpdateReview:
     def summarise_monitor(self, clusters: Sequence[Cluster]) -> None:
         """Show in a preview what changes for the monitor of a configuration that has no cluster."""
         self._report.monitor_summary(self._plan, clusters)
+
+    def _plan_update(self) -> None:
+        """Compare the configuration with the state, and read what the checks of that edit need."""
+        plan = self._in_context(planning.first_plan(self._requested, self._run))
+        self._plan = edit.observed(plan, may_connect=self._may_connect)
+
+    def _observe_and_check(self) -> None:
+        """Run each stage of checks, after asking the machines for the facts that it needs."""
+        for stage in filter(self._applies, BEFORE_CORRECTION):
+            plan = self._observed_for(stage, self._plan) if self._has_machines else self._plan
+            self._plan = self._check(stage, plan)
+
+    def _correct_patroni_logins(self) -> None:
+        """Rewrite outdated credentials on Patroni's servers, now that no check has refused."""
+        if self._has_machines:
+            plan = login_correction.correct_logins(self._plan)
+            self._plan = self._check(CheckStage.CORRECTED_LOGINS, plan)
 
     def _applies(self, stage: CheckStage) -> bool:
         if stage is CheckStage.PREDICTION:
@@ -124,8 +147,6 @@ class UpdateReview:
                 return observation.other_etcd(plan)
             case CheckStage.STORED_LOGINS:
                 return observation.patroni_logins(plan)
-            case CheckStage.MENDED:
-                return observation.mended_logins(plan)
         return plan
 
     def _start_drift(self) -> None:
@@ -133,11 +154,11 @@ class UpdateReview:
         if self._may_connect and self._plan.clusters:
             self._drift = DriftObserver(self.configuration.clusters, self._plan.previous)
             self._run.clean_ups.append(self._drift.clean_up)
-            if self._run.invoked.line.is_whole_update and not self._leaves_servers_to_update():
+            if self._run.invoked.line.is_whole_update and not self._can_skip_client_servers():
                 self._servers = PreviewLook(self._plan)
 
-    def _leaves_servers_to_update(self) -> bool:
-        """Tell whether no question and no change comes before the update's own visits."""
+    def _can_skip_client_servers(self) -> bool:
+        """Return whether a confirmed update without changes follows, which visits them anyway."""
         line, request = self._run.invoked.line, message_protocol.request()
         is_confirmed = line.is_confirmed_update or bool(
             request and request.update_follows and request.is_confirmed
@@ -148,16 +169,26 @@ class UpdateReview:
             or planned(self._plan).has_changes
         )
 
-    def _start_reading_scopes(self) -> None:
-        """Read Patroni's scopes for guards and closing words, while resources are registered."""
-        line, pool = self._run.invoked.line, ThreadPoolExecutor()
-        if line.is_update or not line.command:
-            for plan in self._plan.clusters:
-                reading = pool.submit(scopes.before_update, self._plan, plan)
-                self._run.scopes[plan.cluster.name] = reading
-                self._run.waits[plan.cluster.name] = partial(known_members.wait_now, plan, reading)
-                self._run.proven[plan.cluster.name] = Evidence(self._plan, plan).proven_scopes()
+    def _publish_results(self) -> None:
+        self.results = {
+            plan.cluster.name: ReviewResult(plan, self._start_reading_patroni(plan))
+            for plan in self._plan.clusters
+        }
+        self._run.state(ReviewedClusters).update(self.results)
+
+    def _start_reading_patroni(self, plan: ClusterPlan) -> PatroniBaseline | None:
+        """In an update, read Patroni's keys in a thread while the resources are registered."""
+        context = self._plan.run
+        if context.is_preview or not context.is_update or not self._may_connect:
+            return None
+        pool = ThreadPoolExecutor(1)
+        reading = pool.submit(scopes.before_update, self._plan, plan)
         pool.shutdown(wait=False)
+        return PatroniBaseline(
+            reading,
+            required_wait=partial(known_members.wait_now, plan, reading),
+            ready_for_tls_change=Evidence(self._plan, plan).proven_scopes(),
+        )
 
     def _describe(self, plan: StackPlan) -> None:
         if plan.clusters:
@@ -174,7 +205,7 @@ class UpdateReview:
 
     async def _check_undeclared(self, _: object) -> Any:
         if await sdk.end_of_program() and (names := self._in_context(self._plan).run.undeclared):
-            self._run.reviewed |= names
+            self._run.state(ReviewedClusters).mark(names)
             plan = checked(self._dropping(names), CheckStage.UNDECLARED)
             self._report.warn(*plan.warnings, *plan.refusals)
             if not plan.refusals:
@@ -197,9 +228,8 @@ class UpdateReview:
         yield
 
     def _check_dropped(self, names: Set[str]) -> StackPlan:
-        return checked(
-            edit.observed(self._dropping(names - self._run.declared)), CheckStage.DROPPED
-        )
+        dropped = names - self._run.state(Declarations).names
+        return checked(edit.observed(self._dropping(dropped)), CheckStage.DROPPED)
 
     def _dropping(self, names: Set[str]) -> StackPlan:
         return plan_stack(self._plan.previous.only(names), Configuration((), ()), self._plan.now)
@@ -233,11 +263,21 @@ class Review(UpdateReview):
     def __init__(
         self, plan: Configuration, *, whole_stack: bool = False, words: Callable[[str], str] = str
     ) -> None:
-        """Perform the review. Raises InvalidInventory, and RunError if a machine hangs."""
+        """Perform the review.
+
+        Args:
+            plan: The configuration from `load`.
+            whole_stack: Whether the program has no cluster and no monitor outside `plan`.
+            words: A function that rewrites each message before it is shown.
+
+        Raises:
+            InvalidInventory: A check has refused the update.
+            pulumi.RunError: A connection fails, or Patroni's login cannot be corrected.
+        """
         super().__init__(plan, whole_stack=whole_stack, words=words)
         self.perform()
 
     @property
     def plan(self) -> Configuration:
-        """Return the configuration to register."""
+        """The reviewed configuration. Pass its models to the components, not the loaded ones."""
         return self.configuration

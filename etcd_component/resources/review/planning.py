@@ -10,29 +10,44 @@ from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster
 from etcd_component.plan.adoption import adopted_cluster
-from etcd_component.plan.build import plan_stack
+from etcd_component.plan.build import plan_cluster, plan_stack
 from etcd_component.plan.run_context import RunContext
-from etcd_component.plan.types import StackPlan
+from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.resources import sdk
+from etcd_component.resources.engine.declarations import Declarations
+from etcd_component.resources.engine.registered_steps import RegisteredSteps
 from etcd_component.resources.engine.run import EngineRun, stack_name
 from etcd_component.resources.messages import display
+from etcd_component.resources.review.result import ReviewedClusters, ReviewResult
 from etcd_component.ssh.sudo import sudo_password
 from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.stack import StackRecord
 
 
 def first_plan(configuration: Configuration, run: EngineRun) -> StackPlan:
-    """Plan the clusters with their recorded version and adoption, and tell the run of them."""
+    """Plan the clusters with their recorded version and adoption, and mark them as reviewed."""
     clusters = tuple(
         _completed(run.previous.cluster(each.name), each) for each in configuration.clusters
     )
-    run.reviewed.update(cluster.name for cluster in clusters)
-    run.clusters.update({cluster.name: cluster for cluster in clusters})
+    run.state(ReviewedClusters).mark(cluster.name for cluster in clusters)
+    for cluster in clusters:
+        run.state(Declarations).set_model(cluster)
     return plan_stack(run.previous, replace(configuration, clusters=clusters), time.time())
+
+
+def final_plan(result: ReviewResult, model: Cluster, previous: StackRecord) -> ClusterPlan:
+    """Return the reviewed plan, or a new one if the model has changed since its review.
+
+    A program may edit the model or add `protect=True`, and a preview may leave values unknown.
+    """
+    if result.plan and result.plan.cluster is model:
+        return result.plan
+    return plan_cluster(previous.cluster(model.name), model, time.time())
 
 
 def context(run: EngineRun, *, whole_stack: bool) -> RunContext:
     """Describe the run as it is now. The program goes on while a review waits for machines."""
-    line = run.invoked.line
+    line, declarations = run.invoked.line, run.state(Declarations)
     recorded = {instance.cluster for instance in run.previous.instances.values()}
     return RunContext(
         is_preview=pulumi.runtime.is_dry_run(),
@@ -43,10 +58,10 @@ def context(run: EngineRun, *, whole_stack: bool) -> RunContext:
         is_limited=line.is_update and not line.is_whole_update,
         targets=() if line.is_on("target-dependents") else line.values("target", "target-replace"),
         whole_stack=whole_stack,
-        declared=tuple(run.clusters.values()),
-        undeclared=frozenset(recorded - run.declared - run.reviewed),
-        commands=frozenset(run.commands),
-        has_prerequisites=run.has_prerequisites,
+        declared=declarations.models,
+        undeclared=frozenset(recorded - declarations.names - set(run.state(ReviewedClusters))),
+        commands=frozenset(run.state(RegisteredSteps).names),
+        has_prerequisites=declarations.has_prerequisites,
         can_check_restores=bool(run.previous.resources) or not sdk.is_mocked(),
         has_sudo_password=sudo_password.is_given(),
         stack=stack_name(),

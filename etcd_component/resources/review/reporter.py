@@ -27,13 +27,15 @@ from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview import already_done, dependent_units, drift_warnings, removals, zones
 from etcd_component.preview.changes.adoption import changed_settings, former_stack
 from etcd_component.preview.changes.clients import connection_resets, notices
-from etcd_component.preview.changes.deliveries import catching_up, mending, unreached
+from etcd_component.preview.changes.deliveries import catching_up, login_corrections, unreached
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.restore import fence_warnings
 from etcd_component.preview.changes.summary import planned
 from etcd_component.resources import sdk
+from etcd_component.resources.engine.declarations import Declarations
 from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.messages import display
+from etcd_component.resources.messages.shown_warnings import ShownWarnings
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.results import Report
 
@@ -98,7 +100,7 @@ class Reporter:
                 raise display.run_error(lines)
             case CheckStage.CONNECTIONS:
                 raise display.run_error(lines + "\nNo changes were made")
-            case CheckStage.MENDED:
+            case CheckStage.CORRECTED_LOGINS:
                 raise display.run_error(lines + "\nNo member was changed")
             case CheckStage.DELETIONS | CheckStage.LOGINS:
                 self.warn(*plan.warnings)
@@ -129,7 +131,7 @@ class Reporter:
             self.show(replace(removal, headline=changes, is_summary=True))
         else:
             display.summary(self.words(changes))
-        for text in mending(plan):
+        for text in login_corrections(plan):
             display.summary(self.words(text))
         for cluster in clusters:
             if waiting := plan.observed.to_adopt.get(cluster.name):
@@ -143,7 +145,7 @@ class Reporter:
         done = _up_to_date(plan, drift)
         text, has_changes = planned(plan, leaving, monitor_plan=monitor, up_to_date=done)
         names = {cluster.name for cluster in configuration.clusters}
-        others = (self.run.declared | plan.run.undeclared) - names
+        others = (self.run.state(Declarations).names | plan.run.undeclared) - names
         more_may_come = pulumi.runtime.get_root_resource() is None  # In the plugin.
         if not has_changes and configuration.unknown:
             text = f"Cluster {', '.join(sorted(names))}: what changes depends on other resources."
@@ -207,7 +209,7 @@ class Reporter:
 
     def _drift_of_members(self, plan: ClusterPlan, report: Report) -> None:
         for each in drift_warnings.warnings(report, already_done.remaining(plan, report)):
-            self.run.warned.add(each)
+            self.run.state(ShownWarnings).add(each)
             self.show(each)
         self.info(already_done.remark(plan, report))
         if (line := self.run.invoked.line).is_whole_update:

@@ -10,6 +10,7 @@ from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.render.desired_state import cluster_document
+from etcd_component.resources.review.result import PatroniBaseline
 from etcd_component.resources.steps import access, fenced_machines, restore
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.instance import Sources
@@ -48,6 +49,7 @@ class ClusterResources:
         sources: Mapping[str, Sources],
         servers: Servers,
         *,
+        patroni: PatroniBaseline | None,
         is_retained: bool = False,
     ) -> None:
         """Register the plan, phase by phase. Each phase takes the results that it waits for.
@@ -56,7 +58,7 @@ class ClusterResources:
         is empty for a cluster from an inventory.
         """
         # Prepare credentials and files. No member starts or stops yet.
-        context = create_credentials(parent, plan, is_retained=is_retained)
+        context = create_credentials(parent, plan, patroni, is_retained=is_retained)
         fenced = fenced_machines.record(context, context.child_options)
         nodes = prepare_nodes(context, sources)
         passwords = access.user_passwords(context, context.child_options)
@@ -76,7 +78,7 @@ class ClusterResources:
         finished = finish_operations(context, nodes, after=changes)
         steps = [*changes, *finished, certificates.admin.resource, certificates.monitoring.resource]
         placed = place_leader(context, restored, after=steps)
-        self.settled = wait_before_deletions(plan, placed, after=steps)
+        self.settled = wait_before_deletions(context, placed, after=steps)
         self.deliveries = deliver_to_clients(context, servers, certificates, granted, placed, steps)
 
         self.plan, self.model, self.servers, self.steps = plan, plan.cluster, servers, steps

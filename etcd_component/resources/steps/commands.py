@@ -17,6 +17,7 @@ from etcd_component.model import Node
 from etcd_component.remote_agent.command_line import as_root, command_line, no_proof, proves
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import placeholders, rerun_triggers, run, step_log, transport
+from etcd_component.resources.engine.registered_steps import RegisteredSteps
 from etcd_component.resources.engine.rerun_triggers import RerunTriggers, Scripts
 from etcd_component.resources.engine.transport import FormatRecord, Route, StepCommand
 from etcd_component.resources.messages import display, lost_connections, node_warnings
@@ -144,13 +145,12 @@ class Machine:
         kept = None
         ignored = opts.ignore_changes or []
         will_run = partial(self.reruns.will_run, name, scripts, stdin, ignored)
-        run.current().will_run.setdefault(self.login, []).append(will_run)
+        run.current().state(RegisteredSteps).add(name, self.login, will_run)
         if other := self.reruns.login_and_scripts(
             name, scripts, stdin, ignored, may_keep=keep_login
         ):
             keeps, recorded, scripts = other
             kept = keeps, recorded
-        run.current().commands.add(name)
         opts = opts.merge(lost_connections.explained(name, self.address, self.login.port))
         opts = opts.merge(node_warnings.hooks()).merge(step_log.hooks())
         opts = self._after_connection(opts, will_run)

@@ -9,6 +9,7 @@ import pulumi
 from etcd_component.model import Cluster, resource_names
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.engine.transport import FormatRecord
+from etcd_component.resources.review.result import PatroniBaseline
 from etcd_component.resources.steps.client_certificates import ClientCertificates
 from etcd_component.resources.steps.commands import persisted_value
 from etcd_component.resources.steps.pki import Pki
@@ -20,6 +21,8 @@ class ClusterContext:
     """A cluster's plan, CAs, credentials and resource options, which every phase needs."""
 
     plan: ClusterPlan
+    patroni: PatroniBaseline | None
+    """Patroni's state before the update, from the review. None in a preview and under mocks."""
     pki: Pki
     clients: Mapping[str, ClientCertificates]
     """The component of each declared client, by name."""

@@ -19,6 +19,7 @@ from etcd_component.model import (
 )
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import run
+from etcd_component.resources.engine.declarations import Declarations
 from etcd_component.resources.messages import display
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh.connections import server_logins
@@ -83,8 +84,9 @@ class Servers:
         """Leave out the servers for which the review would have refused, had it known them."""
         settings = self._cluster.settings
         cluster = replace(self._cluster, settings=settings.with_deliveries(deliveries))
-        self._run.clusters[cluster.name] = cluster
-        for clash in delivery_clashes.of_cluster(cluster, [*self._run.clusters.values()]):
+        declarations = self._run.state(Declarations)
+        declarations.set_model(cluster)
+        for clash in delivery_clashes.of_cluster(cluster, declarations.models):
             if not settings.deliveries[clash.client].is_complete:
                 display.warn(
                     f"{clash.client} gets no files: " + clash.problem + ". Fix: " + clash.fix

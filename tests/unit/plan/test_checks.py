@@ -10,7 +10,7 @@ from etcd_component.advice.remedy import Edit, Remedy, steps
 from etcd_component.advice.text import in_argument_terms
 from etcd_component.inventory import Configuration
 from etcd_component.plan.checks import (
-    BEFORE_SUMMARY,
+    BEFORE_CORRECTION,
     CHECKS,
     OF_MACHINES,
     PREFLIGHT,
@@ -44,7 +44,7 @@ OBSERVED_BEFORE = {
     CheckStage.CONNECTIONS: {"silent_ports", "uploads"},
     CheckStage.OBSERVED: {"to_adopt", "not_restored", "other_etcd"},
     CheckStage.STORED_LOGINS: {"logins", "restart_pending"},
-    CheckStage.MENDED: {"damaged_data", "sound_data"},
+    CheckStage.CORRECTED_LOGINS: {"damaged_data", "sound_data"},
     CheckStage.LOGINS: {"refused_logins", "unanswered_logins"},
 }
 """A review fills these fields of `Observations` only then. `observe.edit` fills the others."""
@@ -222,7 +222,7 @@ def performed(monkeypatch, *, is_preview, has_machines):
             return lambda plan, *_: done.append(name) or plan
 
     monkeypatch.setattr("pulumi.runtime.is_dry_run", lambda: is_preview)
-    for module in ("machines", "observation"):
+    for module in ("machines", "observation", "login_correction"):
         monkeypatch.setattr(phases, module, Observer())
     for stage in CheckStage:
         monkeypatch.setitem(CHECKS, stage, [lambda _, stage=stage: done.append(stage) or ()])
@@ -257,15 +257,15 @@ def test_the_machines_are_asked_just_before_the_stage_that_judges_them(monkeypat
         CheckStage.CONNECTIONS: "connections",
         CheckStage.OBSERVED: "other_etcd",
         CheckStage.STORED_LOGINS: "patroni_logins",
-        CheckStage.MENDED: "mended_logins",
+        CheckStage.CORRECTED_LOGINS: "correct_logins",
     }
-    assert done[-3:] == ["mended_logins", CheckStage.MENDED, CheckStage.ADVICE]
+    assert done[-3:] == ["correct_logins", CheckStage.CORRECTED_LOGINS, CheckStage.ADVICE]
 
 
 def test_an_update_predicts_nothing_and_asks_no_machine_that_it_lacks(monkeypatch):
     done = performed(monkeypatch, is_preview=False, has_machines=False)
     skipped = {*OF_MACHINES, CheckStage.PREDICTION}
-    assert done == [*(each for each in BEFORE_SUMMARY if each not in skipped), CheckStage.ADVICE]
+    assert done == [*(each for each in BEFORE_CORRECTION if each not in skipped), CheckStage.ADVICE]
 
 
 @pytest.mark.parametrize("is_preview", [True, False])

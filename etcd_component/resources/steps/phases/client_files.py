@@ -30,7 +30,7 @@ def deliver_to_clients(
     credentials = certificates.ca_cert, admin.certificate, admin.key, context.root.password
     deliveries = Deliveries(context, after, servers.resolved, bundles, passwords, credentials)
     finished = pulumi.Output.all(deliveries.done, leader_placed)
-    primaries.report(context.plan, after, finished, *credentials)
+    primaries.report(context.plan, context.patroni, after, finished, *credentials)
     return deliveries
 
 

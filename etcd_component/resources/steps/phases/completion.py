@@ -6,7 +6,6 @@ from typing import Any
 import pulumi
 
 from etcd_component.plan.patroni.types import DepartureKind
-from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.guards.known_members import wait_before
 from etcd_component.resources.steps import adoption, leader_zone, restore
 from etcd_component.resources.steps.context import ClusterContext
@@ -35,7 +34,7 @@ def place_leader(
 
 
 def wait_before_deletions(
-    plan: ClusterPlan,
+    context: ClusterContext,
     leader_placed: pulumi.Input[Sequence[pulumi.Resource]],
     after: Sequence[pulumi.Resource],
 ) -> Any:
@@ -45,8 +44,8 @@ def wait_before_deletions(
     By then, Patroni must know a member that remains.
     """
     opts = pulumi.ResourceOptions(depends_on=leader_placed)
-    opts = opts.merge(wait_before(plan, DepartureKind.LOSS, after))
+    opts = opts.merge(wait_before(context.plan, context.patroni, DepartureKind.LOSS, after))
     # After an unfinished destroy, `change_members` has already waited and removed the members.
-    if not plan.unfinished_destroy:
-        opts = opts.merge(wait_before(plan, DepartureKind.REMOVAL, after))
+    if not context.plan.unfinished_destroy:
+        opts = opts.merge(wait_before(context.plan, context.patroni, DepartureKind.REMOVAL, after))
     return opts.depends_on

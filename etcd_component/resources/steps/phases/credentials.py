@@ -10,6 +10,7 @@ from etcd_component.plan.patroni.types import DepartureKind
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.engine import clock, ordering, random_values, transport
 from etcd_component.resources.guards.known_members import wait_before
+from etcd_component.resources.review.result import PatroniBaseline
 from etcd_component.resources.steps.client_certificates import ClientCertificates
 from etcd_component.resources.steps.commands import persisted_value
 from etcd_component.resources.steps.context import ClusterContext
@@ -35,7 +36,11 @@ class IssuedCertificates:
 
 
 def create_credentials(
-    parent: pulumi.Resource, plan: ClusterPlan, *, is_retained: bool
+    parent: pulumi.Resource,
+    plan: ClusterPlan,
+    patroni: PatroniBaseline | None,
+    *,
+    is_retained: bool,
 ) -> ClusterContext:
     """Register the CAs, the stack's ID and root's password. Return the later phases' context."""
     cluster = plan.cluster
@@ -51,7 +56,8 @@ def create_credentials(
     revoked = [client.revoked for client in clients.values()]
     pki = Pki(cluster, plan.pki, plan.delivery, revoked, protected)
     # This wait precedes all steps, because a new certificate already lacks the previous address.
-    reading, now = clock.read(plan, protected.merge(wait_before(plan, DepartureKind.NEW_ENDPOINT)))
+    patroni_wait = wait_before(plan, patroni, DepartureKind.NEW_ENDPOINT)
+    reading, now = clock.read(plan, protected.merge(patroni_wait))
     # Only some updates use the clock, or the owner in root's password, but all wait for them:
     # with `--target`, the engine fails if a recorded dependency is registered too late.
     owner = random_values.stash(
@@ -62,6 +68,7 @@ def create_credentials(
     root = root_credentials(cluster, plan.access.root, owner.output, ordering.after([owner], child))
     return ClusterContext(
         plan=plan,
+        patroni=patroni,
         pki=pki,
         clients=clients,
         owner_record=owner,

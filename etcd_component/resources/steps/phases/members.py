@@ -133,7 +133,7 @@ def _roll_out(
     plan = context.plan
     rollouts: dict[str, StepCommand] = {}
     trust = TrustGuard(context, restarts=True)
-    patroni_wait = wait_before(plan, DepartureKind.RESTART, joined)
+    patroni_wait = wait_before(plan, context.patroni, DepartureKind.RESTART, joined)
     for name, instance in instances.items():
         previous = [] if plan.bootstrap.is_first_attempt else list(rollouts.values())
         order = ordering.after([*restored, *previous])
@@ -150,5 +150,7 @@ def _leave_after_destroy(
     """Remove undeclared members, if an unfinished destroy has deleted the steps that would."""
     if not context.plan.unfinished_destroy:
         return []
-    opts = context.child_options.merge(wait_before(context.plan, DepartureKind.REMOVAL, after))
+    opts = context.child_options.merge(
+        wait_before(context.plan, context.patroni, DepartureKind.REMOVAL, after)
+    )
     return unfinished_destroy.leave(context, after, opts)

@@ -27,6 +27,7 @@ from etcd_component.remote_agent import agent_file, mock_run
 from etcd_component.render import crl, csr
 from etcd_component.resources.engine import ordering, random_values
 from etcd_component.resources.engine.run import EngineRun
+from etcd_component.resources.review.result import ReviewedClusters
 from etcd_component.state import former_inputs
 from etcd_component.state.decoding.stack import stack_record
 from etcd_component.state.last_update import LastUpdate
@@ -275,7 +276,8 @@ def record(
     """
     recording = Recording() if recording is None else recording
     shared = run_after(before)
-    shared.reviewed = set() if review else {model.name for model in models}
+    if not review:
+        shared.state(ReviewedClusters).mark(model.name for model in models)
     shared.saved_plan = plan
     can_sign = provider is not None
     provider = provider or _Provider(preview=preview, state=state)

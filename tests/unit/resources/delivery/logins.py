@@ -16,6 +16,7 @@ from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.types import MemberAction
 from etcd_component.resources.messages import display
 from etcd_component.resources.review import observation
+from etcd_component.resources.review.login_correction import correct_logins
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.protocol.delivery import StoredLogin
 from etcd_component.state.last_update import parse
@@ -78,7 +79,7 @@ def half_done(stack):
 
 
 def deferral(stack):
-    return observation.mended_logins(observation.patroni_logins(stack)).clusters[0].deferral
+    return correct_logins(observation.patroni_logins(stack)).clusters[0].deferral
 
 
 class Servers(World):
@@ -135,7 +136,7 @@ def review(stack):
     """Return the refusals, or else the warnings."""
     stack = checked(observation.patroni_logins(stack), CheckStage.STORED_LOGINS)
     if not stack.refusals:
-        stack = checked(observation.mended_logins(stack), CheckStage.MENDED)
+        stack = checked(correct_logins(stack), CheckStage.CORRECTED_LOGINS)
     return [*stack.refusals] or [*stored_logins.warnings(stack)]
 
 

@@ -7,9 +7,10 @@ import pytest
 from etcd_component.observe.clients import stored_logins as observer
 from etcd_component.plan.delivery import stored_logins
 from etcd_component.plan.observations import PatroniView
-from etcd_component.preview.changes.deliveries import mending
+from etcd_component.preview.changes.deliveries import login_corrections
 from etcd_component.resources.engine import run
 from etcd_component.resources.review import observation
+from etcd_component.resources.review.login_correction import correct_logins
 from etcd_component.shared.protocol.delivery import LOOK
 from etcd_component.state.records.credential_rotation import CredentialRotations
 from tests.unit.helpers.clients.simulated_servers import (
@@ -42,7 +43,7 @@ __all__ = ["world"]
 def test_a_preview_announces_it_and_changes_nothing(world):
     stack = in_run(edit(**RESTART), is_preview=True)
     assert (review(stack), world.changes) == ([], [])
-    (text,) = mending(observation.patroni_logins(stack))
+    (text,) = login_corrections(observation.patroni_logins(stack))
     assert f"Patroni on {PRIMARY} fails (wrong password). Before any member changes," in text
 
 
@@ -130,7 +131,7 @@ def test_a_timeout_excuses_no_file_that_was_not_loaded(world):
 def test_a_timeout_after_the_mend_does_not_take_back_a_rejection(world):
     stack = observation.patroni_logins(edit(**RESTART))
     world.login = {"error": "no answer in time", "is_rejected": False}
-    assert [*stored_logins.refusals(observation.mended_logins(stack))] == REFUSED
+    assert [*stored_logins.refusals(correct_logins(stack))] == REFUSED
 
 
 @pytest.mark.parametrize(("changes", "alarms"), [(RESTART, ()), (QUOTA, {"NOSPACE"})])
@@ -254,7 +255,7 @@ def test_silence_after_the_reload_is_named(world, monkeypatch):
 def test_a_second_rejection_replaces_the_first(world):
     stack = observation.patroni_logins(edit(**RESTART))
     world.login = {"error": "certificate expired", "is_rejected": True}
-    assert "certificate expired" in str(*stored_logins.refusals(observation.mended_logins(stack)))
+    assert "certificate expired" in str(*stored_logins.refusals(correct_logins(stack)))
 
 
 def test_only_problems_that_may_hide_a_patroni_are_listed(world):

@@ -9,6 +9,7 @@ from etcd_component.plan.delivery.types import Deferral
 from etcd_component.plan.problem import Problem
 from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.resources.engine import run
+from etcd_component.resources.review.result import ReviewedClusters, ReviewResult
 from etcd_component.state.last_update import parse
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import FAILED, Recording, cluster, record
@@ -26,7 +27,7 @@ def deferred(model, serving, leaving=(), **options):
             before=before,
             recording=recording,
             waits=False,
-            program=lambda: run.current().plans.update(etcd=plan),
+            program=lambda: run.current().state(ReviewedClusters).update(etcd=ReviewResult(plan)),
             **options,
         )
     assert ("pulumi:index:Stash", "etcd-deferral") not in recording.resources

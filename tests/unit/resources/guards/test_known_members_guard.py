@@ -12,6 +12,8 @@ import pytest
 
 from etcd_component.observe.clients import known_members as observed
 from etcd_component.resources.guards import known_members
+from etcd_component.resources.messages import primaries
+from etcd_component.resources.review.result import PatroniBaseline, ReviewedClusters, ReviewResult
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.ssh.errors import InspectionError
 from tests.unit.helpers.agent_calls import answer_calls
@@ -38,11 +40,18 @@ def update(monkeypatch):
 
         before = grown(1)
         ask = partial(observed.wait_now, plan_of(before, model), reading)
-        current = SimpleNamespace(waits={"etcd": ask}, failed=failed)
-        monkeypatch.setattr(known_members, "run", SimpleNamespace(current=lambda: current))
+
+        def program():
+            current = known_members.run.current()
+            current.state(ReviewedClusters)["etcd"] = ReviewResult(
+                patroni=PatroniBaseline(reading, ask)
+            )
+            current.failed.extend(failed)
+
+        monkeypatch.setattr(primaries, "report", Mock())  # It would connect to the members.
         monkeypatch.setattr(known_members, "_sit_out", sit_out)
         answer_calls(monkeypatch, agent)
-        record(model, before=before, recording=recording)
+        record(model, before=before, recording=recording, program=program)
         return registered[0] if registered else None, agent.call_count
 
     return run

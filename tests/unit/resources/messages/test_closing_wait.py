@@ -14,6 +14,7 @@ from etcd_component.model.login import Transport
 from etcd_component.resources.delivery import after_steps
 from etcd_component.resources.engine import run
 from etcd_component.resources.messages import primaries
+from etcd_component.resources.review.result import PatroniBaseline, ReviewedClusters, ReviewResult
 from etcd_component.resources.steps import leader_zone
 from etcd_component.resources.steps.servers import Servers
 from etcd_component.shared.operations.operations import Operation
@@ -53,7 +54,7 @@ def waits(world, monkeypatch):
         reading.set_result(World().read())
         sdk = SimpleNamespace(is_mocked=lambda: False)
         monkeypatch.setattr(primaries.interceptor, "around_deletions", managers.append)
-        for module in (after_steps, leader_zone, primaries):
+        for module in (after_steps, leader_zone):
             monkeypatch.setattr(module, "sdk", sdk)
         monkeypatch.setattr(after_steps, "Site", lambda *_: world.site)
         monkeypatch.setattr(primaries.scopes, "ScopeReader", lambda *_: nullcontext(reader))
@@ -62,7 +63,8 @@ def waits(world, monkeypatch):
         monkeypatch.setattr(primaries.renewals, "awaited", awaited)
 
         def program():
-            run.current().scopes["etcd"] = reading
+            patroni = PatroniBaseline(reading, required_wait=lambda _: None)
+            run.current().state(ReviewedClusters)["etcd"] = ReviewResult(patroni=patroni)
             prepare(run.current())
 
         record(model, before=before, state=state, program=program)

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from etcd_component.resources.engine.registered_steps import RegisteredSteps
 from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.messages import node_warnings
 from etcd_component.ssh import client
@@ -43,5 +44,7 @@ def test_only_machines_with_deletions_are_followed_and_a_failure_stops_none(monk
 
     monkeypatch.setattr(client, "prepared", fail)
     deletions = tuple(Deletion(name, "etcd", node(name).login) for name in ("stays", "leaves"))
-    with node_warnings._following(EngineRun(StackRecord(deletions=deletions), commands={"stays"})):
+    current = EngineRun(StackRecord(deletions=deletions))
+    current.state(RegisteredSteps).names.add("stays")
+    with node_warnings._following(current):
         assert asked == ["leaves"]

@@ -1,0 +1,43 @@
+"""The outputs that `EtcdCluster` stores in the state, for the next update and the command line."""
+
+from typing import Any
+
+import pulumi
+
+from etcd_component.advice.terms import Terms
+from etcd_component.model import Cluster, deprecated, resource_names
+from etcd_component.resources.engine.placeholders import derived, masked
+from etcd_component.resources.steps import rotation_record
+from etcd_component.resources.steps.cluster_resources import ClusterResources
+from etcd_component.state import formats
+
+
+def recorded_outputs(children: ClusterResources, *, protect: bool, retain: bool) -> dict[str, Any]:
+    """Return the values that the state has in no child, such as the key that decrypts backups."""
+    model, plan = children.model, children.plan
+    key = model.settings.backup.key if model.settings.backup else None
+    outputs = {
+        "format": formats.CURRENT,
+        "endpoints": masked(children.endpoints),
+        "desired": children.desired.apply(lambda known: derived(str(known), known)),
+        **rotation_record.outputs(plan.delivery, children.deliveries.left),
+        "backup_key": key and pulumi.Output.secret(masked([key.recipient, key.identity])),
+        "options": _options(model, protect=protect, retain=retain),
+    }
+    if plan.previous.has_former_outputs:
+        outputs[deprecated.SHAPE] = deprecated.RELEASE
+    if model.terms is Terms.ARGUMENTS:
+        outputs["terms"] = model.terms.value
+    return outputs
+
+
+def _options(model: Cluster, *, protect: bool, retain: bool) -> dict[str, list[str]]:
+    """Return the names of the resources that have each option; see `state.reading`."""
+    lost = [each.name for each in model.instances if each.lost]
+    retained = [model.name, *lost] if retain else lost
+    guarded = [
+        *([model.name] if protect else []),
+        resource_names.safeguard(model.name),
+        *(resource_names.of_step(each.name, "member") for each in model.present),
+    ]
+    return {"protect": guarded if model.settings.safeguard else [], "retainOnDelete": retained}

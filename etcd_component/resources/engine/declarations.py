@@ -1,0 +1,34 @@
+"""The components that the program has declared so far, for checks across its clusters."""
+
+from dataclasses import dataclass, field
+
+from etcd_component.model import Cluster
+from etcd_component.resources.messages import display
+
+
+@dataclass(slots=True)
+class Declarations:
+    """The declarations of one run."""
+
+    names: set[str] = field(default_factory=set)
+    """The names of the clusters whose constructor was called."""
+    has_prerequisites: bool = False
+    """Whether a component depends on other resources, which may set up its SSH logins."""
+    _models: dict[str, Cluster] = field(default_factory=dict, repr=False)
+
+    def add_name(self, name: str) -> None:
+        """Record a call of `EtcdCluster`. Raises RunError if any other cluster has that name."""
+        if name in self.names:
+            raise display.run_error(
+                f"the stack has two clusters named {name}. Fix: rename the new one"
+            )
+        self.names.add(name)
+
+    def set_model(self, model: Cluster) -> None:
+        """Record a cluster's model, or replace it when more of its Inputs are known."""
+        self._models[model.name] = model
+
+    @property
+    def models(self) -> tuple[Cluster, ...]:
+        """The models of the clusters whose review has begun."""
+        return tuple(self._models.values())

@@ -1,0 +1,41 @@
+"""The correction of Patroni's stored logins: the only phase of a review that changes servers.
+
+Patroni works with an outdated password for as long as its token lasts. If the update ends that
+token, as a restart of etcd does, Patroni cannot log in again and demotes its primary.
+"""
+
+from dataclasses import replace
+from functools import partial
+
+from etcd_component.observe.clients import stored_logins
+from etcd_component.observe.nodes import last_sound_data
+from etcd_component.plan.delivery.login_verdicts import to_correct
+from etcd_component.plan.delivery.stored_logins import deferral
+from etcd_component.plan.types import StackPlan
+from etcd_component.resources.delivery import before_steps
+
+
+def correct_logins(stack: StackPlan) -> StackPlan:
+    """Deliver the recorded credentials where a login has failed, reload Patroni, and try again.
+
+    Return the plan with the new results. A preview changes nothing.
+    """
+    if stack.run.is_preview:
+        return stack
+    views = {**stack.observed.logins}
+    for plan in stack.clusters:
+        if trials := to_correct(stack, plan):
+            seen = views[plan.cluster.name]
+            visit = stored_logins.visitor(seen)
+            look = partial(stored_logins.reports, plan, seen, send=visit)
+            views[plan.cluster.name] = before_steps.redeliver(plan, seen, trials, visit, look)
+    return _with_deferrals(replace(stack, observed=replace(stack.observed, logins=views)))
+
+
+def _with_deferrals(stack: StackPlan) -> StackPlan:
+    """Defer the steps that are unsafe because a login still fails."""
+    clusters = tuple(replace(plan, deferral=deferral(stack, plan)) for plan in stack.clusters)
+    # Such an update removes members itself and ends before the stage DELETIONS, so the data of the
+    # remaining members must be inspected now.
+    shrinking = tuple(plan for plan in clusters if plan.deferral and plan.deferral.leaving)
+    return replace(last_sound_data.observed(replace(stack, clusters=shrinking)), clusters=clusters)

@@ -1,0 +1,43 @@
+"""The result of a review, from which `EtcdCluster` registers its children."""
+
+from collections.abc import Callable, Iterable, Sequence
+from concurrent.futures import Future
+from dataclasses import dataclass
+
+from etcd_component.plan.patroni.types import Departure, Wait
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.shared.patroni.scope import ScopesReading
+
+
+@dataclass(frozen=True, slots=True, repr=False)
+class PatroniBaseline:
+    """Patroni's state at the start of an update, for the guards and the closing report."""
+
+    reading: Future[ScopesReading]
+    """Patroni's keys in etcd, which a thread reads while the resources are registered."""
+    required_wait: Callable[[Sequence[Departure]], Wait | None]
+    """Asks the nodes how long to wait until Patroni knows a member that stays."""
+    ready_for_tls_change: frozenset[str] = frozenset()
+    """The prefixes of the scopes whose servers are known to accept this update's TLS change."""
+
+
+@dataclass(frozen=True, slots=True, repr=False)
+class ReviewResult:
+    """The result for one cluster. It is empty until the review has accepted a plan."""
+
+    plan: ClusterPlan | None = None
+    patroni: PatroniBaseline | None = None
+    """None in a preview and under mocks."""
+
+
+class ReviewedClusters(dict[str, ReviewResult]):
+    """The clusters that were already reviewed in this run, by name.
+
+    After a `Review` or a `ReviewedStack`, the program passes only the model to `EtcdCluster`,
+    so the constructor looks up the result here.
+    """
+
+    def mark(self, names: Iterable[str]) -> None:
+        """Record that a review covers these clusters, so that no other review reports on them."""
+        for name in names:
+            self.setdefault(name, ReviewResult())
