@@ -1,8 +1,5 @@
 """The Pulumi program: the etcd clusters and the monitor of a stack file in stacks/."""
 
-import atexit
-import gc
-
 import pulumi
 
 import etcd_component as etcd
@@ -23,11 +20,4 @@ def main() -> None:
         pulumi.export(name, value)
 
 
-# Nearly all objects live until the end, and searching them for garbage takes a tenth of a run.
-gc.set_threshold(200_000)
-atexit.register(gc.freeze)
-try:
-    main()
-except pulumi.RunError as refusal:
-    pulumi.error(str(refusal))
-    raise SystemExit(32) from None  # With this code, Pulumi adds no error of its own.
+etcd.run_as_main(main)

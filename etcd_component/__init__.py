@@ -27,6 +27,7 @@ if TYPE_CHECKING:
         UserArgs,
     )
     from etcd_component.resources.components.cluster import EtcdCluster, by_cluster
+    from etcd_component.resources.components.entry_point import run_as_main
     from etcd_component.resources.components.monitor import Monitor, MonitorArgs
     from etcd_component.resources.components.program import ReviewedStack, load, run_stack
     from etcd_component.resources.engine.run import read_state
@@ -59,6 +60,7 @@ __all__ = [
     "by_cluster",
     "load",
     "read_state",
+    "run_as_main",
     "run_stack",
 ]
 
@@ -71,13 +73,14 @@ _MODULES: Final = {
     "ReviewedStack": "resources.components.program",
     "by_cluster": "resources.components.cluster",
     "load": "resources.components.program",
+    "run_as_main": "resources.components.entry_point",
     "run_stack": "resources.components.program",
     "read_state": "resources.engine.run",
 }
 
 
 def __getattr__(name: str) -> Any:
-    """Import a name when it is first used: the command line must not wait for Pulumi's SDK."""
+    """Import a name on first use, so that `etcd-cluster` starts without loading Pulumi's SDK."""
     if name == "Mistake":
         importlib.import_module(f"{__name__}.model.deprecated").warn(name, "ConfigurationError")
         return __getattr__("ConfigurationError")

@@ -31,7 +31,7 @@ else:
 
 _SITE = """\
 import atexit, gc, os, sys
-# As in the program's __main__.py, but before the SDK is imported, and also at the end.
+# As in `run_as_main`, but before the SDK is imported, and also at the end.
 gc.set_threshold(200_000)
 atexit.register(gc.freeze)
 if sys.version == {version!r} and sys.orig_argv[1:3] != ["-m", "pip"]:

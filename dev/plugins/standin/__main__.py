@@ -7,7 +7,7 @@ from typing import NoReturn
 
 def main(arguments: list[str]) -> NoReturn:
     """Serve the plugin `arguments[0]`; the rest are the engine's own arguments."""
-    gc.set_threshold(200_000)  # as in the program, see its __main__.py
+    gc.set_threshold(200_000)  # as in the program, see `run_as_main`
     from .lean import skip_sdk_start
 
     skip_sdk_start()

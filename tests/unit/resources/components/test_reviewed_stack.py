@@ -91,6 +91,20 @@ def test_a_mistake_in_the_last_cluster_ends_the_program_before_the_first(setting
     assert mocks.resources == []
 
 
+@pytest.mark.parametrize(("program", "thresholds"), [(main, [200_000]), (run_stack, [])])
+def test_only_the_main_file_tunes_the_garbage_collector(monkeypatch, program, thresholds):
+    calls = []
+    monkeypatch.setattr("gc.set_threshold", calls.append)
+    EtcdMocks().run(program, preview=True)
+    assert calls == thresholds
+
+
+def test_run_stack_raises_a_refusal_and_does_not_exit(settings):
+    settings["etcd:etcd_monitor"] = '{"hots": "127.0.0.3"}'
+    with pytest.raises(pulumi.RunError, match="hots"):
+        EtcdMocks().run(run_stack)
+
+
 @pytest.mark.parametrize(("count", "missing"), [(1, "cluster west"), (2, "the monitor")])
 def test_a_program_may_leave_out_nothing_that_was_reviewed(count, missing):
     def program():
