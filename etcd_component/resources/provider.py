@@ -14,12 +14,12 @@ import grpc  # type: ignore[import-untyped]
 import pulumi
 from pulumi.provider import ConstructResult, Provider
 from pulumi.provider.server import ProviderServicer
-from pulumi.runtime import settings
-from pulumi.runtime.proto import engine_pb2, provider_pb2_grpc
+from pulumi.runtime.proto import provider_pb2_grpc
 from pulumi.runtime.stack import wait_for_rpcs
 
 from etcd_component.inventory.arguments.table import CLUSTER, MONITOR
 from etcd_component.model import resource_types
+from etcd_component.resources import sdk
 from etcd_component.resources.components.cluster import EtcdCluster
 from etcd_component.resources.components.monitor import Monitor, MonitorArgs
 from etcd_component.resources.components.provider_names import (
@@ -69,11 +69,23 @@ class Components(Provider):
         inputs: pulumi.Inputs,
         options: pulumi.ResourceOptions | None = None,
     ) -> ConstructResult:
-        """Register a component. Raises RunError."""
-        # The SDK connects anew for each component, but they share a run by its connection.
-        self._connection = settings.SETTINGS.monitor = self._connection or settings.get_monitor()
+        """Register a component that the program has declared.
+
+        Args:
+            name: The resource's name.
+            resource_type: The schema's type of `Cluster` or `Monitor`.
+            inputs: The arguments, with the schema's camelCase names.
+            options: The resource options from the program.
+
+        Returns:
+            The component's URN and outputs.
+
+        Raises:
+            pulumi.RunError: The type or an argument is invalid, or the update is unsafe.
+        """
+        self._connection = sdk.reuse_monitor(self._connection)
         self._run = run.current()
-        _log_in_schema_terms()
+        sdk.rewrite_log(in_schema_terms)
         if resource_type == resource_types.CLUSTER:
             return self._cluster(name, python_arguments(inputs, CLUSTER), options)
         if resource_type == resource_types.MONITOR:
@@ -81,7 +93,7 @@ class Components(Provider):
         raise display.run_error(f"{resource_type} cannot be declared. Fix: use Cluster or Monitor")
 
     def require_success(self) -> None:
-        """Raises RunError if a step of any component has failed."""
+        """Raise RunError if a step of any component has failed."""
         failed_steps.require_none(self._run.failed)
 
     def cancel(self) -> None:
@@ -93,10 +105,14 @@ class Components(Provider):
         self, name: str, args: dict[str, Any], opts: pulumi.ResourceOptions | None
     ) -> ConstructResult:
         cluster = self._clusters.by_name[name] = EtcdCluster(name, args, opts)
-        state = _fields(cluster.outputs)
-        state["members"] = state["members"].apply(lambda members: list(map(_fields, members)))
+        state = _with_camel_case_keys(cluster.outputs)
+        state["members"] = state["members"].apply(
+            lambda members: list(map(_with_camel_case_keys, members))
+        )
         state["clients"] = state["clients"].apply(
-            lambda clients: {name: _fields(client) for name, client in clients.items()}
+            lambda clients: {
+                name: _with_camel_case_keys(client) for name, client in clients.items()
+            }
         )
         return ConstructResult(cluster.urn, state)
 
@@ -121,44 +137,40 @@ class Components(Provider):
         )
 
 
-def _fields(values: Mapping[str, Any]) -> dict[str, Any]:
+def _with_camel_case_keys(values: Mapping[str, Any]) -> dict[str, Any]:
     return {camel_case(name): value for name, value in values.items()}
-
-
-def _log_in_schema_terms() -> None:
-    engine: Any = settings.get_engine()
-    log = engine.Log
-
-    def translated(request: engine_pb2.LogRequest) -> None:
-        if request.severity != engine_pb2.DEBUG:
-            request.message = in_schema_terms(request.message)
-            log(request)
-
-    engine.Log = translated
 
 
 class _Servicer(ProviderServicer):
     provider: Components
-    _under_way = 0
+    _in_progress = 0
 
     async def Construct(self, request: Any, context: Any) -> Any:  # noqa: N802
         """Unlike the SDK, wait for the checks in an `apply`, and refuse without a traceback."""
-        self._under_way += 1
+        self._in_progress += 1
         try:
             response = await super().Construct(request, context)
             await wait_for_rpcs()
             # The error ends the whole update, so it is left to the component that finishes last.
-            if self._under_way == 1:
+            if self._in_progress == 1:
                 self.provider.require_success()
         except pulumi.RunError as error:
             await context.abort(grpc.StatusCode.INVALID_ARGUMENT, in_schema_terms(str(error)))
         finally:
-            self._under_way -= 1
+            self._in_progress -= 1
         return response
 
 
 def serve(directory: Path, argv: list[str]) -> None:
-    """Be the plugin in `directory` until the engine, whose address is last in `argv`, ends it."""
+    """Run the plugin's gRPC server until the engine stops the process.
+
+    Args:
+        directory: The plugin's directory, which contains `schema.json`.
+        argv: The plugin's arguments. The last one is the engine's address.
+
+    Raises:
+        SystemExit: There are no arguments, so Pulumi did not start the plugin.
+    """
 
     async def listen() -> None:
         asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(_THREADS))
@@ -172,7 +184,7 @@ def serve(directory: Path, argv: list[str]) -> None:
 
     if not argv:
         raise SystemExit("Pulumi starts this plugin. Use it with: pulumi package add DIRECTORY")
-    # As for any Pulumi program: all that waited for a failed step would print a traceback.
+    # Otherwise each task that waited for a failed step would print a traceback.
     logging.getLogger("asyncio").setLevel(logging.CRITICAL)
     signal.signal(signal.SIGINT, signal.SIG_DFL)
     asyncio.run(listen())

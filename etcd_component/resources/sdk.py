@@ -1,7 +1,7 @@
-"""Workarounds for what the Pulumi SDK has no options for. None affects another run.
+"""Workarounds that use private interfaces of the Pulumi SDK. None affects another run.
 
-They use private interfaces. One that is imported fails at the import if it is gone; `sdk_check`
-looks for those whose loss would go unnoticed.
+The patches of the resource monitor are in `engine.interceptor`. If a later SDK removes a name that
+is imported here, the import fails. `engine.sdk_check` detects the changes that cause no error.
 """
 
 import asyncio
@@ -41,8 +41,8 @@ def is_failed_dependency(error: BaseException) -> bool:
 
     Older SDKs raise an exception of their own where newer ones leave the outputs unknown.
     """
-    is_of_sdk = type(error).__module__.startswith("pulumi.runtime.")
-    return is_of_sdk or isinstance(error, FailedDependency)
+    is_from_sdk = type(error).__module__.startswith("pulumi.runtime.")
+    return is_from_sdk or isinstance(error, FailedDependency)
 
 
 def is_mocked() -> bool:
@@ -62,7 +62,7 @@ def _invoke(function: str, **arguments: Any) -> Any:
 
 
 def resource_outputs(stack: str) -> Mapping[str, Any]:
-    """Type and outputs of each resource in a stack's state, by URN. Raises RunError."""
+    """Return the type and outputs of each resource in the state, by URN. Raises RunError."""
     try:
         outputs = _invoke("readStackResourceOutputs", stackName=stack).get("outputs")
     except grpc.RpcError as error:
@@ -74,7 +74,7 @@ def resource_outputs(stack: str) -> Mapping[str, Any]:
 
 
 def unsupported_engine(problem: str) -> pulumi.RunError:
-    """The error for an internal function of the engine that has changed."""
+    """Return the error for an internal function of the engine that has changed."""
     return display.run_error(
         f"this Pulumi {problem}. No cluster was changed. Fix: upgrade etcd-component, or use"
         f" Pulumi {tested_versions.ENGINE}, with which it was tested"
@@ -82,16 +82,16 @@ def unsupported_engine(problem: str) -> pulumi.RunError:
 
 
 async def ids_of(resource: pulumi.Resource) -> list[str | None]:
-    """The ID of a resource, and None if a preview changes it; nothing for a component.
+    """Return a list with the resource's ID, or an empty list for a component.
 
-    Raises RunError.
+    The list contains None if the previewed update changes the resource. Raises RunError.
     """
     is_foreign = isinstance(resource, pulumi.resource.DependencyResource)
     has_id = isinstance(resource, pulumi.CustomResource) and not is_foreign
     ids = [await vars(resource)["id"].future()] if has_id else []
     if is_mocked() or not (is_foreign or pulumi.runtime.is_dry_run()):
         return ids
-    # Of a resource that another process has registered, the SDK has only the URN.
+    # If another process registered the resource, the SDK knows only its URN, so ask the engine.
     try:
         found = _invoke("getResource", urn=await resource.urn.future())
     except grpc.RpcError as error:
@@ -116,13 +116,36 @@ def disable_debug_log(argv: Sequence[str], environment: Mapping[str, str]) -> No
         engine.Log = lambda request: request.severity == engine_pb2.DEBUG or log(request)
 
 
+def rewrite_log(rewrite: Callable[[str], str]) -> None:
+    """Pass each message for the engine through `rewrite`, and drop debug messages."""
+    engine: Any = settings.get_engine()
+    log = engine.Log
+
+    def log_rewritten(request: engine_pb2.LogRequest) -> None:
+        if request.severity != engine_pb2.DEBUG:
+            request.message = rewrite(request.message)
+            log(request)
+
+    engine.Log = log_rewritten
+
+
+def reuse_monitor(first: Any) -> Any:
+    """Make `first` the SDK's resource monitor, unless it is None. Return the monitor in use.
+
+    In a provider, the SDK creates a monitor for each component. Our components must share one,
+    because it holds the run's interceptor and data.
+    """
+    settings.SETTINGS.monitor = first or settings.get_monitor()
+    return settings.get_monitor()
+
+
 def hide_exit_code() -> None:
-    """Does nothing; the `__main__.py` of release 0.2 calls it."""
+    """Do nothing. The `__main__.py` of release 0.2 calls this function."""
 
 
 @contextmanager
 def as_run_error() -> Iterator[None]:
-    """Have Pulumi show a refusal without a traceback."""
+    """Turn InvalidInventory into a RunError, which Pulumi shows without a traceback."""
     try:
         yield
     except InvalidInventory as errors:
@@ -130,26 +153,27 @@ def as_run_error() -> Iterator[None]:
 
 
 def watch_end_of_program(clusters: Sequence[pulumi.Resource]) -> None:
-    """Note an exception for `end_of_program`, and let the other clusters finish if one cannot.
+    """Record whether the program raised, and let the other clusters finish if one fails.
 
-    `clusters` will have the last resource of each. The SDK registers the stack's outputs in a
-    `finally`, and then exits at the first error, whatever else is under way.
+    The caller adds each cluster's last resource to `clusters`. The SDK registers the stack's
+    outputs in a `finally` block, and then exits at the first error, even while steps are running.
+    So this patch waits for the clusters before those outputs are registered.
     """
     root: Any = pulumi.runtime.get_root_resource()
     if root is not None:
         register = root.register_outputs
 
-        def noting(outputs: Any) -> None:
+        def register_at_end(outputs: Any) -> None:
             root.has_failed = sys.exception() is not None
             if clusters[1:] and not pulumi.runtime.is_dry_run():
                 _sync_await(_settled(clusters))
             register(outputs)
 
-        root.register_outputs = noting
+        root.register_outputs = register_at_end
 
 
 async def _settled(resources: Sequence[pulumi.Resource]) -> None:
-    """Wait until each is registered or has lost a dependency; any other error ends the wait."""
+    """Wait until each resource is registered or its dependency failed. Stop at any other error."""
     for registered in asyncio.as_completed([each.urn.future() for each in resources]):
         try:
             await registered
@@ -169,7 +193,7 @@ async def end_of_program() -> bool:
 def require(
     resource: pulumi.Resource, output: pulumi.Output[Any], check: Callable[[Any], None]
 ) -> None:
-    """Have what depends on a resource wait until `check` has accepted one of its outputs.
+    """Make the dependents of a resource wait until `check` has accepted one of its outputs.
 
     `check` raises RunError otherwise. A resource that failed (`--continue-on-error`) or was skipped
     (`--target`) has no output to check. Its URN stays known: Pulumi ignores a dependency without
@@ -186,7 +210,7 @@ def require(
 
 
 def shown_once(check: Callable[[Any], None]) -> Callable[[Any], None]:
-    """`check` for an `apply`, whose RunError is shown once, however many resources wait for it."""
+    """Wrap a check for `apply`, so that its RunError is not repeated for each waiting resource."""
 
     def checked(value: Any) -> None:
         try:
@@ -199,15 +223,15 @@ def shown_once(check: Callable[[Any], None]) -> Callable[[Any], None]:
 
 
 def show_errors_once() -> None:
-    """Suppress the tracebacks of all that waited for a RunError; Pulumi shows the error."""
+    """Suppress the traceback of each task that fails with a RunError; Pulumi shows the error."""
     loop = asyncio.get_event_loop()
-    former = loop.get_exception_handler() or type(loop).default_exception_handler
+    previous = loop.get_exception_handler() or type(loop).default_exception_handler
 
     def report(_: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
         if not isinstance(context.get("exception"), pulumi.RunError):
-            former(loop, context)
+            previous(loop, context)
 
-    if getattr(former, "__module__", "") != __name__:
+    if getattr(previous, "__module__", "") != __name__:
         loop.set_exception_handler(report)
 
 
@@ -247,10 +271,10 @@ def with_saved_outputs(
 
 
 def by_urn(resources: Sequence[pulumi.Resource]) -> pulumi.Output[list[pulumi.Resource]]:
-    """Dependencies on custom resources, as links of a chain that may be long.
+    """Return dependencies on custom resources by URN only, for use in long dependency chains.
 
     For each new dependency the SDK searches all indirect ones for a cycle, recursively. In a chain
-    that takes cubic time, and ends in a RecursionError. It does not search behind a mere URN.
+    that takes cubic time, and ends in a RecursionError. The search stops at a plain URN.
     """
 
     async def references() -> list[pulumi.Resource]:

@@ -28,14 +28,19 @@ class ReviewedStack:
     """The stack's `etcd:` settings, validated and reviewed together.
 
     Create an `EtcdCluster` for each of `clusters` and a `Monitor` for `monitor`, from the unchanged
-    models, and then call `finish`. The program must have no other cluster, and no `pulumi.run`.
+    models, and then call `finish`. The program must not declare another cluster, or call
+    `pulumi.run`.
     """
 
     def __init__(self) -> None:
-        """Read the settings. Raises RunError if they have errors or the update is refused."""
-        # The state and these imports each take a quarter of a second, so they load side by side.
+        """Read the settings, and review the update that they describe.
+
+        Raises:
+            pulumi.RunError: The settings are invalid, or the update is unsafe.
+        """
+        # Reading the state and importing the components each take 0.25 s, so do both at once.
         with run.reading_state():
-            import etcd_component.resources.components.monitor  # noqa: F401 - and the cluster
+            import etcd_component.resources.components.monitor  # noqa: F401 - imports cluster too
             from etcd_component.resources.review.phases import UpdateReview
 
         if not sdk.is_mocked():
@@ -63,9 +68,18 @@ class ReviewedStack:
     def finish(
         self, clusters: "Sequence[EtcdCluster[model.Cluster]]", monitor: "Monitor | None" = None
     ) -> dict[str, Any]:
-        """Complete the review, and return the stack's outputs by name.
+        """Complete the review, after the program has created all components.
 
-        Raises RunError if a component is missing, because Pulumi would delete it without a review.
+        Args:
+            clusters: One `EtcdCluster` for each model in `self.clusters`.
+            monitor: The `Monitor`, if `self.monitor` is set.
+
+        Returns:
+            The values to export, by output name. Outputs of clusters, such as `endpoints`, map
+            each cluster's name to its value.
+
+        Raises:
+            pulumi.RunError: A component is missing. Pulumi would delete it without a review.
         """
         from etcd_component.resources.components.cluster import by_cluster
 
@@ -83,7 +97,7 @@ class ReviewedStack:
         if any(previous.cluster(each.name).has_former_outputs for each in self.clusters):
             outputs = deprecated.exports(outputs, display.warn)
         self._review.finish(clusters)
-        if not sdk.is_mocked():  # It works once in a process.
+        if not sdk.is_mocked():  # Tests share one stack, which allows only one `pulumi.run`.
             sdk.wait_for([cluster.finished for cluster in clusters])
         return {
             **outputs,
@@ -95,8 +109,10 @@ class ReviewedStack:
 def run_stack() -> None:
     """Register and export all clusters and the monitor of the stack's `etcd:` settings.
 
-    The program must have no other cluster, and no `pulumi.run`. Raises RunError before anything
-    is registered if the inventory has errors or the update is refused.
+    The program must not declare another cluster, or call `pulumi.run`.
+
+    Raises:
+        pulumi.RunError: The settings are invalid, or the update is unsafe.
     """
     stack = ReviewedStack()
     from etcd_component.resources.components.cluster import EtcdCluster
@@ -109,12 +125,23 @@ def run_stack() -> None:
 
 
 def load(get: GetSetting, environ: Mapping[str, str]) -> inventory.Configuration:
-    """Validate a stack's settings, and look up SSH logins. Raises InvalidInventory.
+    """Validate a stack's settings, and look up the SSH login of each machine.
 
-    `get` returns the value of a setting by its name without the namespace, or None.
+    Args:
+        get: Returns a setting's value, or None if it is not set. It receives the name without
+            the `etcd:` prefix, such as `inventory`.
+        environ: The environment variables, usually `os.environ`.
+
+    Returns:
+        The models of the clusters and the monitor, and any warnings about the settings.
+
+    Raises:
+        InvalidInventory: The settings are invalid. The message lists the errors.
+        pulumi.RunError: The stack's state cannot be read, or Pulumi's SDK is not supported.
     """
     if sdk.is_mocked():
-        # Outside a program there is no monitor at all, and the result may be for a real update.
+        # Only mocks skip the lookup of logins. Without any resource monitor, the caller is outside
+        # a program, and may pass the result to a real update.
         return inventory.load(get, environ, offline=bool(pulumi.runtime.settings.get_monitor()))
     _, directory, file = _stack_file()
     return inventory.load(
@@ -146,7 +173,7 @@ def _settings() -> tuple[GetSetting, list[str]]:
 
 
 def _environment() -> dict[str, str]:
-    """Return the environment with the project's settings, which an inline program lacks there."""
+    """Return the environment plus the project's settings, which inline programs do not inherit."""
     keys = (f"{pulumi.get_project()}:{key}" for key in KEYS)
     values = {key: value for key in keys if (value := pulumi.runtime.get_config(key))}
     return with_configuration(os.environ, values)

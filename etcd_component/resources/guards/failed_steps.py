@@ -2,8 +2,8 @@
 
 With that option, the engine would go on to delete what the update has removed or replaced. The
 nodes may still use it, and the skipped steps still depend on it in the state, which the engine then
-rejects as damaged. No program can tell beforehand all that the engine deletes, such as a former
-provider. But the engine deletes nothing if the program fails.
+rejects as damaged. A program cannot predict every deletion, such as that of an old provider.
+So this guard fails the program, after which the engine deletes nothing.
 """
 
 from collections.abc import Container, Iterator, Sequence
@@ -40,7 +40,7 @@ def watch(failed: list[str], recorded: Container[str]) -> None:
 
 
 def require_none(failed: Sequence[str]) -> None:
-    """Raises RunError if a resource has failed, or was skipped because another one has."""
+    """Raise RunError if a resource has failed, or was skipped because another one has."""
     if failed:
         raise display.run_error(
             Text(

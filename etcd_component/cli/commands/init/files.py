@@ -23,10 +23,10 @@ from etcd_component.model.stack_name import StackName
 from etcd_component.ssh.workstation import paths
 
 _EXAMPLES = ("192.0.2.10", "192.0.2.11", "192.0.2.12")
-"""Reserved for documentation (RFC 5737), so that they are no real machine's."""
+"""Reserved for documentation (RFC 5737), so no real machine has these addresses."""
 
 _IGNORED = "venv/\n__pycache__/\n*-before-switch-*.json\n"
-"""The last is the state that `switch-transport` saves, which may hold a private key."""
+"""The last pattern matches the state that `switch-transport` saves, which may hold a key."""
 _PROJECT = """\
 name: {name}
 description: etcd clusters on plain Linux machines
@@ -59,7 +59,7 @@ pulumi.export("endpoints", cluster.endpoints)
 
 @dataclass(frozen=True, slots=True)
 class Blueprint:
-    """What the command line says about a project. All methods raise ReportedError."""
+    """The project that the flags of `init` describe. All methods raise ReportedError."""
 
     folder: Path
     stack: str
@@ -74,7 +74,7 @@ class Blueprint:
 
     @property
     def stack_file(self) -> str:
-        """Its path in the project."""
+        """The stack file's path, relative to the project."""
         return f"stacks/Pulumi.{StackName.parse(self.stack).name}.yaml"
 
     @property
@@ -106,7 +106,7 @@ class Blueprint:
 
     @property
     def _portable_key(self) -> str | None:
-        """The key's path for OpenSSH's transport, where it holds for colleagues too."""
+        """The key's path for OpenSSH's transport, in a form that also works for colleagues."""
         if not self.ssh_key:
             return None
         key = Path(os.path.normpath(self.ssh_key))
