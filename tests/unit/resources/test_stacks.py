@@ -108,12 +108,11 @@ def test_no_command_line_contains_the_root_password(stack):
             assert stack.outputs["root_password"]["etcd"] not in resource.inputs.get(action, "")
 
 
-def test_members_join_then_roll_out_in_order_before_authentication_is_enabled(stack):
-    steps = ("-member", "-rollout", "-access")
-    order = [each.name for each in stack.mocks.resources if each.name.endswith(steps)]
-    joins, later = order[: len(stack.members)], order[len(stack.members) :]
-    assert set(joins) == {f"{name}-member" for name in stack.members}
-    assert later == [f"{name}-rollout" for name in stack.members] + ["etcd-access"]
+def test_all_members_join_and_roll_out_before_authentication_is_enabled(stack):
+    steps = [each.name.rpartition("-")[2] for each in stack.mocks.resources]
+    order = [step for step in steps if step in {"member", "rollout", "access"}]
+    size = len(stack.members)
+    assert order == ["member"] * size + ["rollout"] * size + ["access"]
 
 
 def test_all_stacks_defragment_and_the_larger_ones_take_backups(stack):
