@@ -171,6 +171,7 @@ def test_nothing_prints_past_the_filter(having):
         )
     }
     assert having(r"pulumi\.(log|info|warn|error)\b|RunError\(") == {
+        "resources/components/entry_point.py",  # It shows the error that `display` has made.
         "resources/messages/display.py",
     }
 

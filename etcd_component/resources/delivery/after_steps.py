@@ -231,7 +231,9 @@ class Deliveries:
             "{held} {fix}.",
             place=self._context.plan.place,
             reason=reason,
-            held=" The logins and certificates that they use stay valid." * bool(self._plan.hold),
+            held=" The logins and certificates that they use stay valid."
+            if self._plan.hold
+            else "",
             fix=Remedy("Run {up} for the whole stack", up=UP),
         )
         display.warn(render(warning, self._context.cluster.terms))

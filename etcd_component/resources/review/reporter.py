@@ -124,7 +124,9 @@ class Reporter:
             if leaving:
                 self.show(removal)
             for each in plan.clusters:
-                self.warn(*(fence_warnings(each.restore) if each.restore else ()))
+                if each.restore:
+                    for text in fence_warnings(each.restore):
+                        self.show(Message(text, rank=Rank.URGENT))
             return
         changes = self._changes(plan, leaving, drift)
         if leaving:
