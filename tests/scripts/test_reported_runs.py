@@ -3,6 +3,7 @@
 import contextlib
 import os
 import pty
+import re
 import subprocess
 import sys
 from unittest import mock
@@ -113,3 +114,12 @@ def test_without_a_terminal_only_a_flag_of_the_command_is_advised(project, line)
     )
     assert done.returncode
     assert [word for word in done.stderr.split() if word.startswith("--")] == ["--yes"]
+
+
+def test_an_update_starts_pulumi_six_times(project, tmp_path):
+    (project.directory / "__main__.py").write_text(PROGRAM)
+    log = tmp_path / "log"
+    status, text = typed(project, "up", {"[y/N]": "y\n"}, ETCD_CLUSTER_LOG=str(log))
+    assert status == 0, text
+    starts = re.findall(r"\] pulumi ([a-z ]+) --.*: started", log.read_text())
+    assert starts == ["stack export", "config", "preview", "stack export", "up", "stack export"]

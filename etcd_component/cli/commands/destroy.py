@@ -186,7 +186,7 @@ def _destroy(
     editing.skip_uninstalls(stack, [each.urn for each in uninstalls if each.owner in skipped])
     began = time.monotonic()
     try:
-        status = pulumi("destroy", stack, question=question, on_success=None, **flags)
+        status = pulumi("destroy", stack, state=None, question=question, on_success=None, **flags)
     finally:
         if skipped:
             editing.skip_uninstalls(stack, ())

@@ -38,15 +38,15 @@ def run(stack: str) -> None:
     say(f"The stack {stack} is not locked.")
 
 
-def recover(stack: str) -> None:
-    """Prepare a stack for the next run.
+def recover(stack: str) -> dict[str, Any] | None:
+    """Prepare a stack for the next run. Return its state, if that was read and left as it is.
 
     Raises ReportedError if a run may be active, or if the state is damaged.
     """
     directory, parts = _backend_directory(), project.parts_of(stack)
     owner, name = parts.project, parts.name
     if directory is None or parts.organization or not owner:
-        return
+        return None
     for lock in sorted((directory / "locks/organization" / owner / name).glob("*.json")):
         with contextlib.suppress(FileNotFoundError):  # That run has just ended.
             _remove_stale_lock(lock, stack)
@@ -63,7 +63,10 @@ def recover(stack: str) -> None:
     if any(file.suffix in {".json", ".gz", ".zst"} for file in files):
         state = backend.export_state(stack, secrets=False)
         integrity.require(state["deployment"], stack)
+        if not state["deployment"].get("pending_operations"):
+            return state
         _remove_pending_operations(stack, state)
+    return None
 
 
 def _backend_directory() -> Path | None:
@@ -111,12 +114,12 @@ def _runs_since(pid: int, moment: float) -> bool:
 
 def _remove_pending_operations(stack: str, state: dict[str, Any]) -> None:
     """Those of clusters are safe to repeat. Any other keeps them all: an import drops every one."""
-    pending = state["deployment"].pop("pending_operations", None) or ()
+    pending = state["deployment"].pop("pending_operations")
     resources = [operation["resource"] for operation in pending]
     names = ", ".join(resource_names.of_urn(resource["urn"]) for resource in resources)
     interrupted = f"The last run was interrupted during: {names}."
     if any(map(resource_types.is_foreign, resources)):
         say(f"{interrupted} Not all of that is etcd's; resolve it: pulumi refresh --stack {stack}")
-    elif resources:
+    else:
         backend.import_state(stack, state)
         say(f"{interrupted} The next one repeats this safely.")

@@ -23,23 +23,26 @@ MAX_BYTES: Final = 128 * 1024
 
 def preview(stack: str, options: Sequence[str] = (), *, diff: bool = False) -> int:
     """Return Pulumi's exit status. Raises ReportedError."""
-    _prepare(stack)
+    virtualenv.require_working(stack)
     # This fails for a stack that does not exist, which Pulumi would offer to create.
-    _check_stack_file(stack, options, backend.export_state(stack, secrets=False))
-    return pulumi("preview", stack, *options, diff=diff)
+    state = recover(stack) or backend.export_state(stack, secrets=False)
+    _check_stack_file(stack, options, state)
+    return pulumi("preview", stack, *options, state=state, diff=diff)
 
 
 def up(stack: str, options: Sequence[str] = (), **flags: bool) -> int:
     """Return Pulumi's exit status. Raises ReportedError."""
-    _prepare(stack)
-    before = _exported(stack)
+    virtualenv.require_working(stack)
+    before = recover(stack) or _exported(stack)
     _check_stack_file(stack, options, before)
 
     def say_what_is_new() -> None:
         if after := _record(_exported(stack)):
             _say_how_to_connect(stack, _record(before), after)
 
-    return pulumi("up", stack, *options, question="", on_success=say_what_is_new, **flags)
+    return pulumi(
+        "up", stack, *options, state=before, question="", on_success=say_what_is_new, **flags
+    )
 
 
 def _exported(stack: str) -> Mapping[str, Any] | None:
@@ -52,11 +55,6 @@ def _record(state: Mapping[str, Any] | None) -> StackRecord | None:
     with ignoring(ReportedError):
         return from_export(state) if state else None
     return None
-
-
-def _prepare(stack: str) -> None:
-    virtualenv.require_working(stack)
-    recover(stack)
 
 
 def _check_stack_file(stack: str, options: Sequence[str], state: Mapping[str, Any] | None) -> None:

@@ -3,10 +3,11 @@
 import contextlib
 import os
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict
+from functools import cache
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from etcd_component.advice.message import ShownMessages
 from etcd_component.cli import advised_commands, progress, terminal
@@ -37,12 +38,14 @@ _AS_VARIABLES: Final = frozenset(
 """The variables `PULUMI_OPTION_*` that do. A shell may have others, for any command of Pulumi."""
 _PREVIEWS: Final = {"up": ["preview"], "destroy": ["destroy", "--preview-only"]}
 _ACTIVITIES: Final = {"up": "Updating", "destroy": "Destroying"}
+_ReadState = Callable[[], Mapping[str, Any]]
 
 
 def pulumi(
     command: str,
     stack: str,
     *options: str,
+    state: Mapping[str, Any] | None = None,
     question: str = "",
     on_success: Callable[[], None] | None = None,
     **flags: bool,
@@ -51,16 +54,22 @@ def pulumi(
 
     Pulumi keeps its own display if an option may concern it, or if it has a question that only it
     can ask. Otherwise `question` replaces the usual confirmation. `on_success` prints what the
-    caller has to add to the outcome. Raises ReportedError.
+    caller has to add to the outcome. `state` saves an export if the caller has just read it,
+    without secrets. Raises ReportedError.
     """
     given = PulumiCommandLine.parse(["pulumi", *options], {}).flags
     # Our own options follow these, and must not be taken for a missing value.
     is_complete = "--" not in options and all(value for _, value in given)
     names = {name for name, _ in given}
     names |= {name for name, _ in PulumiCommandLine.parse([], os.environ).flags} & _AS_VARIABLES
+    before = cache(lambda: state["deployment"] if state else _deployment(stack))
     with contextlib.ExitStack() as context:
-        if is_complete and names <= _NEUTRAL[command] and _answer_in_advance(stack, context):
-            return _reported(command, stack, options, question, on_success, **flags)
+        if (
+            is_complete
+            and names <= _NEUTRAL[command]
+            and _answer_in_advance(stack, before, context)
+        ):
+            return _reported(command, stack, options, before, question, on_success, **flags)
     status = _with_pulumis_display(command, stack, options, **flags)
     if on_success and not status:
         on_success()
@@ -82,7 +91,7 @@ def _is_interactive() -> bool:
     return sys.stdin.isatty() and sys.stdout.isatty()
 
 
-def _answer_in_advance(stack: str, context: contextlib.ExitStack) -> bool:
+def _answer_in_advance(stack: str, before: _ReadState, context: contextlib.ExitStack) -> bool:
     """Ask for the passphrase, as Pulumi cannot while it prints events.
 
     False if it has other questions: for a login, a new stack or a new passphrase.
@@ -90,7 +99,7 @@ def _answer_in_advance(stack: str, context: contextlib.ExitStack) -> bool:
     if not _is_interactive():
         return True
     try:
-        deployment = backend.export_state(stack, secrets=False, any_format=True)["deployment"]
+        deployment = before()
     except ReportedError:
         log_ignored()
         return False
@@ -109,9 +118,12 @@ def _answer_in_advance(stack: str, context: contextlib.ExitStack) -> bool:
     return provider not in (None, "passphrase")
 
 
-def _basis(stack: str) -> object:
+def _deployment(stack: str) -> Any:
+    return backend.export_state(stack, secrets=False, any_format=True)["deployment"]
+
+
+def _basis(stack: str, deployment: Mapping[str, Any]) -> object:
     """The configuration and the state, which a single run of Pulumi holds fixed while it asks."""
-    deployment = backend.export_state(stack, secrets=False, any_format=True)["deployment"]
     return repr(stack_file.settings(stack, Path.cwd())), deployment.get("resources")
 
 
@@ -119,6 +131,7 @@ def _reported(
     command: str,
     stack: str,
     options: Sequence[str],
+    before: _ReadState,
     question: str,
     on_success: Callable[[], None] | None,
     **flags: bool,
@@ -155,7 +168,7 @@ def _reported(
             # Pulumi refuses this, with an exit status that depends on its version.
             return run(command, *options, is_preview=False).status
         shared = (word for word in options if word.partition("=")[0] != "--continue-on-error")
-        previewed = None if is_confirmed else _basis(stack)
+        previewed = None if is_confirmed else _basis(stack, before())
         exited = run(*_PREVIEWS[command], *shared, is_preview=True)
         if exited.status:
             return exited.status
@@ -163,7 +176,7 @@ def _reported(
         question = question or f"{'Update' if command == 'up' else 'Destroy'} the stack {stack}?"
         if exited.was_interrupted or not (is_confirmed or terminal.agrees(question)):
             raise ReportedError("cancelled; no changes were made")
-        if not is_confirmed and _basis(stack) != previewed:
+        if not is_confirmed and _basis(stack, _deployment(stack)) != previewed:
             raise ReportedError(
                 f"the configuration or the state of the stack {stack} has changed since the preview"
                 " began, so no changes were made. Run the command again for a new preview"
