@@ -45,9 +45,13 @@ def receive(
 ) -> bool:
     """Save the snapshot of the member `name` to a file that only root can read.
 
-    Returns whether its checksum is correct. etcdctl would need the password in its environment or
-    arguments, so the gateway is used. `size` is the expected number of bytes, `stall` the timeout
-    in seconds for each piece. Raises ApiError.
+    Returns whether its checksum is correct. `size` is the expected number of bytes, `stall` the
+    timeout in seconds for each piece. Raises ApiError.
+
+    `etcdctl snapshot save` (3.5 to 3.7) needs less processor time, but cannot replace the gateway.
+    etcdctl strips leading and trailing spaces, which root's password may have, from standard input,
+    and secrets must stay out of arguments and the environment. etcdctl also verifies the address
+    that it dials, and the kept certificate of an adopted member behind NAT may lack a local one.
     """
     digest, tail, received = hashlib.sha256(), b"", 0
     next_report = time.monotonic() + _REPORT_SECONDS
