@@ -120,13 +120,13 @@ class Rollout:
             readiness.await_member(self.run, self.instance, self.client, self.run.waits.start)
             self._use_new_peer_url()
             # A boot or an interrupted run may have restarted it.
-            readiness.seal(self.instance, self.client)
+            readiness.record_joined(self.instance, self.client)
             say(f"{name}: up to date; no restart")
             if state.former_version:
                 self._confirm_version(state)
         else:
             software.require_installed(self.version)
-            with self._turn:
+            with self._turn:  # `pass_gate` takes this restart lock, and the block releases it.
                 self._restart_safely(state)
             self._confirm_version(node_state.read(paths))
         markers.end_version_change(paths)

@@ -174,7 +174,7 @@ def _switch(
         reason = f"a drop-in makes it start something else (`systemctl cat {paths.unit}`)"
     if reason:
         _give_up(run, instance, client, record, reason)
-    readiness.seal(instance, client)
+    readiness.record_joined(instance, client)
     # The inventory's number must not make this member rejoin.
     rejoin.note_done(run, instance, node_state.read(paths))
     etcdctl.install()

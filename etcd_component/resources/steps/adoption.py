@@ -80,10 +80,10 @@ def finish(
     for instance in instances.values():
         steps, model = instance.steps, instance.steps.model
         if model.name in adoption.notified:
-            frozen = steps.after([instance.checked], ignore_changes=["*"])
+            frozen = steps.depending_on([instance.claimed], ignore_changes=["*"])
             told.append(steps.machine.run(steps.name("adopted"), create=None, opts=frozen))
         elif model.name in adoption.found.members and not model.lost:
-            after = ordering.after([*done, finished], steps.after([instance.checked]))
+            after = ordering.after([*done, finished], steps.depending_on([instance.claimed]))
             told.append(steps.run("adopted", opts=after))
     if adoption.is_pending and not pulumi.runtime.is_dry_run():
         text = Text(

@@ -57,7 +57,7 @@ class ClusterResources:
         `sources` has the resources that each instance's arguments come from, by instance name. It
         is empty for a cluster from an inventory.
         """
-        # Prepare credentials and files. No member starts or stops yet.
+        # Prepare credentials and files. Only a member that is down may be restarted here.
         context = create_credentials(parent, plan, patroni, is_retained=is_retained)
         fenced = fenced_machines.record(context, context.child_options)
         nodes = prepare_nodes(context, sources)

@@ -125,6 +125,9 @@ class Machine:
     ) -> StepCommand:
         """Register a Command on this node.
 
+        Its scripts must call the agent: an output without the agent's closing line fails the
+        update, even after exit status 0.
+
         Args:
             name: The logical name of the resource.
             opts: Its resource options.

@@ -36,7 +36,7 @@ def configure(plan: ClusterPlan, instances: Iterable[Instance]) -> list[pulumi.R
     for instance in (each for each in instances if not each.steps.model.lost):
         steps, name = instance.steps, instance.steps.name(LEADER_ZONE)
         # A member that leaves still needs the file, which its uninstall removes.
-        opts = steps.after([instance.checked], deleted_with=instance.checked)
+        opts = steps.depending_on([instance.claimed], deleted_with=instance.claimed)
         if steps.model.is_absent or steps.model.keeps_preference:
             if steps.machine.reruns.has_command(name):
                 frozen = opts.merge(pulumi.ResourceOptions(ignore_changes=["*"]))

@@ -83,7 +83,7 @@ def _run(
     *options: Sequence[str],
     stdin: pulumi.Input[str] | None = None,
 ) -> StepCommand:
-    opts = instance.steps.after([*instance.installed, *after])
+    opts = instance.steps.depending_on([*instance.installed, *after])
     return instance.steps.run(
         step, ("--number", str(wanted.number)), *options, stdin=stdin, opts=opts
     )
@@ -109,7 +109,7 @@ def _prepare(
         path = f"{DIRECTORY}/{model.name}-{model.node.address}-restore-{wanted.number}.db"
         source.append(("--file", path))
         secrets["file"] = Path(wanted.file).name
-        opts = steps.after([first.checked, *after])
+        opts = steps.depending_on([first.claimed, *after])
         after = [steps.machine.upload(steps.name("restore-snapshot"), wanted.file, path, opts)]
     elif wanted.survivor:
         source.append(("--source", OWN))

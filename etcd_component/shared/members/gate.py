@@ -1,7 +1,8 @@
-"""Whether a member may stop for a moment: the health of the others, and the table's decision on it.
+"""The health gate: whether a member may stop for a moment, as `operations.table` rules.
 
-A restart needs all other voters. What brings back space needs only a quorum of them. Learners do
-not count for the quorum, so they never block a restart, which may even fix them.
+A restart needs all other voters. An operation that ends NOSPACE, such as raising the quota, needs
+only a quorum of them. Learners do not count for the quorum, so they never block a restart, which
+may even fix them.
 """
 
 from __future__ import annotations

@@ -45,7 +45,7 @@ READS_AFTER = {
     "member.data.data_directory:prepare": "the write of the membership",
     "member.adopted.former_unit:install_ours": "the gate",
     "member.adopted.former_unit:put_back": "the gate, or a failed start",
-    "member.process.readiness:seal": "the wait until etcd is ready",
+    "member.process.readiness:record_joined": "the wait until etcd is ready",
     "member.process.readiness:start_member": "a start",
     "member.process.relay:_destination": "the wait for a connection",
     "member.checks.split_brain:_compare_once": "the gate, and the pause before a second look",

@@ -258,7 +258,7 @@ def start_member(
     start(instance)
     state = node_state.read(instance.paths)
     await_member(run, as_it_runs(instance, state, client), client, seconds, watch)
-    seal(instance, client)
+    record_joined(instance, client)
 
 
 def as_it_runs(instance: Instance, state: NodeState, client: EtcdClient) -> Instance:
@@ -279,13 +279,13 @@ def restart_member(run: Run[PeerOptions], instance: Instance, client: EtcdClient
     linger = _FAILOVER if node_state.known_peers(instance.paths) else 0
     shutdown.begin("restart", instance.paths.unit, instance.data, linger)
     await_member(run, instance, client, run.waits.start)
-    seal(instance, client)
+    record_joined(instance, client)
 
 
 # ---- recorded state
 
 
-def seal(instance: Instance, client: EtcdClient) -> None:
+def record_joined(instance: Instance, client: EtcdClient) -> None:
     """Record that the member has joined, and remove the other members from its configuration.
 
     See `config_file.write_joined` for the reason.

@@ -262,7 +262,7 @@ def await_reconnection(run: Run, instance: Instance, client: EtcdClient) -> Memb
             return own
     raise Symptom(
         Text(
-            "{name} was restarted, but {reason}; the other members were not changed",
+            "{name} was restarted, but {reason}; no further member is restarted",
             name=instance.name,
             reason=reason,
         ),

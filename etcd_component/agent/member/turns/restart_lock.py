@@ -1,4 +1,7 @@
-"""Taking, keeping and releasing the turn to stop or pause a member; `decide.turn` has the rule."""
+"""The cluster-wide lock that lets only one member stop or pause at a time, called the turn.
+
+The voters keep it as flags (`agent.etcd.flags`), and `decide.turn` has the rule for who gets it.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +45,7 @@ class Occupied(Refusal):
 class Turn:
     """A block in which the local member may stop, once `look` has allowed it.
 
-    The block ends when the member serves again. The caller holds the node's lock of the cluster,
+    The block ends when the member serves again. The caller also holds the node's local lock file,
     so a flag with its name can only be left from a run that has ended.
     """
 
@@ -106,8 +109,8 @@ class Turn:
     def look(self, observe: Callable[[], _T], allows: Callable[[_T], bool]) -> _T:
         """An observation of the members. One that `allows` the stop was made during the turn.
 
-        Any other releases the turn, so that a run which waits for a healthy cluster never keeps
-        its cure waiting. Raises Refusal.
+        Any other observation releases the turn, so that a repair can take it while this run waits
+        for a healthy cluster. Raises Refusal.
         """
         for _ in range(_LOOKS):
             seen = observe()

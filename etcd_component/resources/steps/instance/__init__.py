@@ -29,7 +29,7 @@ class Sources:
 class Instance(pulumi.ComponentResource):
     """An etcd member as a component. Its creation joins the cluster, and its deletion leaves."""
 
-    checked: pulumi.Resource
+    claimed: pulumi.Resource
     """The step that ends when the node has passed its preflight. Nothing changes there earlier."""
     certified: pulumi.Resource
     """The step that ends when certificate, key and CA bundle are installed."""
@@ -63,7 +63,7 @@ class Instance(pulumi.ComponentResource):
         model = plan.instance
         super().__init__(resource_types.INSTANCE, model.name, None, opts)
         self.steps = steps = Steps(self, plan, context)
-        self.checked = claimed = node.claim(steps, [*after, *sources.resources])
+        self.claimed = claimed = node.claim(steps, [*after, *sources.resources])
         checked = node.removal_check(steps, claimed)
         self.guard = node.guard(steps, checked, guard_order)
         self.backed_up = files.back_up_first(steps, checked, backups)
@@ -73,7 +73,7 @@ class Instance(pulumi.ComponentResource):
         certificate = context.plan.pki.certificates.members[model.name]
         self.identity = None if keeps_certificate else context.pki.issue(certificate, child)
         self.certified = files.certificate(
-            steps, self.identity, checked, steps.after(ready).merge(certificate_order)
+            steps, self.identity, checked, steps.depending_on(ready).merge(certificate_order)
         )
         # `binary` and `config` ask the other members for their versions. Those accept a moved
         # member only once its certificate has the new address.
@@ -81,7 +81,7 @@ class Instance(pulumi.ComponentResource):
         binary = files.binary(steps, checked, ready, admitted)
         self.installed = [binary, self.certified, files.config(steps, checked, admitted)]
         # Uninstalling the node removes its services too.
-        self.service_options = steps.after(self.installed, deleted_with=claimed)
+        self.service_options = steps.depending_on(self.installed, deleted_with=claimed)
         services.register(steps, Moment.FILES, self.service_options)
         node.data_directory(steps, checked, address_is_output=sources.address_is_output)
         if model.lost:

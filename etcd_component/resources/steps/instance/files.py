@@ -21,7 +21,7 @@ def back_up_first(
 
     The first voter stores it in all targets, and each further one keeps another on its own disk.
     """
-    cluster, opts = steps.cluster, steps.after([checked])
+    cluster, opts = steps.cluster, steps.depending_on([checked])
     if not cluster.settings.backup:
         return []
     change = ("--change", backup_files.guarded(cluster))
@@ -69,12 +69,14 @@ def binary(
         # login's home, because in a shared directory another user could put a symlink there.
         path = f"etcd-{settings.version}-{model.name}-{model.node.address}{steps.generation}.tar.gz"
         options.append(("--archive", path))
-        uploaded = steps.machine.upload(steps.name("archive"), source, path, steps.after([checked]))
+        uploaded = steps.machine.upload(
+            steps.name("archive"), source, path, steps.depending_on([checked])
+        )
         after = [*after, uploaded]
     for arch, sha256 in sorted(settings.archive_sha256.items()):
         options.append((f"--sha256-{arch}", sha256))
     # The step gets the login of etcd's user root, because it takes a snapshot before an upgrade.
-    opts = ordering.after(awaited, steps.after(after))
+    opts = ordering.after(awaited, steps.depending_on(after))
     return steps.run("binary", *options, stdin=stdin, opts=opts)
 
 
@@ -117,5 +119,5 @@ def config(
     version, texts = ("--version", steps.cluster.settings.version), steps.member.files
     # Not secret: a preview shows which lines change.
     stdin = join_sections({"etcd.yaml": texts.config, steps.cluster.unit: texts.unit})
-    opts = ordering.after(awaited, steps.after([checked]))
+    opts = ordering.after(awaited, steps.depending_on([checked]))
     return steps.run("config", version, stdin=stdin, opts=opts)

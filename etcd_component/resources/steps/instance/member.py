@@ -42,7 +42,7 @@ def join(
     else:
         create = steps.command("join", *learner, version, peers, more=founding)
     rejoin = [version, ("--peers", cluster.peers_of(steps.model))] if steps.generation else []
-    opts = steps.after(
+    opts = steps.depending_on(
         instance.installed,
         # The peers at the time of the join do not matter later.
         ignore_changes=["create"],
@@ -96,7 +96,7 @@ def remove(
             )
         ),
         stdin=context.root.logins,
-        opts=steps.after([*through.installed, *after], ignore_changes=ignored),
+        opts=steps.depending_on([*through.installed, *after], ignore_changes=ignored),
     )
 
 
@@ -114,6 +114,7 @@ def roll_out(
     steps, context = instance.steps, instance.steps.context
     model, pki, texts = steps.model, context.pki, steps.member.files
     keys = [pki.token_key.public_key_pem] if pki.token_key else []
+    # `--to` is a hash of the files that etcd reads at its start. A new hash reruns this Command.
     fingerprint = pulumi.Output.all(pki.bundle, *keys).apply(
         lambda pems: [("--to", render.fingerprint(*texts, *pems))]
     )
@@ -127,7 +128,7 @@ def roll_out(
         source = "".join(user.password or "" for user in steps.cluster.all_users)
         outputs["passwords"] = placeholders.derived(source, pulumi.Output.secret(passwords))
     instance.register_outputs({key: steps.machine.derived(each) for key, each in outputs.items()})
-    opts = steps.after(after).merge(order)
+    opts = steps.depending_on(after).merge(order)
     return steps.machine.run(
         steps.name("rollout"), create=create, stdin=context.root.logins, opts=opts
     )

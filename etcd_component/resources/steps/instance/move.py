@@ -23,9 +23,9 @@ def register(
     done: list[pulumi.Resource] = []
     for instance in moved:
         steps = instance.steps
-        opts = ordering.after(after, steps.after(instance.installed))
+        opts = ordering.after(after, steps.depending_on(instance.installed))
         done.append(steps.run("move-start", version, peers, *steps.move, opts=opts))
     for steps, started in zip([each.steps for each in moved], list(done), strict=True):
-        opts = ordering.after(done, steps.after([started]))
+        opts = ordering.after(done, steps.depending_on([started]))
         done.append(steps.run("move", peers, *steps.move, stdin=context.root.logins, opts=opts))
     return done

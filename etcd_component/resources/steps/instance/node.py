@@ -36,7 +36,7 @@ def claim(steps: Steps, after: Sequence[pulumi.Resource]) -> pulumi.Resource:
         model.name,
         scripts=lambda path: _scripts(steps, path, subject),
         ready=subject,
-        options=lambda needed: steps.after([*needed, *after]),
+        options=lambda needed: steps.depending_on([*needed, *after]),
         more=ordering.after([*password, *unfinished_destroy.guard_again(steps)], own),
         generation=steps.generation,
         first_address=steps.member.node.first_address,
@@ -124,7 +124,7 @@ def removal_check(steps: Steps, claimed: pulumi.Resource) -> pulumi.Resource:
             lambda subject: machine.first_contact("removal-check", *subject, options=steps.counters)
         ),
         stdin=if_present(model.name),
-        opts=steps.after([claimed], deleted_with=steps.context.owner_record),
+        opts=steps.depending_on([claimed], deleted_with=steps.context.owner_record),
     )
 
 
@@ -148,7 +148,7 @@ def guard(steps: Steps, checked: pulumi.Resource, order: pulumi.ResourceOptions)
         create=line(*(["--safeguard"] if settings.safeguard else []), *snapshot, *fenced),
         delete=line("--remove", *snapshot),
         stdin=if_present(steps.model.name),
-        opts=pulumi.ResourceOptions.merge(steps.after([checked]), order),
+        opts=pulumi.ResourceOptions.merge(steps.depending_on([checked]), order),
     )
 
 
@@ -175,5 +175,5 @@ def data_directory(steps: Steps, checked: pulumi.Resource, *, address_is_output:
     # The aliases make this a rename. Otherwise a preview would show the data as deleted.
     aliases = [pulumi.Alias(name=former) for former in recorded if former != name]
     # Nothing depends on it, so a destroy meets it first, like the safeguard itself.
-    opts = steps.after([checked], protect=steps.is_protected, aliases=aliases)
+    opts = steps.depending_on([checked], protect=steps.is_protected, aliases=aliases)
     pulumi.ComponentResource(resource_types.DATA_DIRECTORY, name, None, opts)

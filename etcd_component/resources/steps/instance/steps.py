@@ -56,7 +56,9 @@ class Steps:
         """Return the logical name of a step."""
         return resource_names.of_step(self.model.name, step)
 
-    def after(self, resources: Sequence[pulumi.Resource], **more: Any) -> pulumi.ResourceOptions:
+    def depending_on(
+        self, resources: Sequence[pulumi.Resource], **more: Any
+    ) -> pulumi.ResourceOptions:
         """Return the options of a child that depends on `resources`, with those in `more`."""
         # Resources of a lost or absent machine stay in the state as they are.
         frozen = ["*"] if self.model.lost or self.model.is_absent else None
@@ -92,7 +94,7 @@ class Steps:
 
     def freeze(self, *steps: Step | Service) -> None:
         """Leave these Commands in the state as they are, whatever the machine is like now."""
-        frozen = self.after([], ignore_changes=["*"])
+        frozen = self.depending_on([], ignore_changes=["*"])
         for step in steps:
             if self.machine.reruns.has_command(self.name(step)):
                 self.machine.run(self.name(step), create=None, opts=frozen)

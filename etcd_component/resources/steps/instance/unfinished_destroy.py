@@ -39,7 +39,7 @@ def guard_again(steps: Steps) -> list[pulumi.Resource]:
         ),
         # The time is what makes it run again.
         stdin=pulumi.Output.format("{}# {}\n", if_claimed(), steps.context.now),
-        opts=steps.after([], hide_diffs=["stdin"]),
+        opts=steps.depending_on([], hide_diffs=["stdin"]),
     )
     return [command]
 

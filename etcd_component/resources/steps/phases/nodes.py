@@ -58,7 +58,7 @@ def prepare_nodes(context: ClusterContext, sources: Mapping[str, Sources]) -> Pr
     undeclared = sorted(unjoined.keys() - instances.keys())
     removals += [member.remove(instances, unjoined[name], "former") for name in undeclared]
     in_order = {model.name: instances[model.name] for model in cluster.instances}
-    bootstrap = _record_bootstrap(context, [each.checked for each in in_order.values()])
+    bootstrap = _record_bootstrap(context, [each.claimed for each in in_order.values()])
     return PreparedNodes(in_order, removals, bootstrap)
 
 

@@ -109,7 +109,7 @@ def steps(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Steps:
         "upgrade.snapshot.ensure": lambda *_: result.recorder("snapshot")() or result.took_a_while,
         "member.process.readiness.restart_member": result.recorder("restart"),
         "member.process.readiness.await_member": result.recorder("await"),
-        "member.process.readiness.seal": result.recorder("remember"),
+        "member.process.readiness.record_joined": result.recorder("remember"),
         "member.installation.software.link_version": result.recorder("link"),
         "member.installation.software.is_linked": lambda *_: result.up_to_date,
         "member.installation.software.is_program": lambda _: True,

@@ -172,7 +172,7 @@ def test_clients_get_time_to_move_before_a_restart_if_there_are_other_members(
 ) -> None:
     seconds: list[float] = []
     monkeypatch.setattr(shutdown, "begin", lambda *arguments: seconds.append(arguments[3]))
-    monkeypatch.setattr(readiness, "seal", lambda *_: None)
+    monkeypatch.setattr(readiness, "record_joined", lambda *_: None)
     instance.paths.known_peers.write_text(others)
     set_states(ACTIVE)
     readiness.restart_member(run(), instance, Peers())
@@ -518,7 +518,7 @@ def test_joined_member_records_its_membership_and_peers(instance: Instance) -> N
     paths.settings.write_text("name: etcd-1\n")
     paths.bootstrapping.parent.mkdir()
     paths.bootstrapping.write_text("1\n")
-    readiness.seal(instance, client)
+    readiness.record_joined(instance, client)
     initial_cluster = "initial-cluster: etcd-1=https://10.0.0.1:2380\n"
     assert node_state.read(instance.paths).has_joined
     assert initial_cluster in paths.configuration.read_text()
@@ -527,10 +527,10 @@ def test_joined_member_records_its_membership_and_peers(instance: Instance) -> N
         "etcd-2=https://10.0.0.2:2380\nmember-3=https://10.0.0.3:2380\n"
     )
     before = paths.membership.stat().st_ino, paths.known_peers.stat().st_ino
-    readiness.seal(instance, client)
+    readiness.record_joined(instance, client)
     assert before == (paths.membership.stat().st_ino, paths.known_peers.stat().st_ino)
     moved = replace(instance, new_peer_url="https://10.0.0.1:9")
-    readiness.seal(moved, client)
+    readiness.record_joined(moved, client)
     assert "initial-cluster: etcd-1=https://10.0.0.1:9\n" in paths.membership.read_text()
 
 
@@ -540,7 +540,7 @@ def test_single_founder_is_recorded_as_joined(instance: Instance) -> None:
     instance.paths.membership.write_text(
         "initial-cluster-state: new\ninitial-cluster: etcd-1=https://10.0.0.1:2380\n"
     )
-    readiness.seal(instance, client)
+    readiness.record_joined(instance, client)
     assert node_state.read(instance.paths).has_joined
 
 

@@ -216,7 +216,7 @@ def test_peer_connections_to_restarted_member_are_counted(text: str, expected: i
             (OWN, TWO),
             (
                 "etcd-1 was restarted, but no other voter reports whether it has a connection to"
-                " it; the other members were not changed. See `etcd-cluster status`"
+                " it; no further member is restarted. See `etcd-cluster status`"
             ),
         ),
     ],
