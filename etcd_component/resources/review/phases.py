@@ -205,7 +205,7 @@ class UpdateReview:
 
     async def _check_undeclared(self, _: object) -> Any:
         if await sdk.end_of_program() and (names := self._in_context(self._plan).run.undeclared):
-            self._run.state(ReviewedClusters).mark(names)
+            self._run.state(Declarations).reported_missing.update(names)
             plan = checked(self._dropping(names), CheckStage.UNDECLARED)
             self._report.warn(*plan.warnings, *plan.refusals)
             if not plan.refusals:

@@ -49,6 +49,7 @@ def context(run: EngineRun, *, whole_stack: bool) -> RunContext:
     """Describe the run as it is now. The program goes on while a review waits for machines."""
     line, declarations = run.invoked.line, run.state(Declarations)
     recorded = {instance.cluster for instance in run.previous.instances.values()}
+    handled = {*declarations.names, *declarations.reported_missing, *run.state(ReviewedClusters)}
     return RunContext(
         is_preview=pulumi.runtime.is_dry_run(),
         replaced=line.replaced,
@@ -59,7 +60,7 @@ def context(run: EngineRun, *, whole_stack: bool) -> RunContext:
         targets=() if line.is_on("target-dependents") else line.values("target", "target-replace"),
         whole_stack=whole_stack,
         declared=declarations.models,
-        undeclared=frozenset(recorded - declarations.names - set(run.state(ReviewedClusters))),
+        undeclared=frozenset(recorded - handled),
         commands=frozenset(run.state(RegisteredSteps).names),
         has_prerequisites=declarations.has_prerequisites,
         can_check_restores=bool(run.previous.resources) or not sdk.is_mocked(),
