@@ -50,7 +50,7 @@ _FIRST_ARGUMENT: Final = 4
 
 @cache
 def script() -> str:
-    """Return the launcher without comments and indentation, because every step records it."""
+    """Return the launcher without comments and indentation, because steps record it."""
     text = (resources.files(__package__) / "launcher.sh").read_text(encoding="utf-8")
     lines = (line.strip() for line in text.splitlines())
     return "\n".join(line for line in lines if line and not line.startswith("#"))

@@ -2,8 +2,9 @@
 # sh -c "$(cat launcher.sh)" etcd-ssh NAME=VALUE... LINE
 #
 # Runs a command line on a machine through the system's ssh, with the configuration of the person who runs it.
-# The state records this text with every step, and a plain `pulumi destroy` runs it from there, so it needs no
-# other file of this project. It is recorded without indentation, and without the lines that hold only a comment.
+# The state records this text with every step that has a `delete`, and a plain `pulumi destroy` runs it from there,
+# so it needs no other file of this project. The other steps source it; see launcher_stub.py. Both get it without
+# indentation, and without the lines that hold only a comment.
 #
 # Variables begin with `_`, so that no assignment changes one that a person has exported for their ProxyCommand.
 # POSIX has no local ones. Each belongs to one function, except the arguments, which launcher.py explains, and these:

@@ -69,16 +69,15 @@ def rewrite_logins(
 
 
 def rewrite_launchers(deployment: Mapping[str, Any]) -> int:
-    """Give every step today's launcher, and return how many had another.
+    """Give every step the current launcher or stub, and return how many had another.
 
-    An update compares a step's inputs, and a deletion runs its outputs. The secrets of the
-    deployment must be plain text.
+    The secrets of the deployment must be plain text.
     """
-    changed = 0
-    for resource in deployment.get("resources") or ():
-        written = [steps.write_launcher(each) for each in steps.properties_with_login(resource)]
-        changed += any(written)
-    return changed
+    resources = deployment.get("resources") or ()
+    for resource in resources:
+        if resource["type"] == resource_types.TRANSPORT:
+            resource["outputs"] = {"format": formats.WITH_OPENSSH}
+    return sum(map(steps.write_launcher, resources))
 
 
 def replace_host_keys(deployment: Mapping[str, Any], keys: Mapping[tuple[str, int], str]) -> bool:

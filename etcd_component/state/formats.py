@@ -15,14 +15,15 @@ CURRENT: Final = "0.3"
 WITH_CREDENTIAL_ROTATIONS: Final = "0.7"
 """That of Pki after a credential rotation. An earlier release would ignore the hold, and end a
 login that servers still use, or never revoke a certificate."""
-WITH_OPENSSH: Final = "0.7"
+WITH_OPENSSH: Final = "0.9"
 """That of the component Transport, which comes before the first step that uses OpenSSH, and is
-deleted after the last. An earlier release would not know these steps, and would delete them."""
+deleted after the last. Releases up to 0.6 would delete these steps. Releases 0.7 and 0.8, which
+wrote 0.7 here, would run a stub without installing its launcher."""
 FORMER_FILES: Final = "former_files"
 """The output of Pki that has the `FormerFiles` by client. A saved plan needs it even empty."""
 _FIRST: Final = "0.1"
 _UNMARKED: Final = "0.2"
-_KNOWN: Final = tuple(dict.fromkeys((_UNMARKED, CURRENT, WITH_CREDENTIAL_ROTATIONS, WITH_OPENSSH)))
+_KNOWN: Final = (_UNMARKED, CURRENT, WITH_CREDENTIAL_ROTATIONS, WITH_OPENSSH)
 _TYPES_OF_FIRST: Final = ("etcd:index:Cluster$etcd:index:Pki", "etcd:index:Monitor$command:")
 
 

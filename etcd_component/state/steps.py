@@ -16,7 +16,7 @@ from etcd_component.model.login import DIAL_ATTEMPTS, DIAL_SECONDS, KnownMachine
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import receive, with_sudo
 from etcd_component.shared.machine.node_services import SERVICES
-from etcd_component.ssh import DEFAULT_PORT, Login, launcher
+from etcd_component.ssh import DEFAULT_PORT, Login, launcher, launcher_stub
 from etcd_component.ssh.sudo import sudo_password
 from etcd_component.state.values import as_file_asset, as_secret, is_revealed, revealed
 
@@ -99,7 +99,7 @@ def uploaded_file(inputs: Mapping[str, Any]) -> tuple[str, str]:
 
 
 def launcher_text(inputs: Mapping[str, Any]) -> str:
-    """Return the launcher that a step has recorded; empty for the built-in transport."""
+    """Return the launcher or stub that a step has recorded; empty for the built-in transport."""
     return revealed(inputs["interpreter"])[launcher.SCRIPT_INDEX] if _arguments(inputs) else ""
 
 
@@ -160,18 +160,22 @@ def write_login(properties: dict[str, Any], login: Login) -> None:
         properties["connection"] = as_secret(_connection(before, login))
 
 
-def write_launcher(properties: dict[str, Any]) -> bool:
-    """Put today's launcher into a step's inputs or outputs; return whether they had another.
+def write_launcher(resource: Mapping[str, Any]) -> bool:
+    """Give an exported step the current launcher or stub; return whether it had another.
 
-    Its arguments stay as they are. Secrets must be plain text, and remain secrets.
+    An update compares a step's inputs, and a deletion runs its outputs, so both are written. The
+    arguments stay as they are. Secrets must be plain text, and remain secrets.
     """
-    if launcher_text(properties) in {"", launcher.script()}:
-        return False
-    recorded = properties["interpreter"]
-    program = json.loads(recorded["plaintext"]) if is_revealed(recorded) else [*recorded]
-    program[launcher.SCRIPT_INDEX] = launcher.script()
-    properties["interpreter"] = as_secret(program) if is_revealed(recorded) else program
-    return True
+    sides = properties_with_login(resource)
+    # `editing.skip_uninstalls` removes the `delete` of the outputs, and may restore it later.
+    script = launcher_stub.for_step(has_delete=any("delete" in each for each in sides))
+    outdated = [each for each in sides if launcher_text(each) not in {"", script}]
+    for properties in outdated:
+        recorded = properties["interpreter"]
+        program = json.loads(recorded["plaintext"]) if is_revealed(recorded) else [*recorded]
+        program[launcher.SCRIPT_INDEX] = script
+        properties["interpreter"] = as_secret(program) if is_revealed(recorded) else program
+    return bool(outdated)
 
 
 def write_sudo(properties: dict[str, Any], *, sudo: bool) -> None:
@@ -201,6 +205,7 @@ def converted(step: Mapping[str, Any], login: Login, sha256: str = "") -> dict[s
     builtin = _REMOTE_COPY if is_upload else REMOTE_COMMAND
     kind = resource_types.LOCAL_COMMAND if login.uses_openssh else builtin
     result = {**step, "type": kind, "inputs": inputs, "outputs": outputs}
+    write_launcher(result)
     return _with_options(result, openssh=login.uses_openssh)
 
 

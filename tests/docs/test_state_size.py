@@ -9,14 +9,16 @@ import pytest
 from etcd_component.manual import topics
 from etcd_component.ssh import launcher
 from etcd_component.state import editing
+from tests.unit.helpers.state.transports import steps_of
 
 STATE = Path(__file__).parents[1] / "released/0.7/state.json"
 
 
 def test_the_sizes_are_those_of_a_real_state_with_todays_launcher():
     state, script = json.loads(STATE.read_text()), json.dumps(launcher.script())
-    steps = editing.rewrite_launchers(state["deployment"])
+    editing.rewrite_launchers(state["deployment"])
     whole = json.dumps(state)
+    steps = sum("delete" in each["inputs"] for each in steps_of(state).values())
     rest = len(whole.replace(script, ""))
     text = topics.find("openssh/size-of-the-state").text
     figures = [*map(float, re.findall(r"([\d.]+)\s(?:KiB|steps|MiB)", text))]

@@ -7,7 +7,7 @@ import pytest
 from dev.driver.quick import REAL_EXPORT
 from dev.driver.release import with_release
 from dev.nodes.inspection import FIRST, process, traces
-from etcd_component.ssh import launcher
+from etcd_component.ssh import launcher, launcher_stub
 from etcd_component.state import steps
 from tests.live.conftest import inventory
 from tests.live.person import person
@@ -16,6 +16,8 @@ __all__ = ["person"]
 
 pytestmark = [pytest.mark.feature("openssh"), pytest.mark.slow]
 
+CURRENT = {launcher.script(), launcher_stub.for_step(has_delete=False)}
+
 
 def launchers(stack):
     state = json.loads(stack.pulumi("stack", "export", "--show-secrets", keep=False).text)
@@ -23,7 +25,7 @@ def launchers(stack):
     return {steps.launcher_text(each[side]) for each in recorded for side in ("inputs", "outputs")}
 
 
-def test_no_step_runs_for_the_new_launcher_and_a_destroy_works(nodes, project, person):
+def test_nothing_restarts_for_the_new_launcher_and_a_destroy_works(nodes, project, person):
     declared = inventory(nodes, 1, etcd_rm_pkg=True, etcd_backup=True)
     stack = project.stack({"sshTransport": "openssh", "sshUser": "admin"} | declared)
     stack.environment |= REAL_EXPORT | person
@@ -33,11 +35,10 @@ def test_no_step_runs_for_the_new_launcher_and_a_destroy_works(nodes, project, p
     assert launcher.script() not in launchers(stack)
 
     assert "none of them ran" in stack.action("relogin")
-    assert launchers(stack) == {launcher.script()}
-    # Today's program would also upload its agent, which could hide other changes.
-    assert old.preview().changed == {}
+    assert launchers(stack) == CURRENT
+    assert "format 0.9" in old.preview(check=False).text
     stack.up()
-    assert (process(nodes, FIRST), launchers(stack)) == (before, {launcher.script()})
+    assert (process(nodes, FIRST), launchers(stack)) == (before, CURRENT)
     stack.destroy()
     assert traces(nodes, FIRST) == []
 
@@ -49,6 +50,6 @@ def test_without_a_relogin_both_launchers_delete_their_steps(nodes, project, per
     with_release(stack, "0.7").up()
     before, (former,) = process(nodes, FIRST), launchers(stack)
     stack.up()
-    assert (process(nodes, FIRST), launchers(stack)) == (before, {former, launcher.script()})
+    assert (process(nodes, FIRST), launchers(stack)) == (before, {former, *CURRENT})
     stack.destroy()
     assert traces(nodes, FIRST) == []

@@ -166,7 +166,7 @@ def test_release_0_6_refuses_its_state_until_that_is_converted_back(nodes, proje
     stack.write(config)
     for refused in up(old), old.attempt("destroy", "--yes"):
         assert refused.status != 0
-        assert "it has format 0.7" in words(refused), refused.text
+        assert "it has format 0.9" in words(refused), refused.text
     # The stack's own resource records where the program has registered it.
     assert stack.state().changes_since(before).keys() <= {f"etcd-{stack.name}"}
 

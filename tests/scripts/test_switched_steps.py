@@ -13,39 +13,12 @@ import pytest
 from dev.driver.release import with_release
 from dev.driver.stack import Project
 from etcd_component.ssh import launcher
+from tests.scripts.local_steps import PROGRAM, on_sshd
 from tests.support.servers import sshd
 
+__all__ = ["on_sshd"]
+
 pytestmark = pytest.mark.root
-
-PROGRAM = """\
-import json, os, pulumi
-from etcd_component.model import Login, Node, resource_types
-from etcd_component.advice.terms import Terms
-from etcd_component.model.login import Transport
-from etcd_component.resources.engine import transport
-from etcd_component.resources.steps.commands import Machine
-
-given = json.loads(os.environ["GIVEN"])
-folder, text = given.pop("folder"), given.pop("text")
-login = Login(**given | {"transport": Transport(given["transport"])})
-cluster = pulumi.ComponentResource(resource_types.CLUSTER, "etcd")
-instance = pulumi.ComponentResource(
-    resource_types.INSTANCE, "etcd-1", opts=pulumi.ResourceOptions(parent=cluster)
-)
-record = transport.record_format(cluster, "etcd", login.transport)
-node = Node(login.host, login)
-machine = Machine(node, "", lost=False, terms=Terms.ARGUMENTS, format_record=record)
-
-def after(*steps):
-    return pulumi.ResourceOptions(parent=instance, depends_on=[*steps])
-
-def step(name, opts):
-    line = f"sh -c 'echo $0 $SSH_CLIENT >>{folder}/ran; echo {text} $$ [etcd-node test done]'"
-    return machine.run(f"etcd-1-{name}", create=f"{line} {name}", delete=f"{line} gone", opts=opts)
-
-first = [step(name, after()) for name in ("node", "config", "tls")]
-machine.upload("etcd-1-archive", f"{folder}/archive", f"{folder}/uploads/archive", after(*first))
-"""
 
 
 def test_no_step_runs_for_a_switch_and_all_work_afterwards(tmp_path, request):
@@ -94,34 +67,7 @@ def test_no_step_runs_for_a_switch_and_all_work_afterwards(tmp_path, request):
         declare("openssh", "fourth")
         assert "ControlPersist" not in stack.preview("--diff").text
         assert update("openssh", "fourth")[0] == steps
-        assert '"format": "0.7"' in stack.pulumi("stack", "export").text
-
-
-@pytest.fixture
-def on_sshd(tmp_path, request):
-    """Return a function that makes a stack whose steps print `text`, and the server's folder."""
-    with (
-        tempfile.TemporaryDirectory(prefix="sshd-", dir="/tmp") as name,
-        sshd.running(folder := Path(name), request) as server,
-    ):
-        (folder / "archive").touch()
-        (key := folder / "own").touch(0o600)
-        key.write_text(server.private_key)
-        login = {"host": "127.0.0.1", "port": server.port, "user": "root"}
-        login |= {"host_key": " ".join(server.host_key.split()[:2])}
-        keys = {"builtin": {"private_key": server.private_key}, "openssh": {"key_file": str(key)}}
-
-        def make(text, transport="openssh"):
-            project = Project.make(tmp_path / "project", SimpleNamespace(site_file="/dev/null"))
-            (project.program / "__main__.py").write_text(PROGRAM)
-            stack = project.stack({})
-            given = login | {"is_personal": False, "folder": name, "text": text}
-            stack.environment["GIVEN"] = json.dumps(
-                given | keys[transport] | {"transport": transport}
-            )
-            return stack
-
-        yield make, folder
+        assert '"format": "0.9"' in stack.pulumi("stack", "export").text
 
 
 def test_relogin_replaces_a_released_launcher_also_after_an_interruption(on_sshd):
@@ -150,7 +96,7 @@ def test_relogin_replaces_a_released_launcher_also_after_an_interruption(on_sshd
 
     assert "into 4 steps" in stack.action("relogin")
     resources = json.loads(stack.state_file.read_text())["checkpoint"]["latest"]["resources"]
-    assert json.dumps(resources).count(json.dumps(launcher.script())) == 2 * 4
+    assert json.dumps(resources).count(json.dumps(launcher.script())) == 2 * 3
     stack.pulumi("up", "--yes", "--skip-preview", "--expect-no-changes")
     assert not ran.exists()
     stack.pulumi("destroy", "--yes", "--skip-preview")

@@ -5,6 +5,7 @@ three methods of the monitor, because Pulumi has no public interface for these n
 
 - `RegisterResource` omits our stack traces, which would fill the state. It also reports the
   engine's responses (`on_response`), because the SDK does not tell a program that a step failed.
+  And it prepares a step just before it runs (`before_request`), since not every run can have hooks.
 - `RegisterResource` and `RegisterResourceOutputs` explain why the engine has stopped
   (`explain_stopped_engine`), because the SDK's own error is misleading.
 - `SignalAndWaitForShutdown` runs our code before and after the engine's deletions
@@ -36,6 +37,7 @@ class Interceptor:
 
     def __init__(self, monitor: Any) -> None:
         self.seen_urns: set[str] = set()
+        self.preparations: dict[str, Callable[[], None]] = {}
         self.listeners: list[_Listener] = []
         self.deletion_managers: list[tuple[Context, _Manager]] = []
         self.stop_explanation: Callable[[], str | None] = lambda: None
@@ -52,6 +54,8 @@ class Interceptor:
         if resource_types.PACKAGE in request.parent + request.type:
             request.ClearField("stackTrace")
             request.ClearField("sourcePosition")
+        if prepare := self.preparations.get(request.name):
+            prepare()
         with self._explaining_stop():
             response = send(request, **options)
         self.seen_urns.add(response.urn)
@@ -91,6 +95,11 @@ def install() -> Interceptor:
     if __name__ not in attributes:
         attributes[__name__] = Interceptor(monitor)
     return attributes[__name__]
+
+
+def before_request(name: str, prepare: Callable[[], None]) -> None:
+    """Call `prepare` once a resource's dependencies have finished, before the engine gets it."""
+    install().preparations[name] = prepare
 
 
 def on_response(listener: _Listener) -> None:

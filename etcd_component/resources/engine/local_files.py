@@ -1,4 +1,4 @@
-"""The local files that steps upload. A step names its file by the hash, and not by a path."""
+"""The local files that steps upload or run. A step names its file by the hash, not by a path."""
 
 import hashlib
 import secrets
@@ -8,9 +8,9 @@ import pulumi
 
 from etcd_component.advice.text import Text
 from etcd_component.resources import sdk
-from etcd_component.resources.engine import run
+from etcd_component.resources.engine import interceptor, run
 from etcd_component.resources.messages import display
-from etcd_component.ssh import launcher
+from etcd_component.ssh import launcher, launcher_stub
 from etcd_component.ssh.errors import InspectionError
 
 
@@ -43,6 +43,25 @@ def offered(source: str) -> str:
                 Text("{source} cannot be uploaded: {error}", source=source, error=error)
             ) from None
     return name
+
+
+def offer_launcher(step: str, *scripts: str) -> None:
+    """Install the launcher for each stub among the scripts with which a step may run.
+
+    The file is checked just before the step, because /tmp may be cleaned during a long update.
+    """
+
+    def install() -> None:
+        try:
+            for script in scripts:
+                launcher_stub.install_launcher(script)
+        except (InspectionError, OSError) as error:
+            raise display.run_error(
+                Text("the script for `ssh` cannot be written: {error}", error=error)
+            ) from None
+
+    if not (sdk.is_mocked() or pulumi.runtime.is_dry_run()):
+        interceptor.before_request(step, install)
 
 
 def link(source: str, name: str) -> None:

@@ -8,7 +8,7 @@ is registered with an input that is made up, or taken from the state instead of 
   is now reverted may have run it without a record: `logging` changes between two values that mean
   the same. An upload has no such input, so `triggers_of_copy` counts up.
 - It must not run for another person's login: `login_and_scripts` keeps the recorded one.
-- It must not run for another release's launcher: `launcher_text` keeps the recorded one.
+- It must not run for another release's launcher: `kept_launcher` keeps the recorded one.
 - It must not run for a line that matters only to its next run: `line_unless_idle` keeps the
   recorded one.
 - It must not run until its first change: `deferred` gives its line as `update`, without `create`.
@@ -29,8 +29,13 @@ import pulumi
 from etcd_component.inventory.arguments.assumptions import has_placeholder
 from etcd_component.remote_agent.command_line import proves, with_sudo, without_sudo
 from etcd_component.resources.engine import local_files, ordering, run
-from etcd_component.resources.engine.transport import DEFAULT_LOGGING, KeptLogin, StepCommand
-from etcd_component.ssh import Login, launcher
+from etcd_component.resources.engine.transport import (
+    DEFAULT_LOGGING,
+    KeptLauncher,
+    KeptLogin,
+    StepCommand,
+)
+from etcd_component.ssh import Login, launcher_stub
 from etcd_component.ssh.settings import own_values
 from etcd_component.state.former_inputs import CommandInputs, FormerInputs, UploadInputs
 from etcd_component.state.steps import SCRIPTS
@@ -169,18 +174,18 @@ class RerunTriggers:
             self._equivalent_logins[recorded] = recorded if is_same else None
         return self._equivalent_logins[recorded]
 
-    def launcher_text(
+    def kept_launcher(
         self, name: str, is_unchanged: Callable[[], pulumi.Output[bool]]
-    ) -> pulumi.Output[str] | None:
-        """Return the recorded launcher if the step `is_unchanged`, or else the current one.
+    ) -> KeptLauncher | None:
+        """Return whether a step keeps its recorded launcher or stub, and that script.
 
-        Return None if the state has no other launcher than the current one.
+        Return None if this release would have recorded the same script.
         """
         before = self._inputs.commands.get(name) or self._inputs.uploads.get(name)
-        if before is None or before.launcher in {"", launcher.script()}:
+        has_delete = isinstance(before, CommandInputs) and bool(before.delete)
+        if before is None or before.launcher in {"", launcher_stub.for_step(has_delete=has_delete)}:
             return None
-        recorded, current = before.launcher, launcher.script()
-        return ordering.awaited(is_unchanged()).apply(lambda stays: recorded if stays else current)
+        return ordering.awaited(is_unchanged()), before.launcher
 
     def is_unchanged(
         self, name: str, scripts: Scripts, stdin: pulumi.Input[str] | None, ignored: Sequence[str]

@@ -1,7 +1,7 @@
 """The resources by which a step reaches its machine. No other module knows their types.
 
 The built-in transport has the plugin's remote resources. With OpenSSH, a step is a local Command
-whose interpreter is the launcher. `state/steps.py` reads what they leave in the state.
+whose interpreter is the launcher or its stub. `state/steps.py` reads what they leave in the state.
 """
 
 from collections.abc import Callable, Sequence
@@ -19,13 +19,15 @@ from etcd_component.remote_agent.command_line import receive
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import local_files, placeholders
 from etcd_component.resources.messages import display
-from etcd_component.ssh import Login, launcher
+from etcd_component.ssh import Login, launcher, launcher_stub
 from etcd_component.state import formats
 
 StepCommand: TypeAlias = remote.Command | local.Command
 """A step that runs scripts. Callers read its outputs `stdout` and `update`."""
 KeptLogin: TypeAlias = tuple[pulumi.Output[bool], Login]
 """Whether a step keeps the login that the state records for it, and that login."""
+KeptLauncher: TypeAlias = tuple[pulumi.Output[bool], str]
+"""Whether a step keeps the launcher or stub that the state records for it, and that script."""
 FormatRecord: TypeAlias = pulumi.Output[list[pulumi.Resource]]
 """The resource with the state's format number. It resolves once the engine has saved the number."""
 
@@ -49,8 +51,8 @@ class Route:
     """The login that the current configuration gives."""
     kept: KeptLogin | None = None
     """The recorded login, if it differs from `login` and the step may keep it."""
-    launcher: pulumi.Output[str] | None = None
-    """The text of the launcher, if the step may keep that of another release."""
+    launcher: KeptLauncher | None = None
+    """The recorded launcher or stub, if another release wrote it."""
 
 
 def record_format(parent: pulumi.Resource, name: str, transport: Transport) -> FormatRecord | None:
@@ -84,7 +86,8 @@ def command(  # noqa: PLR0913 - one for each input of a step
     inputs = {key: placeholders.derived(route.login.host, text) for key, text in texts.items()}
     inputs |= {"triggers": triggers, "logging": logging}
     if route.login.uses_openssh:
-        return _local(name, _interpreter(route), opts, **inputs)
+        script = _script(name, route, has_delete=delete is not None)
+        return _local(name, _interpreter(route, script), opts, **inputs)
     connection = _route_connection(route)
     return remote.Command(
         name, connection=connection, add_previous_output_in_env=False, opts=opts, **inputs
@@ -116,14 +119,17 @@ def upload(
         )
     sha256, sudo = local_files.offered(source), _from_login(route, lambda login: login.sudo)
     create = pulumi.Output.all(path, sudo).apply(lambda it: receive(it[0], sha256, sudo=it[1]))
-    program = [*_interpreter(route, upload=sha256), pulumi.Output.concat("target=", path)]
+    script = _script(name, route, has_delete=False)
+    program = [*_interpreter(route, script, upload=sha256), pulumi.Output.concat("target=", path)]
     return _local(name, program, opts, create=create, triggers=triggers)
 
 
 def frozen_upload(name: str, login: Login, opts: pulumi.ResourceOptions) -> pulumi.CustomResource:
     """Register an upload that is in the state already, with `opts` that ignore all changes."""
     if login.uses_openssh:
-        return _local(name, _interpreter(Route(login), upload=launcher.NO_FILE, target=""), opts)
+        stub = launcher_stub.for_step(has_delete=False)
+        program = _interpreter(Route(login), stub, upload=launcher.NO_FILE, target="")
+        return _local(name, program, opts)
     return remote.CopyToRemote(
         name,
         connection=_connection(login),
@@ -142,8 +148,20 @@ def _local(
     )
 
 
-def _interpreter(route: Route, **more: str) -> list[Any]:
-    """Return the `interpreter` of a local Command: the launcher and its arguments.
+def _script(name: str, route: Route, *, has_delete: bool) -> pulumi.Input[str]:
+    """Return the launcher or stub that a step records, and offer the file that a stub needs."""
+    current = launcher_stub.for_step(has_delete=has_delete)
+    if route.launcher is None:
+        local_files.offer_launcher(name, current)
+        return current
+    keeps, recorded = route.launcher
+    # `--replace` runs even a step that keeps all its inputs.
+    local_files.offer_launcher(name, current, recorded)
+    return keeps.apply(lambda is_kept: recorded if is_kept else current)
+
+
+def _interpreter(route: Route, script: pulumi.Input[str], **more: str) -> list[Any]:
+    """Return the `interpreter` of a local Command: `script` and the launcher's arguments.
 
     Only single words are Outputs, because the plugin drops a list that is unknown as a whole.
     """
@@ -156,8 +174,7 @@ def _interpreter(route: Route, **more: str) -> list[Any]:
                 words[at] = keeps.apply(partial(_chosen, word, words[at]))
     first = launcher.SCRIPT_INDEX + 2
     words[first:] = [placeholders.derived(route.login.host, word) for word in words[first:]]
-    if route.launcher is not None:
-        words[launcher.SCRIPT_INDEX] = route.launcher
+    words[launcher.SCRIPT_INDEX] = script
     return words
 
 

@@ -163,7 +163,7 @@ class Machine:
         is_unchanged = partial(self.reruns.is_unchanged, name, scripts, stdin, ignored)
         command = transport.command(
             name,
-            Route(self.login, kept, self.reruns.launcher_text(name, is_unchanged)),
+            Route(self.login, kept, self.reruns.kept_launcher(name, is_unchanged)),
             create=scripts.create,
             update=scripts.update,
             delete=scripts.delete,
@@ -233,7 +233,7 @@ class Machine:
         kept = self.reruns.login_of_copy(name, source, path)
         return transport.upload(
             name,
-            Route(self.login, kept, self.reruns.launcher_text(name, is_copied)),
+            Route(self.login, kept, self.reruns.kept_launcher(name, is_copied)),
             source=source,
             path=path,
             triggers=triggers,

@@ -10,7 +10,7 @@ import pytest
 
 from etcd_component.cli.stack import Stack
 from etcd_component.model import Monitor, User
-from etcd_component.ssh import launcher
+from etcd_component.ssh import launcher, launcher_stub
 from etcd_component.state.values import as_secret
 from tests.unit.cli.stacks import run
 from tests.unit.helpers.program.recording import cluster, node
@@ -27,8 +27,10 @@ MONITOR = Monitor(replace(MACHINE, login=openssh_login(MACHINE.login)))
 
 
 def outdated(state):
-    today = json.dumps(launcher.script())
-    return json.loads(json.dumps(state).replace(today, '"a former launcher"'))
+    text = json.dumps(state).replace('"format": "0.9"', '"format": "0.7"')
+    for script in launcher.script(), launcher_stub.for_step(has_delete=False):
+        text = text.replace(json.dumps(script), '"a former launcher"')
+    return json.loads(text)
 
 
 def relogin(state):
@@ -44,6 +46,17 @@ def test_only_the_text_changes_and_no_step_runs_for_it(monkeypatch, capsys):
     assert f"into {len(steps_of(state))} steps" in capsys.readouterr().out
     assert changed_steps(written, updated(MODEL, monitor=MONITOR, before=written)) == set()
     assert relogin(written) == (0, [])
+
+
+def test_without_it_no_step_runs_to_get_a_stub():
+    state = outdated(updated(MODEL, monitor=MONITOR))
+    assert changed_steps(state, updated(MODEL, monitor=MONITOR, before=state)) == set()
+
+
+def test_a_skipped_deletion_keeps_the_whole_launcher():
+    state = updated(MODEL)
+    del steps_of(state)["etcd-1-node"]["outputs"]["delete"]
+    assert json.dumps(relogin(outdated(state))) == json.dumps((0, [state]))
 
 
 def test_a_program_with_both_transports_needs_no_flag():

@@ -25,7 +25,7 @@ from etcd_component.model.login import AUTHORITY
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import receive
 from etcd_component.resources.engine import local_files
-from etcd_component.ssh import launcher
+from etcd_component.ssh import launcher, launcher_stub
 from etcd_component.state import editing, steps
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.last_update import parse
@@ -57,7 +57,10 @@ def test_a_step_differs_from_a_builtin_one_only_in_its_way():
         if steps.kind_of(step) is steps.StepKind.COMMAND:
             inputs, other = dict(step["inputs"]), dict(remote[name]["inputs"])
             host = steps.login_of(other).host
-            assert inputs.pop("interpreter") == launcher.interpreter(replace(LOGIN, host=host))
+            expected = launcher.interpreter(replace(LOGIN, host=host))
+            if "delete" not in inputs:
+                expected[launcher.SCRIPT_INDEX] = launcher_stub.for_step(has_delete=False)
+            assert inputs.pop("interpreter") == expected
             del other["connection"]
             assert json.dumps(inputs, sort_keys=True) == json.dumps(other, sort_keys=True).replace(
                 "-admin-", "-root-"
@@ -143,17 +146,18 @@ def test_every_step_depends_on_the_format():
     state = updated(MODEL, monitor=with_openssh(MONITOR))
     resources = state["deployment"]["resources"]
     marks = {each["urn"]: each for each in resources if each["type"] == resource_types.TRANSPORT}
-    assert [each["outputs"] for each in marks.values()] == [{"format": "0.7"}] * 2
+    assert [each["outputs"] for each in marks.values()] == [{"format": "0.9"}] * 2
     assert all(
         len(marks.keys() & {*each["dependencies"]}) == 1 for each in steps_of(state).values()
     )
     assert resource_types.TRANSPORT not in {kind for kind, _ in recorded(BUILTIN).resources}
 
 
-def test_release_0_6_refuses_a_state_that_has_only_the_mark(tmp_path):
+@pytest.mark.parametrize("release", ["0.6", "0.8"])
+def test_an_earlier_release_refuses_a_state_that_has_only_the_mark(release, tmp_path):
     resources = updated(MODEL)["deployment"]["resources"]
     marks = [each for each in resources if each["type"] == resource_types.TRANSPORT]
-    released.unpack("0.6", tmp_path)
+    released.unpack(release, tmp_path)
     code = "import json, sys; from etcd_component.state import formats"
     code += "; formats.require_known(json.load(sys.stdin))"
     done = subprocess.run(
@@ -164,7 +168,7 @@ def test_release_0_6_refuses_a_state_that_has_only_the_mark(tmp_path):
         text=True,
         check=False,
     )
-    assert "it has format 0.7" in done.stderr
+    assert "it has format 0.9" in done.stderr
 
 
 def test_the_logins_are_read_without_the_passphrase():

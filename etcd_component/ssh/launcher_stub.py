@@ -1,0 +1,54 @@
+"""The short script that a step without a `delete` records in place of the launcher.
+
+Such a step runs only together with the program, which writes the launcher into the user's private
+directory. The file is named by its hash, so that different releases can run at the same time.
+"""
+
+import hashlib
+import re
+import tempfile
+from pathlib import Path
+from typing import Final
+
+from etcd_component.debug_log.errors import ignoring
+from etcd_component.ssh import launcher
+
+# The file is sourced, so the launcher has the same `$0`, arguments and parent as a recorded one.
+_STUB: Final = """\
+fail() {{ echo "$0: $1" >&2; exit 255; }}
+_own=/tmp/etcd-ssh-$(id -u)
+_file=$_own/{file}
+[ -O "$_own" ] && [ ! -L "$_own" ] && [ -O "$_file" ] ||
+fail "$_file is missing or belongs to another user; repeat the update"
+. "$_file"
+"""
+_FILE: Final = re.compile(r"launcher-[0-9a-f]{16}")
+"""The name of the file in the stub of any release."""
+
+
+def for_step(*, has_delete: bool) -> str:
+    """Return the script that a step records. A deletion has only the state, so it gets no stub."""
+    script = launcher.script()
+    return script if has_delete else _STUB.format(file=_file_name(script.encode()))
+
+
+def install_launcher(recorded: str) -> None:
+    """Write the file that a step's script needs, unless it is intact or the script is no stub.
+
+    The stub of an earlier release gets the current launcher, which reads the same arguments.
+    Raises InspectionError or OSError.
+    """
+    if not (name := _FILE.search(recorded)):
+        return
+    path = launcher.own_directory() / name[0]
+    with ignoring(FileNotFoundError):
+        if _file_name(path.read_bytes()) == path.name:
+            return
+    # A step of another run may be reading the file, so replace it atomically.
+    with tempfile.NamedTemporaryFile(prefix="run-", dir=path.parent, delete=False) as new:
+        new.write(launcher.script().encode())
+    Path(new.name).replace(path)
+
+
+def _file_name(content: bytes) -> str:
+    return f"launcher-{hashlib.sha256(content).hexdigest()[:16]}"
