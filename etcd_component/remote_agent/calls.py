@@ -5,7 +5,7 @@ A call returns only if the program has run to its end, and raises `CallError` ot
 """
 
 import contextlib
-import tempfile
+import io
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, BinaryIO, TypeVar
@@ -18,7 +18,7 @@ from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import Instance, Login
 from etcd_component.model.decoding import from_json
 from etcd_component.model.words import join_words
-from etcd_component.remote_agent import agent_file, command_line
+from etcd_component.remote_agent import command_line
 from etcd_component.remote_agent.call_table import CALLS, GUEST, UPLOADS, Call
 from etcd_component.shared.io.output import AskAnother
 from etcd_component.shared.protocol.delivery import NOT_ROOT_STATUS
@@ -29,6 +29,7 @@ from etcd_component.ssh.diagnosis.command_failures import failure_reason
 from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merged
 from etcd_component.ssh.diagnosis.failures import Kind, failure, kind_of
 from etcd_component.ssh.errors import InspectionError, StalledError
+from etcd_component.ssh.exchange import ProgramOffer
 from etcd_component.ssh.settings import route
 from etcd_component.ssh.sudo import sudoers
 
@@ -110,8 +111,8 @@ class Agent:
     ) -> CallAnswer:
         """Run a command of `CALLS`. Raises CallError.
 
-        The agent is sent along, because the installed one may be missing, old or modified. A file
-        as `stdin` must be a `large_input`. `seconds` replaces the command's usual timeout.
+        The agent is sent only if the installed one is missing, different or damaged. A file as
+        `stdin` is read from its start. `seconds` replaces the command's usual timeout.
         """
         call = CALLS[command]
         subject = {"--cluster": self.cluster, call.name_flag: self.name, "--owner": self.owner}
@@ -121,7 +122,7 @@ class Agent:
         return _answer(self, call, ended)
 
     def call_installed(self, command: str, line: str, stdin: str) -> CallAnswer:
-        """As `call`, but run the installed agent, with the line that a step would have."""
+        """As `call`, but run whichever agent is installed, with the line of a step."""
         call = CALLS[command]
         line = children.named(f"etcd-node {command}", line)
         with _connecting(self):
@@ -147,15 +148,6 @@ def uploads(node: SshClient, sizes: Sequence[int], stdin: str) -> tuple[str, Cal
     with _connecting(agent):
         done = client.session(node, line, script + stdin.encode(), UPLOADS.seconds)
     return done.greeting, _answer(agent, UPLOADS, (done.status, done.stdout, done.stderr))
-
-
-@contextlib.contextmanager
-def large_input() -> Iterator[BinaryIO]:
-    """Yield a temporary file, to which the caller appends an input that is too large for memory."""
-    with tempfile.TemporaryFile() as file:
-        file.write(agent_file.agent())
-        file.flush()
-        yield file
 
 
 def first_answer(
@@ -185,9 +177,9 @@ def summary(errors: Sequence[CallError], problem: str = "", advice: str = "") ->
 
 def _send(agent: Agent, words: Sequence[str], seconds: float, stdin: str | BinaryIO) -> _Ended:
     line, program = command_line.loaded(words, sudo=agent.login.sudo)
-    if not isinstance(stdin, str):
-        stdin.seek(0)
-    sent = program + stdin.encode() if isinstance(stdin, str) else stdin
+    rest = io.BytesIO(stdin.encode()) if isinstance(stdin, str) else stdin
+    rest.seek(0)
+    sent = ProgramOffer(program, rest)
     if isinstance(agent.node, SshClient):
         return client.run_command(agent.node, line, sent, seconds)
     return client.run_once(agent.node, line, sent, seconds)

@@ -4,6 +4,7 @@ The SSH server passes a command line to the login shell, which may be fish or tc
 plain words: no `&&`, no `$(...)`, no redirection. Scripts go to the standard input of `sh -s`.
 """
 
+import json
 import re
 import shlex
 from collections.abc import Sequence
@@ -12,6 +13,7 @@ from importlib import resources
 from etcd_component.advice.text import Text
 from etcd_component.debug_log.children import named
 from etcd_component.remote_agent import agent_file, guest_file
+from etcd_component.shared.machine import monitor_paths, paths
 from etcd_component.shared.machine.python import INSTALL_PYTHON, MINORS, TRIAL
 
 _PLAIN = re.compile(r"[A-Za-z0-9_./:,@+-][A-Za-z0-9_./:,@+=%-]*")
@@ -44,22 +46,6 @@ made. Fix: {install} and run \\`pulumi up\\` again"
 exec "$python" -ISXutf8 -c {program} {name} "$@" </dev/null
 }}
 """
-
-_LOADER = (
-    "import os,runpy,sys;"
-    'v=sys.version_info;v>=(3,9)or sys.exit("{name}: this machine has Python %d.%d, and 3.9 is'
-    ' needed; {install}"%v[:2]);'
-    "d=sys.stdin.buffer.read({size});"
-    'len(d)=={size} or sys.exit("{name}: the transfer was incomplete; run the command again");'
-    'f=open(os.memfd_create("{name}"),"wb")if hasattr(os,"memfd_create")'
-    'else __import__("tempfile").TemporaryFile();f.write(d);f.flush();'
-    'runpy.run_path("/proc/self/fd/%d"%f.fileno(),run_name="__main__")'
-)
-"""Python code that runs the agent from standard input, without leaving a file.
-
-A Python that was built for old systems, such as conda's, has no `memfd_create`.
-"""
-
 
 # Steps record it, so a change uploads every file again. The agent's pattern for its own files does
 # not match the temporary one.
@@ -125,21 +111,23 @@ def receive(path: str, sha256: str, *, sudo: bool) -> str:
 def loaded(argv: Sequence[str], *, sudo: bool = False) -> tuple[str, bytes]:
     """Run `etcd-node ARGV` of this checkout on a machine without installing it.
 
-    Returns the command line and its standard input; the command's own input may follow. This also
-    works on machines that are new or were wiped.
+    Returns the command line, and the program for a `ProgramOffer`. The loader is part of the line,
+    so that it can decline the program before any input has arrived.
     """
     program = agent_file.agent()
-    loader = _LOADER.format(name="etcd-node", size=len(program), install=INSTALL_PYTHON)
+    installed = [str(paths.PROGRAM), str(monitor_paths.PROGRAM)]
+    arguments = json.dumps([installed, agent_file.sha256(), len(program), INSTALL_PYTHON])
+    loader = f"exec({_source('loader')!r});main(*{arguments})"
     return named(" ".join(["etcd-node", *argv[:1]]), _python(loader, argv, sudo=sudo)), program
 
 
 def script(module: str, argv: Sequence[str], *, sudo: bool = False) -> tuple[str, bytes]:
-    """As `loaded`, for a script of `agent/first_contact`, which is much smaller than the agent."""
+    """Return the command line and the start of the input for a script of `agent/first_contact`."""
     return _piped(module, _source(module).encode(), argv, sudo=sudo)
 
 
 def guest(*, sudo: bool) -> tuple[str, bytes]:
-    """As `loaded`, for the program that visits a client's server."""
+    """As `script`, for the program that visits a client's server."""
     return _piped("guest", guest_file.guest(), (), sudo=sudo)
 
 

@@ -27,7 +27,7 @@ from etcd_component.advice.text import Text
 from etcd_component.debug_log import children
 from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.login import Login
-from etcd_component.ssh import launcher
+from etcd_component.ssh import exchange, launcher
 from etcd_component.ssh.connections import denials, sharing
 from etcd_component.ssh.diagnosis.failures import NO_AGENT, Failure, Kind, failure
 from etcd_component.ssh.errors import InspectionError, NoLoginError, StalledError
@@ -175,7 +175,7 @@ def prepared(login: Login, parent: Path | None = None, **options: Any) -> Iterat
 
 
 def run_once(
-    login: Login, line: str, stdin: bytes | BinaryIO, seconds: float
+    login: Login, line: str, stdin: bytes | exchange.ProgramOffer, seconds: float
 ) -> tuple[int, str, str]:
     """As `run_command`, for a login that is used once."""
     with prepared(login) as client:
@@ -284,7 +284,7 @@ def start_command(
 def run_command(
     client: SshClient,
     command: str,
-    stdin: bytes | BinaryIO,
+    stdin: bytes | exchange.ProgramOffer,
     seconds: float,
     *,
     verbose: bool = False,
@@ -308,23 +308,16 @@ class SshSession:
 def session(
     client: SshClient,
     command: str,
-    stdin: bytes | BinaryIO,
+    stdin: bytes | exchange.ProgramOffer,
     seconds: float,
     *,
     verbose: bool = False,
 ) -> SshSession:
     """Run a command on a node.
 
-    `stdin` is its input, or a file that has it. Raises InspectionError if it takes longer than
-    `seconds`. A machine that asks for another user has refused the login; see `other_user`.
+    Raises InspectionError if it takes longer than `seconds`. A machine that asks for another user
+    has refused the login; see `other_user`.
     """
-    data = stdin if isinstance(stdin, bytes) else None
-    source = subprocess.PIPE if isinstance(stdin, bytes) else stdin
-    streams: dict[str, Any] = {
-        "stdin": source,
-        "stdout": subprocess.PIPE,
-        "stderr": subprocess.PIPE,
-    }
     has_sudo = command.startswith(_SUDO)
     line = _SUDO_WITH_MARK + command.removeprefix(_SUDO) if has_sudo else command
     start = partial(
@@ -333,15 +326,15 @@ def session(
         *(["-v"] if verbose else []),
         before=f"echo {_STARTED}; ",
         seconds=seconds,
-        **streams,
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
     )
     deadline = time.monotonic() + seconds
     try:
         denials.raise_recent(client.login)
-        if client.shares and data is None:  # `ssh` reads a file at once, so it gets one start.
-            sharing.drop_if_dead(client.login, client.dial_seconds)
         process = start()
-        if client.shares and data is not None and _is_stuck(client, process):
+        if client.shares and _is_stuck(client, process):
             # Its input is not sent yet, and no command changes anything without that.
             end(process)
             process = start()
@@ -350,7 +343,10 @@ def session(
     if sudo_password.is_usable(client.login) and has_sudo:
         seconds += sudo_password.SECONDS
     try:
-        stdout, stderr = process.communicate(data, timeout=seconds)
+        stdout, stderr = exchange.communicate(process, stdin, seconds)
+    except OSError:  # The file with the input cannot be read.
+        end(process)
+        raise
     except subprocess.TimeoutExpired as expired:
         end(process)
         stdout, stderr = expired.stdout or b"", expired.stderr or b""

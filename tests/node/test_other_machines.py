@@ -145,7 +145,7 @@ def test_member_with_the_newest_python_and_openssh(newest: Members, tmp_path: Pa
     line, agent = command_line.loaded(["facts", "--cluster", "etcd"])
     status, facts, errors = client.run_once(login, line, agent, 60)
     assert (status, errors) == (0, "")
-    assert json.loads(facts)["unit"] == "active"
+    assert json.loads(facts.splitlines()[-1])["unit"] == "active"
 
     # The messages of ssh that are parsed: a changed host key, and a refused login.
     subprocess.run(["ssh-keygen", "-q", "-t", "ecdsa", "-N", "", "-f", tmp_path / "k"], check=True)

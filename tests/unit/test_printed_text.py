@@ -149,6 +149,7 @@ def test_nothing_prints_past_the_filter(having):
         "agent/runtime/frame.py",
         "agent/monitor/targets.py",
         # These run before the agent is on the machine.
+        "agent/first_contact/loader.py",
         "agent/first_contact/login.py",
         "agent/first_contact/program.py",
         # These write for a program.

@@ -153,5 +153,5 @@ def test_an_old_python_says_what_to_install() -> None:
 def test_an_incomplete_agent_does_not_run() -> None:
     line, program = command_line.loaded(["help"])
     done = subprocess.run(["sh", "-c", line], input=program[:-1], capture_output=True, check=False)
-    assert (done.returncode, done.stdout) == (1, b"")
+    assert (done.returncode, done.stdout) == (1, b"etcd-offer-accepted\n")
     assert done.stderr == b"etcd-node: the transfer was incomplete; run the command again\n"

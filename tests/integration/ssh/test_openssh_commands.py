@@ -17,7 +17,7 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.model.login import AUTHORITY
 from etcd_component.observe.connections import logins
 from etcd_component.resources.engine.open_connections import OpenConnections
-from etcd_component.ssh import client, launcher
+from etcd_component.ssh import client, exchange, launcher
 from etcd_component.ssh.connections import forwarding, sharing
 from etcd_component.ssh.diagnosis.command_failures import failure_reason
 from etcd_component.ssh.diagnosis.failures import Kind, kind_of
@@ -186,6 +186,7 @@ def test_commands_leave_a_dead_shared_connection_and_run_once(
 ):
     answers, runs = sharing._answers, folder / f"runs-{way}"
     monkeypatch.setattr(sharing, "_answers", lambda path, _: answers(path, 1))
+    monkeypatch.setattr(exchange, "_ANSWER_SECONDS", 0)
     login = replace(login, bastion=replace(login, host="one") if way == "bastion" else None)
     (script := tmp_path / "script").write_text(f"echo ran >>{runs}")
 
@@ -205,7 +206,8 @@ def test_commands_leave_a_dead_shared_connection_and_run_once(
         configure(f"{JUMP * (way == 'jump')}Host {first}\nPort {port}")
         sharing.log_in(login, NEVER, NEVER)
         cut(for_good=False)
-        assert {*pool.map(run, [script.read_bytes(), script.read_bytes(), file, None])} == {0}
+        offer = exchange.ProgramOffer(b"", file)
+        assert {*pool.map(run, [script.read_bytes(), script.read_bytes(), offer, None])} == {0}
         assert step(login, f"cat {runs}").stdout == "ran\n" * 4
 
 

@@ -10,7 +10,7 @@ import subprocess
 import time
 from collections.abc import Mapping
 from pathlib import Path
-from tempfile import TemporaryDirectory
+from tempfile import TemporaryDirectory, TemporaryFile
 from typing import Any, BinaryIO
 
 from etcd_component.advice.remedy import UP, Remedy
@@ -294,7 +294,7 @@ def _verify(cluster: Cluster, target: Target, identity: Path | None) -> str:
     newest = max((each for each in held.backups if each.name.revision >= lowest), default=None)
     if newest is None:
         raise StoreError(f"there is no backup in {target.store.where}")
-    with TemporaryDirectory(prefix="etcd-backups-") as name, calls.large_input() as stdin:
+    with TemporaryDirectory(prefix="etcd-backups-") as name, TemporaryFile() as stdin:
         work, key = Path(name), _key(cluster)
         manifest = target.manifest_of(newest, work)
         stored = target.fetch(newest, manifest, work)

@@ -10,7 +10,6 @@ import json
 import re
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import BinaryIO
 
 import pytest
 
@@ -19,12 +18,12 @@ from etcd_component.cli.stack import Stack
 from etcd_component.inventory import Configuration
 from etcd_component.model import AgeKey, Backup, BackupTarget
 from etcd_component.model.errors import ReportedError
-from etcd_component.remote_agent import command_line
 from etcd_component.shared.backups.backup_names import BackupName, StoredBackup, stack_of
 from etcd_component.shared.backups.manifest import Manifest, verification
 from etcd_component.shared.io.output import AskAnother
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.exchange import ProgramOffer
 from etcd_component.ssh.sudo import sudoers
 from tests.unit.agent.memory_store import MemoryStore
 from tests.unit.cli import stacks
@@ -35,7 +34,6 @@ NOW = 1_797_602_700
 SNAPSHOT = b"all keys"
 ON_NODES = BackupTarget("node", "directory", {"directory": "/srv/backups"})
 OFF_SITE = BackupTarget("offsite", "s3", {"bucket": "backups"})
-ARCHIVE = command_line.loaded([])[1]
 
 BANNER = "Welcome to this machine!\n"
 KEY = AgeKey("age1own", "AGE-SECRET-KEY-1OWN")
@@ -73,7 +71,7 @@ class FakeTargets:
         return backup
 
     def run(
-        self, node: client.SshClient, line: str, stdin: BinaryIO | bytes, _: float
+        self, node: client.SshClient, line: str, stdin: ProgramOffer, _: float
     ) -> tuple[int, str, str]:
         """A replacement of `client.run_command`."""
         ssh_client = node.directory.name
@@ -83,9 +81,7 @@ class FakeTargets:
         if "backup-files" in line:
             return 0, f"{BANNER}{json.dumps({'files': self.node_files})}\n", ""
         if "backup-verify" in line:
-            assert not isinstance(stdin, bytes)
-            stdin.seek(len(ARCHIVE))
-            self.received = stdin.read()
+            self.received = stdin.rest.read()
             note = verification("etcd-1", 5)
             waiting = "waiting for another etcd-node, which takes a backup\n"
             return 0, f"{BANNER}{waiting}{note}{note.strip()} [etcd-node backup-verify done]\n", ""

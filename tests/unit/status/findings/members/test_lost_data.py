@@ -12,6 +12,7 @@ from etcd_component.etcd_api.members import Alarm
 from etcd_component.remote_agent import agent_file
 from etcd_component.shared.protocol.facts import Facts, HiddenData
 from etcd_component.ssh import client
+from etcd_component.ssh.exchange import ProgramOffer
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired, nodes
 from etcd_component.status.collect.members import ClusterStatus
@@ -207,8 +208,8 @@ def test_the_data_directory_is_an_argument_of_the_inspection(
 ) -> None:
     commands: list[str] = []
 
-    def run(_: object, command: str, program: bytes, _seconds: float) -> tuple[int, str, str]:
-        assert program == agent_file.agent()
+    def run(_: object, command: str, offer: ProgramOffer, _seconds: float) -> tuple[int, str, str]:
+        assert offer.program == agent_file.agent()
         commands.append(command)
         return 0, '{"schema": 1, "owner": "", "program": "", "stage": "none"}', ""
 

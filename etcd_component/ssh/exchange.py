@@ -1,0 +1,108 @@
+"""Send a command its input and collect its output. The command may decline a part of the input."""
+
+import io
+import os
+import re
+import selectors
+import subprocess
+import time
+from dataclasses import dataclass
+from typing import BinaryIO
+
+from etcd_component.debug_log.errors import ignoring
+
+_ANSWER = re.compile(rb"etcd-offer-(accepted|declined)\r?\n")
+_ANSWER_SECONDS = 8
+_CHUNK = 64 * 1024
+
+
+@dataclass(frozen=True, slots=True, repr=False)
+class ProgramOffer:
+    """An input that starts with a program which the machine may already have.
+
+    If the command declines the program, a newline replaces it. This takes no second login, which a
+    firewall might count. Without an answer the program is sent after a while, because a forced
+    command may hold back the output, or wait for the end of its input.
+    """
+
+    program: bytes
+    rest: BinaryIO
+
+
+def communicate(
+    process: subprocess.Popen[bytes], stdin: bytes | ProgramOffer, seconds: float
+) -> tuple[bytes, bytes]:
+    """As `Popen.communicate`. The answer to an offer is removed from the output."""
+    if isinstance(stdin, bytes):
+        return process.communicate(stdin, timeout=seconds)
+    with selectors.DefaultSelector() as selector:
+        pipes = _Pipes(process, selector, seconds)
+        is_declined = pipes.is_declined(min(_ANSWER_SECONDS, seconds / 3))
+        pipes.send(io.BytesIO(b"\n" if is_declined else stdin.program), stdin.rest)
+        return pipes.finish()
+
+
+class _Pipes:
+    """The pipes of a process. Each wait reads the output, and may raise TimeoutExpired."""
+
+    def __init__(
+        self, process: subprocess.Popen[bytes], selector: selectors.BaseSelector, seconds: float
+    ) -> None:
+        self._process, self._selector, self._seconds = process, selector, seconds
+        self._deadline = time.monotonic() + seconds
+        self._stdout, self._stderr = bytearray(), bytearray()
+        for pipe, output in (process.stdout, self._stdout), (process.stderr, self._stderr):
+            assert pipe
+            selector.register(pipe, selectors.EVENT_READ, (pipe, output))
+
+    def is_declined(self, seconds: float) -> bool:
+        """Return whether the command declines the offer within this time."""
+        until = time.monotonic() + seconds
+        while self._selector.get_map() and time.monotonic() < until:
+            self._wait(until)
+            if answer := _ANSWER.search(self._stdout):
+                return answer[1] == b"declined"
+        return False
+
+    def send(self, *sources: BinaryIO) -> None:
+        """Write the sources as far as the command reads them, and close its input."""
+        pipe = self._process.stdin
+        assert pipe
+        os.set_blocking(pipe.fileno(), False)
+        self._selector.register(pipe, selectors.EVENT_WRITE)
+        with ignoring(BrokenPipeError):
+            for source in sources:
+                chunk = b""
+                while chunk := chunk or source.read(_CHUNK):
+                    if self._wait(self._deadline):
+                        with ignoring(BlockingIOError):
+                            chunk = chunk[os.write(pipe.fileno(), chunk) :]
+        self._selector.unregister(pipe)
+        pipe.close()
+
+    def finish(self) -> tuple[bytes, bytes]:
+        """Wait for the end of the process; return its stdout and stderr."""
+        while self._selector.get_map():
+            self._wait(self._deadline)
+        self._process.wait(self._deadline - time.monotonic())
+        return self._output()
+
+    def _output(self) -> tuple[bytes, bytes]:
+        return _ANSWER.sub(b"", bytes(self._stdout), count=1), bytes(self._stderr)
+
+    def _wait(self, until: float) -> bool:
+        """Wait for any pipe, and read what has arrived. Return whether the input has room."""
+        if time.monotonic() >= self._deadline:
+            raise subprocess.TimeoutExpired("ssh", self._seconds, *self._output())
+        has_room = False
+        for key, _ in self._selector.select(until - time.monotonic()):
+            if key.fileobj is self._process.stdin:
+                has_room = True
+                continue
+            pipe, output = key.data
+            if chunk := os.read(key.fd, _CHUNK):
+                output.extend(chunk)
+            else:
+                self._selector.unregister(pipe)
+                pipe.close()
+        return has_room
