@@ -74,7 +74,8 @@ def test_relogin_replaces_a_released_launcher_also_after_an_interruption(on_sshd
     make, folder = on_sshd
     stack = make("text")
     old, used, ran = with_release(stack, "0.7"), folder / "used", folder / "ran"
-    (old.project.program / "__main__.py").write_text(PROGRAM)
+    with_released_names = re.sub("record_format|format_record", "mark", PROGRAM)
+    (old.project.program / "__main__.py").write_text(with_released_names)
     script = old.project.program / "etcd_component/ssh/launcher.sh"
     script.write_text(f"touch {used}\n{script.read_text()}")
     old.pulumi("up", "--yes", "--skip-preview")
