@@ -64,6 +64,10 @@ class Authority:
         """A list of revoked certificates, DER."""
         return crl.signed(self.pem, unlocked(self.key), serials)
 
+    def issue_server(self, address: str) -> tuple[str, str]:
+        """Certificate and key of any other server at an IP address."""
+        return self._issue("server", [x509.IPAddress(ip_address(address))])
+
     def _issue(
         self, name: str, names: Sequence[x509.GeneralName], days: float = 30
     ) -> tuple[str, str]:

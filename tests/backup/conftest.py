@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from dev.authority import Authority
+from dev.s3_server import S3Server
 from tests.backup import seaweedfs
-from tests.backup.s3_server import S3Server
 from tests.support.servers import sshd
 from tests.support.servers.sshd import Sshd
 

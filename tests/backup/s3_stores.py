@@ -10,11 +10,11 @@ from typing import Any
 
 import pytest
 
+from dev.s3_server import S3Server
 from etcd_component.shared.backups.stores import s3
 from etcd_component.shared.backups.stores.s3 import S3Store
 from etcd_component.shared.backups.stores.s3.client import Bucket, Patience, S3Request
 from etcd_component.shared.backups.stores.s3.errors import S3Answer
-from tests.backup.s3_server import S3Server
 from tests.support.running.waiting import NEVER
 
 MIB = 1 << 20

@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 
 from dev.authority import Authority
+from dev.s3_server import ACCESS_KEY, SECRET_KEY, S3Server
 from etcd_component.shared.backups.stores import AlreadyThere, Locked, StoreError
 from etcd_component.shared.backups.stores.s3.client import Body, S3Request
 from etcd_component.shared.backups.stores.s3.errors import Rejected
-from tests.backup.s3_server import ACCESS_KEY, SECRET_KEY, S3Server
 from tests.backup.s3_stores import (
     MIB,
     bucket,

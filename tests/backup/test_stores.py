@@ -14,9 +14,9 @@ from typing import Any
 
 import pytest
 
+from dev.s3_server import S3Server
 from etcd_component.agent.backup.targets import open_store
 from etcd_component.shared.backups.stores import AlreadyThere, Store, StoreError
-from tests.backup.s3_server import S3Server
 from tests.support.servers.sshd import Sshd
 
 NAME = "pg-main-20261218T140500Z-r81234-0123abcd.db"

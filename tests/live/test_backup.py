@@ -12,10 +12,10 @@ import pytest
 
 from dev.authority import Authority
 from dev.driver.release import with_release
-from dev.driver.stack import CHECKOUT, Project, Stack
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, shell
-from tests.backup.s3_server import S3Server
+from dev.s3_server import S3Server, versitygw_program
 from tests.live import checks
 from tests.live.conftest import Connect, inventory
 from tests.live.data import keys
@@ -33,12 +33,9 @@ PASSPHRASE = "inventory.etcd.vars.etcd_backup.passphrase"
 @pytest.fixture
 def s3(lab: Lab, tmp_path: Path) -> Iterator[S3Server]:
     """An S3 server that the nodes can reach."""
-    program = subprocess.run(
-        [CHECKOUT / "dev/get-s3"], stdout=subprocess.PIPE, text=True, check=True
-    )
     folder = tmp_path / "s3"
     folder.mkdir()
-    server = S3Server(Path(program.stdout.strip()), folder, Authority(), address=lab.naming.gateway)
+    server = S3Server(versitygw_program(), folder, Authority(), address=lab.naming.gateway)
     server.start()
     server.create_bucket(BUCKET)
     yield server

@@ -15,10 +15,10 @@ import pytest
 
 from dev.authority import Authority
 from dev.driver.secrets import exposed_secrets
-from dev.driver.stack import CHECKOUT, Project
+from dev.driver.stack import Project
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, processes, shell
-from tests.backup.s3_server import REGION, SECRET_KEY, S3Server
+from dev.s3_server import REGION, SECRET_KEY, S3Server, versitygw_program
 from tests.live.conftest import Connect, inventory
 from tests.live.data import keys
 from tests.live.hosts import names
@@ -48,8 +48,7 @@ class Cloud:
 
 @pytest.fixture
 def cloud(lab: Lab, project: Project, tmp_path: Path) -> Iterator[Cloud]:
-    program = subprocess.check_output([CHECKOUT / "dev/get-s3"], text=True).strip()
-    s3, role, gateway = S3Server(Path(program), tmp_path), Role(), lab.naming.gateway
+    s3, role, gateway = S3Server(versitygw_program(), tmp_path), Role(), lab.naming.gateway
     authority, tls = Authority(), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     _, certificate, _, key = replace(s3, address=gateway)._certificate(authority)
     tls.load_cert_chain(certificate, key)

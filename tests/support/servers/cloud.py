@@ -12,8 +12,8 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
+from dev.s3_server import ACCESS_KEY, REGION, SECRET_KEY, S3Server
 from etcd_component.shared.backups.stores.s3.signature import S3Credentials, signed
-from tests.backup.s3_server import ACCESS_KEY, REGION, SECRET_KEY, S3Server
 
 TOKEN = "session/token+of-the-mock"
 ROLES = "/latest/meta-data/iam/security-credentials/"
