@@ -13,6 +13,7 @@ from dev import released
 from dev.bench import life, machine
 from dev.bench.adoption import measure_adoption
 from dev.bench.backup import measure_backup
+from dev.bench.bucket import measure_bucket
 from dev.bench.defrag import measure_defrag
 from dev.bench.fleet import Plan, measure_fleet
 from dev.bench.inventories import measure_inventories
@@ -58,6 +59,7 @@ def _instead(arguments: argparse.Namespace, site: Site, programs: Mapping[str, S
         "servers": lambda: measure_servers(programs, runs),
         "scopes": lambda: measure_scopes(programs, runs),
         "transports": lambda: measure_transports(programs, runs),
+        "bucket": lambda: measure_bucket(programs, runs),
         "fleet": lambda: measure_fleet(programs, arguments.fleet, runs),
     }
     return next((run() for option, run in by_option.items() if getattr(arguments, option)), "")
@@ -73,7 +75,8 @@ def _arguments() -> argparse.Namespace:
         "--against",
         metavar="COMMIT",
         default=os.environ.get("AGAINST") or None,
-        help="also measure a release or a commit: the life, fleet, scopes, servers or transports",
+        help="also measure a release or a commit:"
+        " the life, bucket, fleet, scopes, servers or transports",
     )
     parser.add_argument(
         "--tokens",
@@ -129,6 +132,12 @@ def _arguments() -> argparse.Namespace:
         action="store_true",
         default=bool(os.environ.get("TRANSPORTS")),
         help="instead, measure a create and a rolling change with each SSH transport",
+    )
+    parser.add_argument(
+        "--bucket",
+        action="store_true",
+        default=bool(os.environ.get("BUCKET")),
+        help="instead, measure a create whose state is in a distant bucket, plain and compressed",
     )
     parser.add_argument("--runs", type=int, default=int(os.environ.get("BENCH_RUNS", "3")))
     arguments = parser.parse_args()

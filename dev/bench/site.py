@@ -31,7 +31,8 @@ SIZES: Mapping[int, str] = {1: "one", 3: "three", 5: "five"}
 CHANGE: dict[str, Any] = {"etcd_snapshot_count": 20000}
 """A setting with a value that needs a restart of each member."""
 
-_SUBNET = "10.10.15"
+_LAB = "bench:10.10.15"
+"""The name and the subnet of the lab, unless ETCD_BENCH_LAB has others."""
 _STACK = "bench"
 _BOOTED_SECONDS = 30
 
@@ -66,6 +67,11 @@ class Site:
         """Begin with an empty state."""
         self.stack.pulumi("stack", "rm", "--force", "--yes")
         self.stack = self.stack.project.stack({}, name=_STACK)
+
+    def use_backend(self, environment: Mapping[str, str]) -> None:
+        """Begin with an empty state in the backend that these variables name."""
+        self.stack.environment = dict(environment)
+        self.stack.pulumi("stack", "init", _STACK, "--secrets-provider", "passphrase")
 
     def another(self, name: str, release: str = "") -> "Site":
         """A second stack on this lab, with a state of its own; by default of the same program."""
@@ -258,7 +264,8 @@ def bench_lab(say: Callable[[str], None]) -> Iterator[Lab]:
     check.install_packages(say)
     if problems := check.problems():
         raise LabError("\n".join(problems))
-    lab = Lab.named("bench", _SUBNET, say)
+    name, _, subnet = os.environ.get("ETCD_BENCH_LAB", _LAB).partition(":")
+    lab = Lab.named(name, subnet, say)
     lab.down()
     try:
         lab.up(1)

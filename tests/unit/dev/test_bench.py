@@ -1,5 +1,7 @@
 """The calculations and the tables of the benchmarks."""
 
+import socket
+import time
 from functools import partial
 
 import pytest
@@ -7,6 +9,7 @@ import pytest
 from dev import released
 from dev.bench import fleet, leftovers, life, servers, transports
 from dev.bench.fleet import Plan
+from dev.bench.link import distant
 from dev.bench.table import figures_table, spread, table
 from dev.bench.turns import in_turns
 from dev.clients.writes import longest_gap, lost
@@ -153,3 +156,20 @@ def test_updates_under_patroni_begin_evenly_spread_over_its_cycle(now) -> None:
 def test_a_measurement_waits_for_the_first_run_of_each_timer(state, last, is_busy) -> None:
     timer = "LastTriggerUSecMonotonic={}\nSubState={}\n".format
     assert leftovers.has_busy_timer(f"{timer('1h 2s', 'waiting')}\n{timer(last, state)}") is is_busy
+
+
+def test_a_distant_link_delays_both_directions_and_counts_only_what_is_sent():
+    request = b"PUT /state HTTP/1.1\r\n\r\nbody"
+    with (
+        socket.create_server(("127.0.0.1", 0)) as listener,
+        distant(listener.getsockname()[1], round_trip_ms=100) as link,
+        socket.create_connection(("127.0.0.1", link.port)) as client,
+        listener.accept()[0] as server,
+    ):
+        start = time.monotonic()
+        client.sendall(request)
+        assert server.recv(100) == request
+        server.sendall(b"answer")
+        assert client.recv(100) == b"answer"
+        assert time.monotonic() - start >= 0.1
+    assert (link.sent_bytes, link.requests) == (len(request), 1)
