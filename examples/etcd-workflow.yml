@@ -8,6 +8,7 @@ on:
     - cron: "17 5 * * *"
 env:
   PULUMI_CONFIG_PASSPHRASE_FILE: /home/runner/etcd.passphrase
+  # PULUMI_DIY_BACKEND_ZSTD: "true"   # for a bucket: `etcd-cluster help state/set-up-a-bucket`
 jobs:
   preview:
     if: github.event_name == 'pull_request'
