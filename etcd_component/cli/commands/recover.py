@@ -24,7 +24,8 @@ def run(stack: str) -> None:
     if _backend_directory() is None:
         raise ReportedError(
             "only the locks of a file:// backend can be checked from here. If no run is active,"
-            f" unlock the stack: pulumi cancel --stack {stack}\nIf Pulumi reports a snapshot"
+            f" unlock the stack: pulumi cancel --stack {stack}\nThen clear its interrupted steps:"
+            " see `etcd-cluster help state/locks`\nIf Pulumi reports a snapshot"
             f" integrity failure, repair the state: pulumi state repair --stack {stack}"
         )
     parts = project.parts_of(stack)
