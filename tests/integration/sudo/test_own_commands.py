@@ -9,7 +9,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.advice.terms import Terms
 from etcd_component.cli.commands import destroy, preflight
 from etcd_component.cli.prompts import askpass
 from etcd_component.model.errors import ReportedError
@@ -58,8 +57,7 @@ def test_servers_share_an_attempt_that_holds_up_no_node(site, monkeypatch):
     monkeypatch.setattr(visit, "asdict", vars)
     (report,) = visit.visit(login("pg-1"), [SimpleNamespace(client="app", mode=LOOK)])
     assert "sudo on pg-1 has refused" in report.error
-    stack = SimpleNamespace(terms=Terms.INVENTORY)
-    assert "sudo on pg-1 has refused" in preflight._server_result(stack, login("pg-2"))[1]
+    assert "sudo on pg-1 has refused" in preflight._server_result(login("pg-2"))[1]
     assert not switched_logins.compared(login("pg-3"), login("pg-3"), is_server=True).has_worked
     site.askpass(RIGHT)
     assert (step().returncode, site.lines("attempts")) == (0, ["pg-1"])

@@ -33,7 +33,9 @@ def collect(tmp_path):
     for name, text in FILES.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text)
-    shutil.copy(quick.__file__, tmp_path / "tests/conftest.py")
+    (tmp_path / "tests/support/plugins").mkdir(parents=True)
+    plugin = shutil.copy(quick.__file__, tmp_path / "tests/support/plugins")
+    (tmp_path / "tests/conftest.py").symlink_to(plugin)
     return lambda *arguments: subprocess.run(
         [sys.executable, "-m", "pytest", "--collect-only", "-q", *arguments],
         cwd=tmp_path,

@@ -51,7 +51,7 @@ def test_a_step_without_a_result_is_read_as_the_agent_would_record_it(settings):
     [(["--rejion"], "has no option `--rejion`"), ([("--rejoin", "x")], "--rejoin needs a number")],
 )
 def test_a_program_fails_under_mocks_if_the_agent_refuses_its_flag(monkeypatch, flag, message):
-    monkeypatch.setattr(Steps, "raised", flag)
+    monkeypatch.setattr(Steps, "counters", flag)
     with pytest.raises(output.Refusal, match=message):
         record(cluster(1))
 
