@@ -286,3 +286,11 @@ def test_the_first_steps():
     assert 'user="admin", transport="openssh"' in documented.own_program(SUBNET)
     assert len(documented.hosts_with_zones(SUBNET)["hosts"]) == 3
     assert any("stack migrate" in step.command for step in documented.change_of_the_backend())
+
+
+def test_the_commands_for_a_shared_state():
+    assert "--clear-pending-creates" in documented.state_commands("locks")
+    assert documented.state_commands("set-up-a-bucket") == "export PULUMI_DIY_BACKEND_ZSTD=true\n"
+    back = documented.state_commands("back-to-an-earlier-state")
+    assert "earlier=" in back
+    assert "tail -n 1" in back

@@ -7,17 +7,17 @@ import subprocess
 
 import pytest
 
-from dev.driver.stack import CHECKOUT, PASSPHRASE, Stack
+from dev.driver.stack import PASSPHRASE, Stack
 from dev.driver.state import State
 from dev.nodes.inspection import FIRST, processes, shell
 from dev.s3_server import CLIENT_ENVIRONMENT, SECRET_KEY, S3Server, backend_url, versitygw_program
 from dev.waiting import eventually
 from etcd_component.shared.backups.stores.s3 import open_store
 from tests.live.conftest import inventory
+from tests.support.instructions import documented
 
 pytestmark = [pytest.mark.slow, pytest.mark.feature("half-done")]
 
-PAGE = (CHECKOUT / "docs/plan/state.md").read_text()
 BUCKET = "etcd-state"
 DATABASE_NODE = 21
 DATABASE_PASSWORD = "password-of-the-state"
@@ -45,11 +45,6 @@ class SharedStack(Stack):
             check=False,
         )
         assert done.returncode == 0, done.stdout + done.stderr
-
-
-def commands_under(heading):
-    section = PAGE.split(f"# {heading}\n")[1].split("\n##")[0]
-    return "".join(re.findall(r"(?s)<!-- run -->\n```shell\n(.*?)```", section))
 
 
 @pytest.fixture
@@ -92,18 +87,12 @@ def create_despite_a_kill(stack, nodes):
         assert run.read_until(lambda text: " etcd-1-member creating " in text), run.text
         eventually("a pending step", lambda: stack.deployment().get("pending_operations"))
         run.kill()
-    print(
-        "PENDING", [p["resource"]["urn"] for p in stack.deployment().get("pending_operations", ())]
-    )
 
     assert "pulumi cancel" in stack.action("up", "--yes", check=False)
-    stack.follow(commands_under("Locks"))
+    stack.follow(documented.state_commands("locks"))
     stack.action("up", "--yes")
     assert not stack.deployment().get("pending_operations")
     stack.collect_secrets()
-    print(
-        "PENDING", [p["resource"]["urn"] for p in stack.deployment().get("pending_operations", ())]
-    )
 
 
 def change_a_setting(stack, nodes):
@@ -122,7 +111,7 @@ def check_and_destroy(stack, nodes):
 
 def test_a_cluster_lives_with_a_compressed_state_in_s3(nodes, project, connect, s3):
     plain = CLIENT_ENVIRONMENT | {"PULUMI_BACKEND_URL": backend_url(s3.url, BUCKET)}
-    advised = dict(re.findall(r"export (\w+)=(\w+)", commands_under("Set up a bucket")))
+    advised = dict(re.findall(r"export (\w+)=(\w+)", documented.state_commands("set-up-a-bucket")))
     stack, colleague = (SharedStack(project, "s3", each) for each in (plain | advised, plain))
     store = open_store(**s3.target(BUCKET, prefix=".pulumi/stacks/etcd"))
 
@@ -141,7 +130,9 @@ def test_a_cluster_lives_with_a_compressed_state_in_s3(nodes, project, connect, 
     # This server has no lifecycle rules, so all noncurrent versions are deleted from its disk.
     shutil.rmtree(s3.folder / "versions" / BUCKET)
     history = s3.folder / "objects" / BUCKET / ".pulumi/history/etcd/s3"
-    back = re.sub("earlier=.*", f"earlier={history}", commands_under("Back to an earlier state"))
+    back = re.sub(
+        "earlier=.*", f"earlier={history}", documented.state_commands("back-to-an-earlier-state")
+    )
     stack.follow(back.replace("tail -n 1", "tail -n 2 | head -n 1"))
     assert stack.state().changes_since(created) == {}
     running = processes(nodes, 1)

@@ -246,6 +246,12 @@ def change_of_the_backend() -> list[Step]:
     return steps(_text("plan/state.md#change-the-backend"))
 
 
+def state_commands(section: str) -> str:
+    """The blocks that are marked to run in a section of the page on the state."""
+    text = _text(f"plan/state.md#{section}")
+    return "".join(re.findall(r"(?s)<!-- run -->\n```shell\n(.*?)```", text))
+
+
 def firewall_commands(program: str, peer: str) -> str:
     """The block with this program, which opens the ports to the address of a peer."""
     block = _only([each for each in _blocks("plan/nodes.md#firewalls") if program in each])
