@@ -18,7 +18,7 @@ class FileByFile(LoadScopeScheduling):
         match part_of(nodeid):
             case "live":
                 return live_unit(TESTS.parent / file)
-            case "monitoring" | "scripts" | "provider" | "backup" | "lab":
+            case "monitoring" | "scripts" | "provider" | "backup" | "lab" if file not in _APART:
                 return part_of(nodeid)
         return file
 
@@ -39,5 +39,7 @@ class FileByFile(LoadScopeScheduling):
             super()._reschedule(node)
 
 
+_APART = {"tests/scripts/test_quick_suite.py", "tests/scripts/test_try.py"}
+"""The files that take minutes and share nothing with their part, which would end last."""
 _NEEDED = 2
 """A process starts a test only when it knows the next one."""
