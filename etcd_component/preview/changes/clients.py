@@ -197,4 +197,4 @@ def _restarts(plan: ClusterPlan, need: ClientNeed) -> Iterator[table.ClientStep]
 def _lines(when: str, steps: Sequence[table.ClientStep]) -> Iterator[str]:
     if steps:
         yield f"  {when}:"
-        yield from (Text("    {step}", step=step) for step in steps)
+        yield from (Text("  - {step}", step=step) for step in steps)

@@ -7,6 +7,7 @@ import pytest
 
 from etcd_component.advice import clients as table
 from etcd_component.advice.text import in_argument_terms
+from etcd_component.cli.terminal import wrapped
 from etcd_component.model import Backup, Client, Permission, Restore, Role, User
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.rbac import NO_KEYS
@@ -165,10 +166,18 @@ def test_every_row_is_in_the_table_and_has_an_edit():
     assert rows == {need for _, _, *needs in EDITS for need in needs}
 
 
+def test_a_terminal_wraps_the_steps_but_not_the_command():
+    (notice,) = found(used(), with_all(used(), client_port=2389))
+    lines = [part for line in notice.text.splitlines() for part in wrapped(line, 120).splitlines()]
+    assert max(map(len, lines)) <= 120 < max(map(len, notice.text.splitlines()))
+    assert "etcd-cluster client" in lines[-1]
+    assert wrapped(lines[-1], 20) == lines[-1]
+
+
 def test_an_update_repeats_the_steps_before_it_only_for_patronis_sake():
     edit = used(), with_all(used(), client_port=2389)
     (preview,), (update,) = found(*edit), found(*edit, is_preview=False)
-    assert "Before the update:\n    Patroni: run `patronictl pause --wait`" in preview.text
+    assert "Before the update:\n  - Patroni: run `patronictl pause --wait`" in preview.text
     assert update.text == preview.text
     alone = used(clients=(VIP,))
     assert not any(
