@@ -11,6 +11,7 @@ from dataclasses import asdict, dataclass
 from typing import Final
 
 from etcd_component.advice.message import Message, Rank
+from etcd_component.model.typed_arguments import TypedArguments
 
 _VARIABLE: Final = "ETCD_CLUSTER_MESSAGES"
 _VARIABLE_UP_TO_0_8: Final = "ETCD_MARK_SUMMARIES"
@@ -20,12 +21,9 @@ _MARK: Final = f"\n[etcd-message {_VERSION}] "
 
 
 @dataclass(frozen=True, slots=True)
-class Request:
+class Request(TypedArguments):
     """What `etcd-cluster` tells the program about the command that the user has typed."""
 
-    stack: str = ""
-    """The stack that the user has named; empty for the selected one."""
-    asks_sudo: bool = False
     update_follows: bool = False
     """Whether the run is the preview of `etcd-cluster up`."""
     is_confirmed: bool = False

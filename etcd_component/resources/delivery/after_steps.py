@@ -210,12 +210,12 @@ class Deliveries:
             if lines := [*closing_lines.achievements(procedure)]:
                 display.summary("\n".join(lines))
             for text in closing_lines.notes(procedure):
-                display.warn(Message(text, rank=Rank.MINOR))
+                display.show(Message(text, rank=Rank.MINOR))
             for task in closing_lines.next_steps(procedure, self._context.plan):
                 display.show(task)
         with self._warning_of_crash():
             for warning in closing_lines.warnings(procedure):
-                display.warn(warning.rendered(partial(render, terms=self._context.cluster.terms)))
+                display.show(warning.rendered(partial(render, terms=self._context.cluster.terms)))
 
     @contextmanager
     def _warning_of_crash(self) -> Iterator[None]:

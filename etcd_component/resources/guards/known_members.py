@@ -44,7 +44,7 @@ def wait_before(
 async def _sit_out(plan: ClusterPlan, wait: Wait) -> None:
     text = f"{plan.place}: {wait.text}.\n  " + wait.advice + "."
     # A wait ends the danger. Without one, Patroni may be left with no member that it knows.
-    display.warn(Message(text, rank=Rank.MINOR if wait.seconds else Rank.URGENT))
+    display.show(Message(text, rank=Rank.MINOR if wait.seconds else Rank.URGENT))
     for left in range(wait.seconds, 0, -_PROGRESS_SECONDS):
         display.progress(
             f"Waiting {left} s before {wait.subject}, until Patroni knows another member"

@@ -68,7 +68,7 @@ class TrustGuard:
             # Until the last member, Patroni has another one, and a later check may succeed.
             if len(unchanged) == 1:
                 text = f"{plan.place}: " + outcomes.unproven(name, error, plan)
-                display.warn(Message(text, rank=Rank.URGENT))
+                display.show(Message(text, rank=Rank.URGENT))
         except outcomes.StopError as stop:
             sdk.show_errors_once()
             is_shared = len(run.current().state(Declarations).models) > 1

@@ -5,7 +5,6 @@ import pulumi
 from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.text import in_both
 from etcd_component.model import message_protocol
-from etcd_component.model.typed_arguments import TypedArguments
 from etcd_component.shared.io.printable import printable_message
 
 
@@ -24,9 +23,9 @@ def info(text: str) -> None:
     show(Message(text, rank=Rank.NOTE))
 
 
-def warn(warning: Message | str) -> None:
-    """Show a warning. Plain text has the default rank, so the closing lines repeat it."""
-    show(warning if isinstance(warning, Message) else Message(warning))
+def warn(text: str) -> None:
+    """Show a warning with the default rank, so the closing lines repeat it."""
+    show(Message(text))
 
 
 def summary(text: str, rank: Rank = Rank.NOTE, *, on_success: str | None = None) -> None:
@@ -50,4 +49,4 @@ def _printed(text: str) -> str:
 
 def _with_typed_commands(text: str) -> str:
     request = message_protocol.request()
-    return TypedArguments(request.stack, request.asks_sudo).render(text) if request else text
+    return request.render(text) if request else text

@@ -41,7 +41,7 @@ def show(current: EngineRun, step: str, stdout: str) -> None:
     for each in transcript.warnings(step, stdout.split("\n")):
         if each not in shown:
             shown.add(each)
-            display.warn(each)
+            display.show(each)
 
 
 def hooks() -> pulumi.ResourceOptions:

@@ -60,7 +60,7 @@ def report(
         # The check for drift knows the cause, so its warning is the better one.
         if warning and not await shown.is_in_drift_report(warning):
             shown.add(warning)
-            display.warn(warning.rendered(lambda text: render(text, cluster.terms)))
+            display.show(warning.rendered(lambda text: render(text, cluster.terms)))
 
     done = [] if pulumi.runtime.is_dry_run() else [resource.urn for resource in finished]
     for name, member in members.items():

@@ -10,6 +10,7 @@ from typing import Any, Protocol, Self
 
 import pulumi
 
+from etcd_component.advice.message import Message, Rank
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, message_protocol
 from etcd_component.observe import edit
@@ -209,7 +210,8 @@ class UpdateReview:
             plan = checked(self._dropping(names), CheckStage.UNDECLARED)
             self._report.warn(*plan.warnings, *plan.refusals)
             if not plan.refusals:
-                self._report.warn_minor(*removals.leaving(plan.previous))
+                for text in removals.leaving(plan.previous):
+                    self._report.show(Message(text, rank=Rank.MINOR))
             if self._may_connect and not plan.refusals:
                 await self._guard_primaries(names)
 

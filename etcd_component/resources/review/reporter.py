@@ -60,11 +60,6 @@ class Reporter:
         for each in messages:
             self.show(each.as_message() if isinstance(each, Problem) else Message(each))
 
-    def warn_minor(self, *messages: str) -> None:
-        """Show warnings that only announce a change."""
-        for each in messages:
-            self.show(Message(each, rank=Rank.MINOR))
-
     def configuration(self, plan: StackPlan) -> None:
         """Show the warnings about the settings, which every run has until an edit ends them."""
         for each in plan.configuration.warnings:

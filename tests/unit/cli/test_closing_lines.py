@@ -118,7 +118,7 @@ def test_pulumi_and_a_command_of_another_release_get_no_mark(monkeypatch, variab
     for name, value in variables.items():
         monkeypatch.setenv(name, value)
     monkeypatch.setattr(pulumi, "warn", (shown := []).append)
-    display.warn(Message("pause, then resume", rank=Rank.URGENT, afterwards="resume"))
+    display.show(Message("pause, then resume", rank=Rank.URGENT, afterwards="resume"))
     assert shown == ["pause, then resume"]
 
 

@@ -10,7 +10,6 @@ import pytest
 
 from etcd_component.model import Delivery
 from etcd_component.resources.delivery import after_steps
-from etcd_component.resources.messages import display
 from etcd_component.resources.steps.servers import Servers
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.state.last_update import parse
@@ -49,7 +48,7 @@ def world(monkeypatch):
     world.warnings = []
     monkeypatch.setattr(after_steps, "sdk", SimpleNamespace(is_mocked=lambda: False))
     monkeypatch.setattr(after_steps, "Site", lambda *_: world.site)
-    monkeypatch.setattr(display, "warn", world.warnings.append)
+    monkeypatch.setattr("pulumi.warn", world.warnings.append)
     return world
 
 
