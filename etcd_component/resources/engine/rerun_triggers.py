@@ -128,8 +128,12 @@ class RerunTriggers:
         It must run if `again` or `must_run` says so, or if its last output does not prove that its
         script ran. Both values have the same effect: None is the default, and the other names it.
         """
+        return None if self.lost else self.desired_logging(name, again=again)
+
+    def desired_logging(self, name: str, *, again: bool = False) -> str | None:
+        """Return that input even for a lost machine, which needs the run if it comes back."""
         before = self._inputs.commands.get(name)
-        if self.lost or before is None or not before.create:
+        if before is None or not before.create:
             return None
         is_explicit = bool(before.logging)
         if again or name in self.must_run or not proves(before.stdout):

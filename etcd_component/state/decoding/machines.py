@@ -171,8 +171,11 @@ def _rollout(command: RecordedCommand | None, desired: Mapping[str, Any]) -> Rol
         return None
     # An update records the line that it wants before it runs anything.
     is_current = desired.get("rollout") == without_sudo(command.text("create"))
+    # Releases up to 0.8 did not record the input that repeats a rollout.
+    logging = command.inputs.get("logging") or ""
+    awaits_repeat = desired.get("rollout_logging", logging) != logging
     result = command.result
-    return RolloutRecord(result.version, result.to, _counters(result), is_current)
+    return RolloutRecord(result.version, result.to, _counters(result), is_current, awaits_repeat)
 
 
 def _restore(state: LastUpdate, name: str) -> RestoreProgress:

@@ -32,6 +32,8 @@ class RolloutRecord:
     counters: Counters
     is_current: bool
     """Whether the last update that was begun has got this far."""
+    awaits_repeat: bool
+    """Whether that update had to run the rollout again, and ended before it did."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -248,10 +250,12 @@ class InstanceRecord(MachineRecord):
         """Whether an interrupted update has installed what its last rollout did not have.
 
         The member may run with either: a reboot loads the new files, and so does a rollout that
-        was not recorded.
+        was not recorded. So this stays true after a revert of the files, until the next rollout.
         """
         if not (self.rollout and self.rollout.fingerprint):
             return False
+        if self.rollout.awaits_repeat:
+            return True
         if self.binary and self.binary.version != self.rollout.version:
             return True
         if not (self.config and self.pki):

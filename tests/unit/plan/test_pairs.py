@@ -29,6 +29,7 @@ from tests.unit.helpers.state.operations import (
     edited,
     update,
 )
+from tests.unit.helpers.state.transports import changed_steps
 
 REFUSED = {
     Operation.CREATE: {Operation.UPGRADE, Operation.DOWNGRADE},
@@ -173,6 +174,26 @@ def test_a_revert_that_fails_in_turn_leaves_those_rollouts_to_the_next_update(op
     (reached,) = (name for name in NAMES if not record.of(name).is_rolled_out)
     assert record.under_way
     assert "logging" in recorded(CREATED, before=state).command(f"{reached}-rollout").inputs
+
+
+@pytest.mark.parametrize(
+    ("operation", "step"),
+    [(Operation.RESTART, "config"), (Operation.UPGRADE, "binary"), (Operation.CA_ROTATION, "tls")],
+)
+def test_a_revert_that_stops_after_the_files_leaves_the_rollout_to_the_next_update(operation, step):
+    """The files match the last rollout again, but the member may still run with the other ones."""
+    state = exported(CREATED)
+    # The second round begins with the other value of `logging`.
+    for _ in range(2):
+        for model in (EDITS[operation](CREATED), CREATED):
+            points = dict(interrupted_exports(state, exported(model, state)))
+            state = points[f"after etcd-1-{step}"]
+        assert record_of(parse(state)).under_way
+
+        finished = exported(CREATED, state)
+        assert "etcd-1-rollout" in changed_steps(state, finished)
+        assert not record_of(parse(finished)).under_way
+        state = finished
 
 
 def test_no_generation_before_the_one_in_use_is_accepted_during_a_later_rotation():

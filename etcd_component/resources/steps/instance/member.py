@@ -158,6 +158,8 @@ def _desired(steps: Steps, rollout: pulumi.Output[str]) -> dict[str, Any]:
         "peer_url": model.peer_url,
         "program": agent_file.sha256(),
         "rollout": rollout.apply(without_sudo),
+        # A repeated rollout has the same command line, and differs only in this input.
+        "rollout_logging": steps.machine.reruns.desired_logging(steps.name("rollout")) or "",
     }
 
 
