@@ -44,21 +44,21 @@ def unasked(update, inventory, members):
     needed = _irreplaceable(update, inventory, members)
     for key, each in _removed(update).items():
         runs = "delete" in each["inputs"] and not each.get("retainOnDelete")
-        is_correction = key in update.new and _instance(key[1]) not in {"", *members}
+        is_correction = key in update.new and instance_of(key[1]) not in {"", *members}
         if key in needed or (runs and not is_correction and _is_declared(key[1], inventory)):
             yield key[1]
     for name, line in scripts(update).items():
         run = mock_run.read(line)
-        if run and _erases_unasked(run.word, _instance(name), inventory, members):
+        if run and _erases_unasked(run.word, instance_of(name), inventory, members):
             yield name
 
 
-def _instance(name):
+def instance_of(name):
     return "".join(re.findall(r"^etcd-\d+", name))
 
 
 def _is_declared(name, inventory):
-    if instance := _instance(name):
+    if instance := instance_of(name):
         service = _SERVICES.get(name.removeprefix(f"{instance}-"))
         return instance in inventory and (service is None or service in inventory)
     if access := re.fullmatch(r"etcd-(user|role)-(\w+).*", name):

@@ -164,7 +164,8 @@ class Update:
             for key, each in recording.resources.items()
             for former in each.aliases
         }
-        self._has_rotations = self._end_rotations()
+        self.hold = self._end_rotations()
+        """What the update keeps valid until its delivery, as pairs such as `("users", "pg")`."""
         self.state = _state(self.new.values())
         self.deleted = {
             key: each
@@ -192,9 +193,14 @@ class Update:
     def _end_rotations(self):
         """Under mocks the program visits no server. Its delivery succeeds, as the steps do."""
         outputs = self.new[_CLUSTER]["outputs"]
-        if unfinished := outputs.get("handovers", {}).get("unfinished"):
+        if unfinished := outputs.get("handovers", {}).get("unfinished", ()):
             outputs["handovers"]["unfinished"], outputs["held_passwords"] = [], as_secret({})
-        return bool(unfinished)
+        parts = (part for each in unfinished for part in each["hold"].items())
+        return {(kind, name) for kind, names in parts for name in names}
+
+    def has_delivered(self, state):
+        """Return whether `state` has the cluster's new outputs, which wait for a hold's release."""
+        return resources(state)[_CLUSTER] is self.new[_CLUSTER]
 
     def interrupted(self, percent):
         """Return the name and the state of a point so far through the update."""
@@ -206,7 +212,7 @@ class Update:
         saved = resources(state)
         pending = {key[1] for key, each in self.new.items() if saved.get(key) is not each}
         # The cluster's outputs wait for its users, and for the end of their rotations.
-        if "etcd-declared" in pending or (pending and self._has_rotations):
+        if "etcd-declared" in pending or (pending and self.hold):
             former = self.old.get(_CLUSTER, {}).get("outputs", {})
             saved[_CLUSTER] = saved[_CLUSTER] | {"outputs": former}
         return point, _state(saved[key] for key in saved if self._renamed.get(key) not in saved)

@@ -1,11 +1,11 @@
-"""An inventory with its state. Each update of it is checked for what it deletes."""
+"""An inventory with its state. Each update of it is checked for what it deletes and forgets."""
 
 import copy
 import functools
 
 from etcd_component.preview.changes.summary import NO_CHANGES
 from tests.unit.helpers.state.half_done import EMPTY
-from tests.unit.plan.histories import deletions, program
+from tests.unit.plan.histories import deletions, pending_work, program
 from tests.unit.plan.histories.inventories import EDITS, STARTS, hosts
 
 
@@ -47,6 +47,9 @@ class Stack:
         self._finished = None if start == "new" else _created(transport, start)
         self.state = self._finished.state if self._finished else EMPTY
         self._members = {*hosts(self.inventory)} if self._finished else set()
+        self._rollouts, self._holds = pending_work.Rollouts(), pending_work.Holds()
+        if self._finished:
+            self._check_pending_work(self._finished)
 
     def edited(self, names):
         """Leave out an edit that makes the inventory invalid, because no planner would see it."""
@@ -87,7 +90,15 @@ class Stack:
             for (_, name), each in program.resources(self.state).items()
             if name.endswith("-member") and "create" in each["inputs"]
         } & {*hosts(self.inventory)}
+        self._check_pending_work(update)
         return update
+
+    def _check_pending_work(self, update):
+        forbid("a hold is dropped without a release", self._holds.dropped_by(update))
+        self._holds.observe(update, self.state)
+        self._rollouts.observe(update, self.state)
+        if self.is_finished:
+            forbid("changed files get no rollout", self._rollouts.missing(self.inventory))
 
     @property
     def can_destroy(self):

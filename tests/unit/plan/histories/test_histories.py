@@ -6,8 +6,11 @@ import os
 import pytest
 
 from etcd_component.advice.remedy import UP, Remedy
+from etcd_component.model import resource_types
 from etcd_component.plan.members import immutable_fields
 from etcd_component.shared.operations.table_rows import ROWS
+from etcd_component.state.decoding import credential_rotations
+from etcd_component.state.records.instance import InstanceRecord
 from tests.unit.plan.histories.drawing import TRANSPORTS, outcomes
 from tests.unit.plan.histories.history import replay, shrunk
 from tests.unit.plan.histories.inventories import EDITS, STARTS
@@ -20,8 +23,11 @@ MENDED = [
     "builtin guarded lose-last~1",
     "openssh single destroy@60 move-first",
     "builtin single root-generation revert",
+    "builtin rotating snapshots@50 revert@50",
+    "openssh plain snapshots@45 revert@45 lose-last@0 revert",
+    "openssh single client-password@99",
 ]
-"""Each shows a fault that the planner once had, and that a few random histories can miss."""
+"""Each shows a past or planted fault of the planner that a few random histories can miss."""
 
 
 @pytest.fixture(autouse=True)
@@ -91,3 +97,27 @@ def test_a_circle_of_advice_shrinks_and_replays(monkeypatch):
     shortest = shrunk(replay("builtin rotating quota@50 data-dir+jwt@10"))
     assert shortest.history == "builtin rotating data-dir"
     assert replay(shortest.history).fault == "a circle of advice"
+
+
+@pytest.mark.parametrize(
+    ("edit", "file"), [("snapshots@50", "etcd.yaml"), ("3.7@30", "etcd"), ("ca-trust@50", "ca.crt")]
+)
+def test_a_reverted_rollout_that_is_not_repeated_is_found(monkeypatch, edit, file):
+    monkeypatch.setattr(InstanceRecord, "has_other_files", False)
+    outcome = replay(f"builtin logins {edit} revert")
+    assert outcome.fault == "changed files get no rollout"
+    assert outcome.error.args[1] == {"etcd-1": [file]}
+
+
+@pytest.mark.parametrize(
+    ("edits", "kinds"),
+    [("client-password@99", ["users"]), ("client-revoked@99", ["serials"])],
+)
+def test_an_interrupted_rotation_that_is_dropped_is_found(monkeypatch, edits, kinds):
+    def read_only_finished_updates(state, cluster):
+        return credential_rotations._recorded_by(state, resource_types.CLUSTER, cluster)
+
+    monkeypatch.setattr(credential_rotations, "read", read_only_finished_updates)
+    outcome = replay(f"builtin single {edits}")
+    assert outcome.fault == "a hold is dropped without a release"
+    assert [kind for kind, _ in outcome.error.args[1]] == kinds
