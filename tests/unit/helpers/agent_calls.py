@@ -1,8 +1,7 @@
 """Stand-ins for the agent at the other end of a call."""
 
-import json
-
 from etcd_component.remote_agent import calls, command_line
+from etcd_component.remote_agent.call_table import CALLS
 from etcd_component.status.collect import facts
 
 
@@ -25,5 +24,5 @@ def answer_calls(monkeypatch, agent):
 
 
 def facts_in(printed):
-    """Return the facts that `etcd-node facts` has printed last."""
-    return facts.decode(json.loads(printed.splitlines()[-1]))
+    """Return the facts that `etcd-node facts` has printed last, read as a real call does."""
+    return facts.decode(calls._split(printed, CALLS["facts"].key)[0])

@@ -104,6 +104,7 @@ def test_output_without_facts_is_refused(monkeypatch) -> None:
         {"schema": 2},
         {"owner": None},
         {"rejoin": "3"},
+        {"rejoin": True},
         {"is_loaded": "yes"},
         {"drop_ins": [1]},
         {"members": [{"ID": "x"}]},
@@ -113,6 +114,11 @@ def test_output_without_facts_is_refused(monkeypatch) -> None:
 def test_facts_of_another_version_are_refused(more: dict[str, Any]) -> None:
     with pytest.raises(InspectionError, match="has another version; run `pulumi up`"):
         facts_in(json.dumps(document(**more)))
+
+
+def test_facts_may_quote_a_command() -> None:
+    refusal = "the alarm stays raised. Fix: raise etcd_quota, and run `pulumi up`"
+    assert facts_in(json.dumps(document(refusal=refusal))).refusal == refusal
 
 
 def test_incomplete_facts_are_refused() -> None:
