@@ -61,7 +61,7 @@ def instance(state: LastUpdate, cluster: str, name: str, *, is_destroying: bool)
         # After an unfinished destroy, a step of its own has a removed member leave.
         stays_member=not (lost or is_destroying)
         and state.retains(resource_types.CLUSTER, cluster, member),
-        protected=member is not None and state.protects_command(member.name),
+        protected=any(state.protects_command(each.name) for each in (node, member) if each),
         final_snapshot=_keeps_final_snapshot(state, cluster, name, is_survivor=is_survivor),
         origin=(state.stashed(origin) or []) if state.is_stashed(origin) else None,
         declared=from_json(Declared, desired) if desired else None,

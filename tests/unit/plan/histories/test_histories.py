@@ -26,6 +26,7 @@ MENDED = [
     "builtin rotating snapshots@50 revert@50",
     "openssh plain snapshots@45 revert@45 lose-last@0 revert",
     "openssh single client-password@99",
+    "openssh guarded grow-learner@31 remove-last",
 ]
 """Each shows a past or planted fault of the planner that a few random histories can miss."""
 
