@@ -106,6 +106,13 @@ def test_an_outdated_password_is_mended_or_the_restart_is_refused(story):
         assert "first reloaded Patroni" in words(said(stack.up()))
 
 
+def test_an_outdated_password_is_mended_before_any_user_changes(story):
+    with same_primary(story.pair):
+        story.load_outdated_password(story.pair.leader)
+        story.stack.edit(**story.changed(password_generation=2))
+        assert "first delivered the files of the last update" in words(said(story.stack.up()))
+
+
 def test_a_revoked_certificate_and_an_unreadable_key_are_mended(story):
     stack, pair = story.stack, story.pair
     primary, certificate, key = pair.leader, story.read(show("cert")), story.read(show("key"))

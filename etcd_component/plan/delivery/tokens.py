@@ -17,9 +17,9 @@ from etcd_component.state.records.machine import Counters
 
 
 def may_end(stack: StackPlan, plan: ClusterPlan, down: Collection[str] = ()) -> bool:
-    """Tell whether a serving voter stops, an adoption runs, or signed tokens become invalid."""
+    """Tell whether a serving voter stops, an adoption runs, or a user or role changes."""
     voters = _disrupted(stack, plan) & serving(plan, down)
-    return bool(voters or plan.adopting or _ends_signed_tokens(stack, plan))
+    return bool(voters or plan.adopting or _changes_users(stack, plan))
 
 
 def stopping(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -> list[str]:
@@ -57,8 +57,7 @@ def can_take_back(plan: ClusterPlan) -> bool:
 
     Undoing a half-done operation ends tokens too, and the renewal of a CA is no edit.
     """
-    changes_users = _has_signed_tokens(plan) and is_half_applied(plan.previous)
-    return not (plan.previous.under_way or changes_users or plan.pki.trust.renewed)
+    return not (plan.previous.under_way or is_half_applied(plan.previous) or plan.pki.trust.renewed)
 
 
 def recovers_cluster(plan: ClusterPlan) -> bool:
@@ -138,15 +137,15 @@ def _is_repaired(plan: ClusterPlan, member: MemberPlan) -> bool:
     return member.instance.repair > (rollout.counters.repair if rollout else 0)
 
 
-def _ends_signed_tokens(stack: StackPlan, plan: ClusterPlan) -> bool:
-    """Each change of any user or role ends all signed tokens. A replacement deletes it first."""
+def _changes_users(stack: StackPlan, plan: ClusterPlan) -> bool:
+    """Tell whether any user or role changes. Its replacement deletes it first.
+
+    That ends all signed tokens. With a simple token, etcd rejects a request that is under way in
+    the same words, so Patroni logs in again too.
+    """
     steps = f"{plan.cluster.name}-user-", f"{plan.cluster.name}-role-"
-    return _has_signed_tokens(plan) and (
+    return (
         edits_users(plan)
         or is_half_applied(plan.previous)
         or any(each.name.startswith(steps) for each in replaced_resources(stack))
     )
-
-
-def _has_signed_tokens(plan: ClusterPlan) -> bool:
-    return plan.cluster.settings.auth_token == "jwt"  # noqa: S105 - the name of a kind

@@ -77,10 +77,18 @@ def test_a_member_that_pulumi_replaces_stops_too(world, step, login):
 
 
 @pytest.mark.parametrize("kind", ["simple", "jwt"])
-def test_a_new_user_ends_only_signed_tokens(world, kind):
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {"users": (*SIGNED["users"], User("new", ()))},
+        {"clients": (replace(CLIENT, password="new"),)},
+        {"clients": (replace(CLIENT, name="next"),)},
+        {"root_password": None, "root_password_generation": 2},
+    ],
+)
+def test_a_change_of_any_user_may_end_either_kind_of_token(world, kind, changes):
     change = signed if kind == "jwt" else edit
-    review(change(users=(*SIGNED["users"], User("new", ()))))
-    assert bool(world.visits) is (kind == "jwt")
+    assert (review(change(**changes)), world.logins) == ([], {RIGHT})
 
 
 @pytest.mark.parametrize(
@@ -156,11 +164,6 @@ def test_a_client_of_another_kind_is_not_checked(world):
     stack = edit(**RESTART, clients=(replace(CLIENT, kind="vip-manager"),))
     declared = {**stack.clusters[0].previous.declared, "clients": {"main": "vip-manager"}}
     assert (review(with_previous(stack, declared=declared)), world.visits) == ([], [])
-
-
-@pytest.mark.parametrize("change", [{"password": "new"}, {"name": "next"}])
-def test_a_rotation_of_the_login_ends_signed_tokens(world, change):
-    assert (review(signed(clients=(replace(CLIENT, **change),))), world.logins) == ([], {RIGHT})
 
 
 def test_a_member_without_a_recorded_rollout_may_restart(world):

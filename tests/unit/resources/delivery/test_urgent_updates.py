@@ -144,11 +144,11 @@ def test_a_serving_voter_does_not_leave_in_a_deferral(world):
 @pytest.mark.parametrize(
     "fields", [{"rotations": CredentialRotations((PASSWORD,))}, {"applied_passwords": {"new": "x"}}]
 )
-def test_a_half_done_change_of_users_defers_only_with_signed_tokens(world, kind, fields):
+def test_a_half_done_change_of_users_defers_with_either_kind_of_token(world, kind, fields):
     world.program, world.down = {"is_foreign": True}, {"etcd-3"}
     stack = edit(**RESTART, auth_token=kind)
     stack = with_previous(stack, access=replace(stack.clusters[0].previous.access, **fields))
-    assert bool(deferral(stack)) is (kind == "jwt")
+    assert deferral(stack)
 
 
 def test_a_half_done_rollout_can_replace_a_rejected_certificate(world):
