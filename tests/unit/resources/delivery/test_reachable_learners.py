@@ -4,6 +4,8 @@ from dataclasses import replace
 
 import pytest
 
+from etcd_component.plan.types import MemberAction, MovePlan
+from etcd_component.state.records.stack import ResourceRecord
 from tests.unit.helpers.clients.simulated_servers import REPLICA
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.model.models import with_instance
@@ -17,6 +19,7 @@ from tests.unit.resources.delivery.logins import (
     learner_state,
     model,
     review,
+    with_plan,
     world,
 )
 
@@ -65,6 +68,26 @@ def test_the_restart_or_removal_of_a_voter_is_refused(cluster):
 )
 def test_these_edits_go_on(cluster):
     assert review(update(cluster)) == []
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"repeats_rollout": True},
+        {"move": MovePlan(begins=False, is_pending=True, expects_data_from="")},
+        {"action": MemberAction.ADOPT},
+    ],
+)
+def test_a_repeated_rollout_a_move_and_an_adoption_stop_a_voter_too(fields):
+    members = (stack := update(UNCHANGED)).clusters[0].members
+    members = {**members, "etcd-1": replace(members["etcd-1"], **fields)}
+    assert review(with_plan(stack, members=members)) == REFUSED
+
+
+def test_a_voter_that_pulumi_replaces_stops_too():
+    stack = in_run(update(UNCHANGED), replaced=("**::etcd-2-member",))
+    member = ResourceRecord("urn::etcd-2-member", "Command", membership_of="etcd-2")
+    assert review(replace(stack, previous=replace(stack.previous, resources=(member,)))) == REFUSED
 
 
 def test_a_limited_update_that_stops_no_voter_goes_on():

@@ -8,6 +8,7 @@ import pytest
 from etcd_component.advice.message import Rank
 from etcd_component.observe.clients import stored_logins as observer
 from etcd_component.observe.nodes import last_sound_data, unreachable
+from etcd_component.plan.delivery import tokens
 from etcd_component.plan.types import MemberAction, MovePlan, Removal
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.protocol.facts import Facts
@@ -282,6 +283,7 @@ def with_replaced_rollout():
     [
         lambda: edit(root_password_generation=2),
         lambda: with_rollout(edit(), counters=Counters(repair=1)),
+        lambda: with_rollout(edit(), is_current=False),
         with_other_port,
         with_replaced_rollout,
     ],
@@ -294,6 +296,24 @@ def test_a_rollout_that_reruns_counts_if_the_member_was_edited_by_hand(
         nodes, "inspect", lambda *_: Facts("", "", "", runs_the_files=not is_edited)
     )
     assert review(update()) == (REFUSED if is_edited else [])
+
+
+def test_no_node_is_asked_whose_member_restarts_anyway(world, monkeypatch):
+    monkeypatch.delattr(nodes, "inspect")
+    assert review(edit(root_password_generation=2, **RESTART)) == []
+
+
+def test_a_root_password_that_is_only_recorded_reruns_the_rollouts():
+    (plan,) = (stack := edit()).clusters
+    root = replace(plan.access.root, changes=True, is_recorded=True)
+    plan = replace(plan, access=replace(plan.access, root=root))
+    assert tokens.idle_rollouts(stack, plan) == [*plan.members.values()]
+
+
+def test_a_pending_restart_in_another_cluster_is_no_repair():
+    stack = edit()
+    stack = replace(stack, observed=replace(stack.observed, restart_pending=("etcd-3", "other-1")))
+    assert tokens.repairs(stack, *stack.clusters, {"etcd-3", "other-1"}) == ["etcd-3"]
 
 
 def test_no_node_is_asked_if_no_rollout_reruns(world, monkeypatch):
