@@ -130,6 +130,8 @@ CERTIFICATE_SERVED = FindingType(
 )
 
 QUOTA_PERCENT = 80
+_DEFRAG_PERCENT = 75
+"""With this much in use, a defragmented file is at `QUOTA_PERCENT` again after a few writes."""
 _RENEW = Remedy("{up} renews it", up=UP)
 _DEFRAG = Remedy("run {defrag}", defrag=DEFRAG)
 _GROW = Remedy(
@@ -282,7 +284,7 @@ def _health_findings(row: Row, member: DesiredMember, now: float) -> Iterator[Fi
     if status.quota and status.size * 100 >= status.quota * QUOTA_PERCENT:
         percent = status.size * 100 // status.quota
         message = f"its database uses {percent} % of the quota; at 100 % the cluster rejects writes"
-        if status.in_use * 100 < status.quota * QUOTA_PERCENT:
+        if status.in_use * 100 < status.quota * _DEFRAG_PERCENT:
             yield Finding(QUOTA, message, _DEFRAG, row.name)
         else:
             yield Finding(QUOTA, message, _GROW, row.name)

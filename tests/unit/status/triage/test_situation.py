@@ -166,7 +166,8 @@ def test_members_that_an_invalid_ca_locks_out_need_only_an_update(well, dates, k
 
 
 @pytest.mark.parametrize(
-    ("in_use", "first"), [(799, DEFRAG), (800, Edit("etcd_quota", EditKind.RAISE))]
+    ("in_use", "first"),
+    [(749, DEFRAG), *((each, Edit("etcd_quota", EditKind.RAISE)) for each in (750, 799, 800))],
 )
 def test_no_defragmentation_is_advised_for_a_file_that_it_would_leave_full(well, in_use, first):
     (finding,) = analyze(with_status(well, 1, size=900, in_use=in_use, quota=1000)).findings
