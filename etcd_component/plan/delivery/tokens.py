@@ -138,10 +138,10 @@ def _is_repaired(plan: ClusterPlan, member: MemberPlan) -> bool:
 
 
 def _changes_users(stack: StackPlan, plan: ClusterPlan) -> bool:
-    """Tell whether any user or role changes. Its replacement deletes it first.
+    """Tell whether the update changes any user or role, or Pulumi replaces one.
 
-    That ends all signed tokens. With a simple token, etcd rejects a request that is under way in
-    the same words, so Patroni logs in again too.
+    Each change invalidates all signed tokens. With a simple token, a request that overlaps the
+    change fails with `revision of auth store is old`, which also makes Patroni log in again.
     """
     steps = f"{plan.cluster.name}-user-", f"{plan.cluster.name}-role-"
     return (

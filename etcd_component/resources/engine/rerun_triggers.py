@@ -131,7 +131,7 @@ class RerunTriggers:
         return None if self.lost else self.desired_logging(name, again=again)
 
     def desired_logging(self, name: str, *, again: bool = False) -> str | None:
-        """Return that input even for a lost machine, which needs the run if it comes back."""
+        """Return the input `logging` even for a lost machine, whose step must run if it returns."""
         before = self._inputs.commands.get(name)
         if before is None or not before.create:
             return None
