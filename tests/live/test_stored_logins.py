@@ -84,7 +84,7 @@ def test_an_outdated_password_is_mended_or_the_restart_is_refused(story):
         story.load_outdated_password(primary)
         before = processes(pair.lab, 3)
         stack.edit(etcd_snapshot_count=20000)
-        assert "Before any member changes" in words(said(stack.save_plan()))
+        assert "Before the cluster changes" in words(said(stack.save_plan()))
         assert processes(pair.lab, 3) == before
         assert "first delivered the files of the last update" in words(said(stack.up()))
         assert story.login == login

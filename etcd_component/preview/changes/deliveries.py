@@ -52,7 +52,7 @@ def login_corrections(stack: StackPlan) -> Iterator[str]:
     for plan in stack.clusters:
         if faults := [*map(stored_logins.fault, login_verdicts.to_correct(stack, plan))]:
             yield (
-                f"Cluster {plan.cluster.name}: {'; '.join(faults)}. Before any member changes,"
+                f"Cluster {plan.cluster.name}: {'; '.join(faults)}. Before the cluster changes,"
                 f" Patroni gets the files of the last update there and is reloaded, {_PENDING}."
             )
 

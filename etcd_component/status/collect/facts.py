@@ -3,7 +3,7 @@
 from dataclasses import fields, is_dataclass, replace
 from typing import Any, get_args, get_origin
 
-from etcd_component.advice.text import Text
+from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.etcd_api.errors import UnexpectedAnswer
 from etcd_component.etcd_api.members import parse_members
 from etcd_component.model.decoding import from_json
@@ -49,7 +49,7 @@ def decode(document: dict[str, Any]) -> Facts:
             raise ValueError
     except (KeyError, TypeError, ValueError, UnexpectedAnswer):
         raise InspectionError(
-            failure(Text("the agent on the node has another version; run {pulumi:up}"))
+            failure("the agent on the node has another version", Remedy("run {up}", up=UP))
         ) from None
     return facts
 

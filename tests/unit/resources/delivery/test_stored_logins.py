@@ -44,7 +44,7 @@ def test_a_preview_announces_it_and_changes_nothing(world):
     stack = in_run(edit(**RESTART), is_preview=True)
     assert (review(stack), world.changes) == ([], [])
     (text,) = login_corrections(observation.patroni_logins(stack))
-    assert f"Patroni on {PRIMARY} fails (wrong password). Before any member changes," in text
+    assert f"Patroni on {PRIMARY} fails (wrong password). Before the cluster changes," in text
 
 
 def test_a_right_file_is_reloaded_after_an_interruption(world):
