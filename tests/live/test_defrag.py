@@ -69,6 +69,32 @@ def test_a_full_cluster_is_cured_by_the_command_and_then_by_the_timer(
     assert {shell(nodes, node, f"find {places} -name '*defrag*'") for node in NODES} == {""}
 
 
+def test_data_just_below_the_warning_is_named_and_a_higher_quota_helps(
+    nodes: Lab, project: Project, connect: Connect
+) -> None:
+    stack = project.stack(inventory(nodes, 1, etcd_quota="32MiB"))
+    stack.up()
+    client, keys = connect(stack), itertools.count()
+
+    def write_until(percent: int, prefix: str) -> None:
+        while client.statuses()[0]["dbSizeInUse"] * 100 < (32 << 20) * percent:
+            client("put", f"{prefix}{next(keys)}", "x" * 100_000)
+
+    write_until(80, "/app/")  # A defragmentation packs the pages about 3 % tighter.
+    write_until(84, "/deleted/")
+    client("del", "/deleted/", "--prefix")
+    assert "raise etcd_quota" in " ".join(stack.status().text.split())
+
+    printed = " ".join(stack.action("defrag", "--compact").split())
+    assert 75 <= client.statuses()[0]["dbSize"] * 100 / (32 << 20) < 80
+    assert "for live data. The largest prefixes: /app/" in printed
+
+    stack.edit(etcd_quota="64MiB")
+    stack.up()
+    assert "for live data" not in " ".join(stack.action("defrag").split())
+    assert stack.status().status == 0
+
+
 def test_five_voters_are_cured_while_the_first_machine_is_off(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:

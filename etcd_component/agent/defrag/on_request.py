@@ -63,7 +63,7 @@ def disarm(run: Run) -> None:
     job.log_in()
     reason, own = job.disarm(), job.look()
     # A file with free pages has failed to be defragmented, which was reported then.
-    is_full = defrag.is_tight(own) and own.free < defrag.worthwhile(own)
+    is_full = defrag.is_full(own) and own.free < defrag.worthwhile(own)
     if reason and is_full and not defrag.is_safe(own):
         refuse("the alarm NOSPACE stays raised: " + job.explain(own))
     if reason:

@@ -110,7 +110,7 @@ class _Sweep:
         after = [each for each in survey.members if not each.error]
         reclaimed = sum(max(before.get(each.id, 0) - each.size, 0) for each in after)
         terminal.show(f"{self._cluster.name}: {described_size(reclaimed)} reclaimed in all")
-        if self._has_seen_alarm or any(decide.is_tight(each) for each in after):
+        if self._has_seen_alarm or any(decide.is_full(each) for each in after):
             self._disarm(survey)
         if not self._has_seen_alarm:  # Else the node that has disarmed it has said so.
             terminal.show("the alarm NOSPACE is not raised")
@@ -273,7 +273,9 @@ class _Sweep:
         highest = max(each.quota for each in survey.members)
         behind = [each for each in known if decide.missed_quota(each, highest)]
         best = min(behind or known, key=lambda each: each.size, default=None)
-        member = survey.declared[best.id] if best and decide.is_tight(best) else survey.source
+        member = survey.source
+        if best and (behind or decide.is_full(best)):
+            member = survey.declared[best.id]
         self._show(self._call(member, "disarm"))
 
     def _try_to_disarm(self, member: DesiredMember) -> None:

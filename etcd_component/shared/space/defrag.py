@@ -91,6 +91,12 @@ def is_tight(member: ObservedMember) -> bool:
     return not member.error and member.size * 100 >= member.quota * TIGHT_PERCENT
 
 
+def is_full(member: ObservedMember) -> bool:
+    """Whether a defragmented file would be near its quota again, at once or after a few writes."""
+    limit = member.quota * (TIGHT_PERCENT - _WORTH_PERCENT)
+    return not member.error and member.in_use * 100 >= limit
+
+
 def worthwhile(member: ObservedMember) -> int:
     """The bytes that justify a defragmentation near the quota."""
     return max(member.quota * _WORTH_PERCENT // 100, MIB)
@@ -121,8 +127,8 @@ def is_fragmented(rule: Rule, member: ObservedMember) -> bool:
 
 def compacts(rule: Rule, own: ObservedMember) -> bool:
     """Whether the timer drops the history first: only if a defragmentation alone is not enough."""
-    is_full = own.in_use * 100 >= own.quota * TIGHT_PERCENT
-    return rule.compact and is_full and own.revision > own.compacted
+    stays_tight = own.in_use * 100 >= own.quota * TIGHT_PERCENT
+    return rule.compact and stays_tight and own.revision > own.compacted
 
 
 def is_due(rule: Rule, situation: DefragSituation) -> bool:

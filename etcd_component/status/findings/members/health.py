@@ -19,6 +19,7 @@ from etcd_component.model.expiry import EXPIRY_DAYS
 from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
 from etcd_component.shared.members.gate import LAG
 from etcd_component.shared.pki.certificates import has_postdated_issuer, issuer_end
+from etcd_component.shared.space.defrag import is_full, is_tight
 from etcd_component.shared.values.times import DAY
 from etcd_component.status.collect.desired import DesiredMember
 from etcd_component.status.findings.machines.local_clock import is_hidden_by_clock
@@ -129,9 +130,6 @@ CERTIFICATE_SERVED = FindingType(
     hidden_by=Condition.CHANGING_FILES,
 )
 
-QUOTA_PERCENT = 80
-_DEFRAG_PERCENT = 75
-"""With this much in use, a defragmented file is at `QUOTA_PERCENT` again after a few writes."""
 _RENEW = Remedy("{up} renews it", up=UP)
 _DEFRAG = Remedy("run {defrag}", defrag=DEFRAG)
 _GROW = Remedy(
@@ -281,13 +279,13 @@ def _health_findings(row: Row, member: DesiredMember, now: float) -> Iterator[Fi
         yield Finding(
             RAFT_LAG, f"{row.lag} Raft entries behind the leader", row.unknown_cause, row.name
         )
-    if status.quota and status.size * 100 >= status.quota * QUOTA_PERCENT:
+    if status.quota and is_tight(status):
         percent = status.size * 100 // status.quota
         message = f"its database uses {percent} % of the quota; at 100 % the cluster rejects writes"
-        if status.in_use * 100 < status.quota * _DEFRAG_PERCENT:
-            yield Finding(QUOTA, message, _DEFRAG, row.name)
-        else:
+        if is_full(status):
             yield Finding(QUOTA, message, _GROW, row.name)
+        else:
+            yield Finding(QUOTA, message, _DEFRAG, row.name)
     days = int((status.expires - now) // DAY)
     if days < EXPIRY_DAYS:
         remedy = _REPLACE_KEPT if member.files and member.files.is_kept else _RENEW

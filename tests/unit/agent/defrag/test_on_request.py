@@ -11,7 +11,7 @@ from etcd_component.etcd_api.errors import EtcdError
 from etcd_component.shared.adoption.adoption_record import NodeAdoption
 from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.defrag.full_member import FULL, IN_USE, LOADED, SIZE
-from tests.unit.agent.fake_cluster import UNIT, listed
+from tests.unit.agent.fake_cluster import QUOTA, UNIT, listed
 from tests.unit.helpers.codes import Code
 
 pytestmark = pytest.mark.usefixtures("joined")
@@ -160,6 +160,15 @@ def test_a_member_that_is_not_ready_after_its_restart_ends_the_sweep(etcd):
 def test_the_alarm_stays_raised_while_a_member_is_full(etcd, number, advice):
     etcd.alarms, etcd.metrics[number] = [(number, "NOSPACE")], FULL
     etcd.refuses("disarm", f"stays raised: etcd-{number} uses .*{advice}")
+
+
+@pytest.mark.parametrize(("percent", "warns"), [(74, False), (76, True), (85, True)])
+def test_the_content_is_named_wherever_the_status_advises_a_higher_quota(
+    etcd, capsys, percent, warns
+):
+    etcd.metrics[1] = dict.fromkeys((SIZE, IN_USE), QUOTA * percent // 100)
+    etcd.run("disarm")
+    assert ("for live data" in "".join(capsys.readouterr())) == warns
 
 
 def test_a_member_without_metrics_is_not_taken_for_one_with_room(etcd):
