@@ -1,5 +1,6 @@
 """When a visit notes what Patroni has loaded, and how long it waits for another visit."""
 
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -24,6 +25,17 @@ def test_a_start_is_noted_once_and_not_beside_another_visit(server, etcd, monkey
     assert (first := notes())
     server.visit(bundle, tries_login=False)
     assert notes() == first
+
+
+def test_deleting_an_unused_set_leaves_the_note_of_a_patroni_that_reads_elsewhere(server, etcd):
+    server.one_file(bundle := etcd.bundle())
+    directory = Path(server.visit(bundle, tries_login=False).directory)
+    server.start()
+    server.visit(bundle, tries_login=False)
+    assert (first := notes())
+    key = server.write(directory / ".etcd-set-0123456789ab/client.key", "")
+    server.visit(bundle, tries_login=False)
+    assert (key.exists(), notes()) == (False, first)
 
 
 def test_a_visit_without_a_change_leaves_no_trace_beside_vip_manager(server, etcd):

@@ -616,3 +616,9 @@ def test_member_that_could_not_start_again_is_not_restarted(etcd, doomed):
     etcd.leader = 1
     etcd.refuses("rollout", "its WAL is gone. Fix: do not stop it, and take a backup now")
     assert etcd.is_turn_released
+
+
+def test_a_founder_that_started_before_the_others_is_recorded_as_a_member(etcd):
+    markers.note_membership(etcd.paths, "initial-cluster-state: new\n")
+    etcd.run("rollout")
+    assert etcd.state.has_joined

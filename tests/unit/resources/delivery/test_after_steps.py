@@ -155,6 +155,19 @@ def test_a_server_may_wait_for_the_password_that_changes(world, resolve_late):
     assert late in world.visits
 
 
+def test_without_a_new_password_late_servers_are_awaited_and_visited_once(world, monkeypatch):
+    async def resolved(_):
+        await asyncio.sleep(0.2)
+        return {"main": HOSTS}
+
+    recorded(model())
+    world.visits.clear()
+    monkeypatch.setattr(after_steps, "_OUTPUTS_SECONDS", 0)
+    monkeypatch.setattr(Servers, "resolved", resolved)
+    update(model(delivery=Delivery(HOSTS.servers[:1], is_complete=False)))
+    assert (sorted(world.visits), world.warnings) == ([each.address for each in HOSTS.servers], [])
+
+
 def test_a_password_waits_for_outputs_that_no_update_has_resolved(world, resolve_late, monkeypatch):
     by_hand = model(delivery=None)
     with monkeypatch.context() as mocked:

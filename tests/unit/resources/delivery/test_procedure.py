@@ -43,6 +43,13 @@ def warned(done):
     return "\n".join(map(str, closing_lines.warnings(done)))
 
 
+def next_steps(done, known, program_fields, error=""):
+    for place, report in done.deployer.reports.items():
+        programs = tuple(replace(each, **program_fields) for each in report.programs)
+        done.deployer.reports[place] = replace(report, programs=programs, error=error)
+    return [*map(str, closing_lines.next_steps(done, mock.Mock(**{"previous.deliveries": known})))]
+
+
 def killed(step, rotation, **edit):
     world = World(kill_after=step)
     with pytest.raises(Killed):
@@ -413,12 +420,25 @@ def test_the_servers_keep_the_interim_user_if_etcd_has_not_set_the_password():
     ],
 )
 def test_only_a_first_delivery_to_a_stopped_patroni_asks_for_its_start(fields, known, is_asked):
-    done = World().update(certificate="a2")
-    for place, report in done.deployer.reports.items():
-        programs = tuple(replace(each, **fields) for each in report.programs)
-        done.deployer.reports[place] = replace(report, programs=programs)
-    tasks = closing_lines.next_steps(done, mock.Mock(**{"previous.deliveries": known}))
-    assert (f"start Patroni on {PRIMARY} and {REPLICA}" in "".join(map(str, tasks))) is is_asked
+    tasks = next_steps(World().update(certificate="a2"), known, fields)
+    assert [f"start Patroni on {PRIMARY} and {REPLICA}" in each for each in tasks] == [
+        True
+    ] * is_asked
+
+
+@pytest.mark.parametrize(("kind", "error"), [("vip-manager", ""), ("patroni", "the disk is full")])
+def test_no_start_is_asked_for_another_program_or_after_an_error(kind, error):
+    done = World().update(client=replace(MAIN, kind=kind), certificate="a2")
+    assert done.deployer.written
+    assert next_steps(done, {}, {"is_running": False}, error) == []
+
+
+def test_an_error_that_holds_a_rotation_back_is_not_repeated():
+    world = World()
+    world.machines[REPLICA].is_full = True
+    done = world.update(PASSWORD, password="new")
+    (error,) = {each.error for each in done.deployer.reports.values()} - {""}
+    assert warned(done).count(error) == 1
 
 
 def test_a_lockout_is_more_urgent_than_a_server_that_is_only_behind():

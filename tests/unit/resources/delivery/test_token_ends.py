@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.model import Restore, User
+from etcd_component.plan.delivery import login_verdicts
 from etcd_component.plan.pki.types import ExpiredCa
 from etcd_component.plan.types import MovePlan
 from etcd_component.state.records.stack import ResourceRecord
@@ -164,6 +165,18 @@ def test_a_client_of_another_kind_is_not_checked(world):
     stack = edit(**RESTART, clients=(replace(CLIENT, kind="vip-manager"),))
     declared = {**stack.clusters[0].previous.declared, "clients": {"main": "vip-manager"}}
     assert (review(with_previous(stack, declared=declared)), world.visits) == ([], [])
+
+
+@pytest.mark.parametrize(("has_hosts", "has_keys"), [(True, True), (False, True), (True, False)])
+def test_a_former_patroni_is_checked_only_if_it_had_hosts_and_keys(has_hosts, has_keys):
+    previous = (stack := edit(clients=())).clusters[0].previous
+    stack = with_previous(
+        stack,
+        deliveries=previous.deliveries if has_hosts else {},
+        declared=previous.declared if has_keys else {**previous.declared, "roles": {}},
+    )
+    expected = [CLIENT.permission.key] if has_hosts and has_keys else []
+    assert login_verdicts.prefixes(stack.clusters[0]) == expected
 
 
 def test_a_member_without_a_recorded_rollout_may_restart(world):

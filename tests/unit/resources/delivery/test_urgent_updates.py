@@ -242,6 +242,10 @@ def test_a_deferral_under_a_saved_plan_is_refused_before_any_step(world):
     assert "update without `--plan`" in str(refusal)
 
 
+def test_a_saved_plan_runs_if_every_login_is_safe(world):
+    assert review(in_run(edit(**RESTART), saved_plan=SavedPlan({}))) == []
+
+
 def test_the_last_sound_data_does_not_leave_in_a_deferral(world, monkeypatch):
     world.program, world.down = {"is_foreign": True}, {"etcd-3"}
     monkeypatch.setattr(last_sound_data, "_damaged_voters", lambda _: ["etcd-1", "etcd-2"])

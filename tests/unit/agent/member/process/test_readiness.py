@@ -491,6 +491,23 @@ def test_promotion_waits_until_member_lists_itself_as_voter(
     assert next(member_lists) == ()
 
 
+@pytest.mark.parametrize(("applied", "reported"), [([10, 1000], [990]), ([10, 20, 30], [990, 980])])
+def test_a_learner_is_awaited_until_it_has_caught_up_or_the_time_is_over(
+    instance, monkeypatch, applied, reported
+):
+    lines, readings = [], iter(applied)
+    monkeypatch.setattr(learner, "attempts", lambda *_: [True, True, False])
+    monkeypatch.setattr(learner, "_INTERVAL", 0)
+    monkeypatch.setattr(learner, "progress", lines.append)
+    session = SimpleNamespace(
+        client=SimpleNamespace(metric=lambda *_: next(readings)),
+        waits=Waits(),
+        status=lambda: SimpleNamespace(index=1000),
+    )
+    learner._await_entries(instance, session)
+    assert lines == [f"etcd-1: {each} entries behind the leader" for each in reported]
+
+
 def test_member_keeps_former_client_url_until_its_rollout(
     instance: Instance, monkeypatch: pytest.MonkeyPatch
 ) -> None:
