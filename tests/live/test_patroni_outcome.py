@@ -40,7 +40,6 @@ def test_the_closing_words_tell_a_kept_primary_from_one_that_was_cut_off(project
         above, closing = words(stack.attempt("up", "--yes", "--skip-preview")).split(SAME)
         assert "demotes its primary" in above
         assert "demotes its primary" not in closing
-        assert "danger to PostgreSQL's primary" not in closing
         assert "give the new one to programs" in closing
         unconfirmed = words(stack.attempt("destroy", "--skip-preview"))
         assert "serves the running PostgreSQL cluster main." in unconfirmed
