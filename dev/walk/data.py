@@ -6,6 +6,7 @@ import base64
 import itertools
 import re
 from collections.abc import Iterable
+from pathlib import PurePosixPath
 
 from dev.walk.invariants import Violation, require
 from dev.walk.model import Cluster
@@ -14,8 +15,6 @@ from dev.walk.site import Site
 
 _MARK = "/mark"
 """A key that shows which data the cluster has."""
-_EXPIRIES = 100
-"""Revisions that expiring leases may add while nobody writes. A restore adds far more."""
 
 
 class Data:
@@ -24,7 +23,7 @@ class Data:
     def __init__(self, site: Site) -> None:
         """Nothing is known yet."""
         self._site = site
-        self._marks = map(str, itertools.count())
+        self._marks = (f"mark-{number}-of-the-walk" for number in itertools.count())
         self.revision = 0
         """The highest one that was seen."""
         self._source = ""
@@ -81,16 +80,20 @@ class Data:
         copy.write_bytes(base64.b64decode(self._site.shell(node, f"base64 {newest}")))
         return str(copy)
 
-    def check_restored(self, *, backed_up: bool) -> None:
-        """The marked data is back; with `backed_up`, a backup has what it replaced."""
+    def check_restored(self) -> None:
+        """The marked data is back. Raises Violation."""
         actual = self._site.etcdctl("get", _MARK, "--print-value-only")
         require("restored data", actual, self._expected)
-        if backed_up:
-            self._check_backup_of_replaced()
         self.check_revision()
 
-    def _check_backup_of_replaced(self) -> None:
-        names = self._site.stack.action("backups")
-        revisions = map(int, re.findall(r"-r(\d+)-", names))
-        if not any(0 <= revision - self.revision <= _EXPIRIES for revision in revisions):
-            raise Violation("backup before a restore", f"none at {self.revision}:\n{names}")
+    def check_backup_of_replaced(self, nodes: Iterable[int]) -> None:
+        """A listed backup on one of these nodes has the mark of the replaced data.
+
+        Its revision would prove little, because Patroni writes until the members stop.
+        Raises Violation.
+        """
+        search = f"grep -lsF {self._replaced} /var/backups/etcd/*.db || :"
+        files = [file for node in nodes for file in self._site.shell(node, search).split()]
+        listed = self._site.stack.action("backups")
+        if not any(PurePosixPath(file).stem in listed.split() for file in files):
+            raise Violation("backup before a restore", f"none has {self._replaced}:\n{listed}")

@@ -66,7 +66,7 @@ class Walker:
         self._id = 0
         self.cluster = self._converge(self.cluster, fault)
         if "etcd_restore" in self.cluster.variables:
-            self._data.check_restored(backed_up=False)
+            self._data.check_restored()
         else:
             self._data.revision = 0
         self._id = invariants.cluster_id(self.site)
@@ -184,7 +184,9 @@ class Walker:
         if plan.restores:
             served = not fault and plan.restores is not Source.SURVIVOR
             require_soon(lambda: invariants.is_healthy(site))
-            self._data.check_restored(backed_up=served and "etcd_backup" in after.variables)
+            self._data.check_restored()
+            if served and "etcd_backup" in after.variables:
+                self._data.check_backup_of_replaced(host.node for host in after.members.values())
             self._id = invariants.cluster_id(site)
         return after
 
