@@ -300,10 +300,14 @@ def test_two_instances_join_a_single_member_without_lost_writes(cluster: Cluster
 @pytest.mark.slow
 def test_join_right_after_bootstrap_waits_until_etcd_accepts_it(cluster: Cluster) -> None:
     """etcd refuses new members until its voters have been connected for five seconds."""
-    four = cluster(4).bootstrap([1, 2, 3], access=True)
-    joined = four.join(4, founders=[1, 2, 3])
+    four = prepared(cluster(4))
+    # Started afterwards, the join could miss these seconds on a busy machine.
+    fourth = four.begin_join(4, founders=[1, 2, 3])
+    four.start_founders([1, 2, 3])
+    output, _ = fourth.communicate()
 
-    assert "waiting; etcd reports: etcdserver: unhealthy cluster" in joined.stdout
+    assert fourth.returncode == 0, output
+    assert "waiting; etcd reports: etcdserver: unhealthy cluster" in output
     assert four.roles() == {**VOTERS, "etcd-4": "voter"}
 
 
