@@ -47,9 +47,8 @@ def _parts(plan: ClusterPlan, report: Report) -> Iterator[str]:
     }
     inspected = [each for each in plan.present if each.name in facts]
     outcomes = {
-        "<is a member|are members> already": [
-            each.name for each in plan.joining if each.instance.peer_url in listed
-        ],
+        "<is a member|are members> already, and restart<s|> if <it runs|they run> with outdated"
+        " files": [each.name for each in plan.joining if each.instance.peer_url in listed],
         "<has|have> left already": [
             row.name for row in report.rows if row.name in leaving and row.is_unlisted
         ],

@@ -134,8 +134,8 @@ def test_members_have_joined_left_and_rejoined_already(observation):
     observation = with_members(with_facts(observation, 1, rejoin=1), *map(listed_member, members))
     statuses = {**observation.members, fourth.client_url: member_status(fourth)}
     assert corrected(model, replace(observation, members=statuses)) == (
-        "etcd-4 is a member already; etcd-3 has left already; etcd-1 has rejoined already, and"
-        " keeps its data"
+        "etcd-4 is a member already, and restarts if it runs with outdated files; etcd-3 has left"
+        " already; etcd-1 has rejoined already, and keeps its data"
     )
 
 
