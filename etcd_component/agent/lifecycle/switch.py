@@ -20,8 +20,9 @@ from etcd_component.agent.member.turns.restart_lock import Turn
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import systemd
 from etcd_component.agent.upgrade import snapshot
-from etcd_component.etcd_api.errors import ApiError, ConnectionRefused, ConnectTimeout
+from etcd_component.etcd_api.errors import ApiError, ConnectionLost, HandshakeFailed
 from etcd_component.shared.adoption.adoption_record import CLAIMED, RETURNING, SWITCHED
+from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, say
 
@@ -108,19 +109,7 @@ def _prepare(
     former_unit.require_no_other_stop(instance.paths, record, f"{instance.name} is not adopted")
     paths, client = instance.paths, session.client
     _try_certificate(instance, client)
-    if reason := readiness.takes_part_within(instance, client, run.waits.start, record.unit):
-        refuse(
-            Coded(
-                "former-unit-not-serving",
-                "{name} is not adopted, because {unit} does not serve: {reason}. Start it"
-                " (`systemctl start {unit}`) {again}",
-                name=instance.name,
-                unit=record.unit,
-                reason=reason,
-                again=_AGAIN,
-            ),
-            systemd.journal_tail(record.unit),
-        )
+    _require_serving(run, instance, client, record.unit)
     session.choose_near(instance)
     pass_gate(run, instance, session, turn, record.unit)
     if run.options.snapshot:
@@ -140,9 +129,8 @@ def _try_certificate(instance: Instance, client: EtcdClient) -> None:
         doing(f"testing the new certificate at {name}")
         try:
             client.text(url, "/version")
-        except (ConnectionRefused, ConnectTimeout):
-            continue
-        except ApiError as error:
+        # With TLS 1.3, a rejection may arrive as a closed connection.
+        except (HandshakeFailed, ConnectionLost) as error:
             refuse(
                 Text(
                     "{name} is not adopted: a connection to {peer} at {url} fails with the"
@@ -155,6 +143,28 @@ def _try_certificate(instance: Instance, client: EtcdClient) -> None:
                     again=_AGAIN,
                 )
             )
+        except ApiError:
+            continue
+
+
+def _require_serving(
+    run: Run[JoinOptions], instance: Instance, client: EtcdClient, unit: str
+) -> None:
+    """Raises Refusal unless the member is part of a quorum under its former unit."""
+    reason = readiness.takes_part_within(instance, client, run.waits.start, unit)
+    if not reason:
+        return
+    problem = Coded(
+        "former-unit-not-serving",
+        "{name} is not adopted, because {unit} does not serve: {reason}",
+        name=instance.name,
+        unit=unit,
+        reason=reason,
+    )
+    log = systemd.journal_tail(unit)
+    if systemd.is_active(unit):
+        raise Symptom(problem, f"Start the members that are down {_AGAIN}", log, CauseScope.NETWORK)
+    refuse(problem + f". Start it (`systemctl start {unit}`) {_AGAIN}", log)
 
 
 def _switch(

@@ -5,13 +5,20 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.agent.runtime import markers
-from etcd_component.etcd_api.errors import CertificateRefused
+from etcd_component.etcd_api.errors import (
+    AnswerTimeout,
+    CertificateRefused,
+    ConnectionLost,
+    Unreachable,
+    Unresolved,
+)
 from etcd_component.shared.adoption.adoption_record import (
     CLAIMED,
     RETURNING,
     SWITCHING,
     NodeAdoption,
 )
+from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
 from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.adopting import join, switched
 from tests.unit.agent.fake_cluster import UNIT, VERSION
@@ -96,14 +103,32 @@ def test_no_member_is_switched_if_patroni_would_stop_with_it(claimed):
     stays_claimed(claimed, "is not adopted: patroni.service has BindsTo")
 
 
-def test_no_member_is_switched_to_a_certificate_that_a_peer_rejects(claimed):
-    claimed.answer("/version", CertificateRefused("unknown ca"), at=3)
+@pytest.mark.parametrize("error", [CertificateRefused("unknown ca"), ConnectionLost("closed")])
+def test_no_member_is_switched_to_a_certificate_that_a_peer_rejects(claimed, error):
+    claimed.answer("/version", error, at=3)
     stays_claimed(claimed, "etcd-3 at .* fails with the new certificate")
+
+
+@pytest.mark.parametrize(
+    "error", [AnswerTimeout("no answer"), Unreachable("no route to host"), Unresolved("no name")]
+)
+def test_the_certificate_is_not_blamed_for_a_peer_that_does_not_answer(claimed, error):
+    claimed.answer("/version", error, at=3)
+    claimed.after("/readyz", lambda: claimed.down.add(3))
+    stays_claimed(claimed, Code("voter-is-down"))
 
 
 def test_a_member_that_does_not_serve_is_not_switched(claimed):
     claimed.running.clear()
-    stays_claimed(claimed, f"{FORMER} does not serve")
+    stays_claimed(claimed, f"{FORMER} does not serve.*systemctl start")
+
+
+def test_the_network_is_probed_for_a_member_that_runs_without_a_quorum(claimed):
+    claimed.answer("/readyz", AnswerTimeout("no answer"), at=1)
+    with pytest.raises(Symptom, match=f"{FORMER} does not serve: no quorum") as raised:
+        claimed.run("join")
+    assert raised.value.scope is CauseScope.NETWORK
+    assert claimed.changes == []
 
 
 def test_no_member_is_switched_while_another_is_down(claimed):
