@@ -85,9 +85,14 @@ class Injected:
         is_located = step.instance in {"", _NAME} or is_other_end
         return is_located and bool(re.search(self._kind.cause, step.words))
 
-    def cure_in(self, error: str) -> Manual | None:
-        """The step in an error that cures a fault which the status need not name."""
-        found = self._kind and self._kind.may_stay and re.search(self._kind.cause, error)
+    def cure_in(self, error: str, *, is_observed: bool) -> Manual | None:
+        """The step in an error that cures a fault which the status need not name.
+
+        `is_observed`: whether the status has asked the members.
+        """
+        if not self._kind or (is_observed and not self._kind.may_stay):
+            return None
+        found = re.search(self._kind.cause, error)
         return Manual(Action.OTHER, found[0]) if found else None
 
     def require_harmless(self) -> None:

@@ -58,6 +58,10 @@ _CORRECTIONS: Mapping[str, Callable[[re.Match[str]], Remedy]] = {
         Edit("etcd_lost", EditKind.DELETE, match[1]),
         UP,
     ),
+    r"add ((?:\"\w+\",? )+)to etcd_revoked": lambda match: (
+        Edit("etcd_revoked", (*re.findall(r"\w+", match[1]),)),
+        UP,
+    ),
     r"with --skip-unreachable": lambda _: (Command(f"{DESTROY.line} --skip-unreachable"),),
     rf"{_INSTANCE}To let it join again, raise etcd_rejoin": lambda match: (
         Edit("etcd_rejoin", EditKind.RAISE, match[1]),

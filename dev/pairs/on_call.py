@@ -51,7 +51,7 @@ class OnCall:
         """Nothing is tried yet."""
         self._scene, self._fault = scene, fault
         self._tried: list[object] = []
-        self._advice, self._is_content = _Advice(), False
+        self._advice, self._is_content, self._is_observed = _Advice(), False, True
 
     @property
     def rounds(self) -> int:
@@ -78,7 +78,7 @@ class OnCall:
         if not outcome.status:
             return ()
         words = messages.errors_of(outcome.text)
-        if cure := self._fault.cure_in(words):
+        if cure := self._fault.cure_in(words, is_observed=self._is_observed):
             return cure, UP
         return messages.cure(words) if re.search(_MEASURED, words) else messages.correction(words)
 
@@ -87,6 +87,8 @@ class OnCall:
         scene, status = self._scene, self._scene.status()
         error = messages.errors_of(outcome.text) if outcome.status else "no error"
         problems = messages.problems(status.text)
+        # Until all members are taken over, the status asks none of them.
+        self._is_observed = not any(each.endswith(" adoption-unfinished") for each in problems)
         # Before an adoption the state has no cluster, so only the refusal knows of a trouble.
         fix = messages.closing_fix(status.text) if problems else messages.cure(error)
         self._advice = _Advice(

@@ -82,6 +82,13 @@ def test_refused_version_is_replaced_by_the_one_that_the_refusal_names(error, re
     assert messages.correction(error) == (Edit("etcd_version", release), UP)
 
 
+def test_revoked_serials_are_taken_from_the_refusal():
+    error = (
+        'certificates that it has revoked would be accepted again; add "1a", "2b" to etcd_revoked'
+    )
+    assert messages.correction(error) == (Edit("etcd_revoked", ("1a", "2b")), UP)
+
+
 def test_way_of_several_updates_is_read_in_order():
     error = (
         "set etcd_ca_trusted: [1, 2] and etcd_ca_signing: 1, and run `pulumi up`; then repeat this"

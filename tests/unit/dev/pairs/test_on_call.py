@@ -26,8 +26,8 @@ def by_hand(action, words, instance="etcd-3"):
     return {"kind": "manual", "action": action, "words": words, "instance": instance}
 
 
-def advising(*fix):
-    findings = [{"key": "problem", "member": "", "note": False, "steps": [UP]}]
+def advising(*fix, key="problem"):
+    findings = [{"key": key, "member": "etcd-1", "note": False, "steps": [UP]}]
     return Outcome(1, json.dumps({"clusters": [{"findings": findings, "fix": fix}]}))
 
 
@@ -93,6 +93,14 @@ def test_edit_is_undone_only_if_its_refusal_says_so():
 def test_fault_is_cured_by_a_step_that_names_its_cause():
     fix = advising(by_hand("mend-network", "lower the MTU"))
     assert follow(FAILED, [fix, HEALTHY, HEALTHY], [DONE], Fault.SMALL_MTU) == EDITED
+
+
+def test_refusal_may_name_the_fault_only_if_the_status_asks_no_member():
+    named, adopting = Outcome(1, "error: lower the MTU"), advising(UP, key="adoption-unfinished")
+    assert follow(named, [adopting, HEALTHY], [DONE], Fault.SMALL_MTU) == EDITED
+    for error, status in ((named, advising(UP)), (FAILED, adopting)):
+        with pytest.raises(Violation, match="was advised, and has failed"):
+            follow(error, [status], [error], Fault.SMALL_MTU)
 
 
 @pytest.mark.parametrize(
