@@ -20,7 +20,13 @@ from etcd_component.agent.member.turns.restart_lock import Turn
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import systemd
 from etcd_component.agent.upgrade import snapshot
-from etcd_component.etcd_api.errors import ApiError, ConnectionLost, HandshakeFailed
+from etcd_component.etcd_api.errors import (
+    ApiError,
+    ConnectionLost,
+    ConnectionRefused,
+    ConnectTimeout,
+    HandshakeFailed,
+)
 from etcd_component.shared.adoption.adoption_record import CLAIMED, RETURNING, SWITCHED
 from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
 from etcd_component.shared.io import files
@@ -112,6 +118,7 @@ def _prepare(
     _require_serving(run, instance, client, record.unit)
     session.choose_near(instance)
     pass_gate(run, instance, session, turn, record.unit)
+    _require_accepted(instance, client)
     if run.options.snapshot:
         size = session.require_status().size
         snapshot.save(session, paths, instance.name, "adoption", "before-adoption.db", size)
@@ -120,15 +127,20 @@ def _prepare(
     markers.accept_any_peer_name(paths)
 
 
-def _try_certificate(instance: Instance, client: EtcdClient) -> None:
-    """Raises Refusal if a member rejects our certificate. The gate finds those that are down."""
-    urls = {instance.peer_url: instance.name}
+def _try_certificate(instance: Instance, client: EtcdClient) -> list[str]:
+    """Return the errors of members that do not answer. The gate finds those that are down.
+
+    Raises Refusal if a member rejects our certificate.
+    """
+    urls, silent = {instance.peer_url: instance.name}, []
     for member in client.members_or_none(instance.peer_url) or ():
         urls[member.peer_url] = member.label
     for url, name in urls.items():
         doing(f"testing the new certificate at {name}")
         try:
             client.text(url, "/version")
+        except (ConnectionRefused, ConnectTimeout):
+            continue
         # With TLS 1.3, a rejection may arrive as a closed connection.
         except (HandshakeFailed, ConnectionLost) as error:
             refuse(
@@ -143,8 +155,20 @@ def _try_certificate(instance: Instance, client: EtcdClient) -> None:
                     again=_AGAIN,
                 )
             )
-        except ApiError:
-            continue
+        except ApiError as error:
+            silent.append(f"{name} does not answer at {url} ({error})")
+    return silent
+
+
+def _require_accepted(instance: Instance, client: EtcdClient) -> None:
+    """Repeat the test, because the gate may have waited for a member. Raises Refusal."""
+    if silent := _try_certificate(instance, client):
+        raise Symptom(
+            f"{instance.name} is not adopted: the new certificate cannot be tested, because"
+            f" {silent[0]}; its etcd was not touched",
+            f"Check that member and the network to that port, {_AGAIN}",
+            scope=CauseScope.NETWORK,
+        )
 
 
 def _require_serving(
@@ -161,9 +185,10 @@ def _require_serving(
         unit=unit,
         reason=reason,
     )
-    log = systemd.journal_tail(unit)
-    if systemd.is_active(unit):
-        raise Symptom(problem, f"Start the members that are down {_AGAIN}", log, CauseScope.NETWORK)
+    log, state = systemd.journal_tail(unit), systemd.known(unit)
+    if state.is_active or state.is_starting:
+        advice = f"Start the members that are down, or fix what the log shows, {_AGAIN}"
+        raise Symptom(problem, advice, log, CauseScope.NETWORK)
     refuse(problem + f". Start it (`systemctl start {unit}`) {_AGAIN}", log)
 
 

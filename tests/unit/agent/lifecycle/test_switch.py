@@ -9,6 +9,8 @@ from etcd_component.etcd_api.errors import (
     AnswerTimeout,
     CertificateRefused,
     ConnectionLost,
+    ConnectionRefused,
+    ConnectTimeout,
     Unreachable,
     Unresolved,
 )
@@ -118,12 +120,32 @@ def test_the_certificate_is_not_blamed_for_a_peer_that_does_not_answer(claimed, 
     stays_claimed(claimed, Code("voter-is-down"))
 
 
+@pytest.mark.parametrize("error", [AnswerTimeout("no answer"), Unreachable("no route to host")])
+def test_no_member_is_switched_to_a_certificate_that_a_peer_has_not_tested(claimed, error):
+    claimed.answer("/version", error, at=3)
+    stays_claimed(claimed, "cannot be tested, because etcd-3 does not answer")
+
+
+def test_a_peer_that_was_silent_at_first_may_still_reject_the_certificate(claimed):
+    claimed.answer("/version", ConnectTimeout("silent"), at=3)
+    claimed.after("/readyz", lambda: claimed.answer("/version", CertificateRefused("no"), at=3))
+    stays_claimed(claimed, "etcd-3 at .* fails with the new certificate")
+
+
+@pytest.mark.parametrize("error", [ConnectionRefused("refused"), ConnectTimeout("silent")])
+def test_the_gate_alone_decides_about_a_peer_that_is_down(claimed, error):
+    claimed.answer("/version", error, at=3)
+    assert claimed.run("join").restarted
+
+
 def test_a_member_that_does_not_serve_is_not_switched(claimed):
     claimed.running.clear()
     stays_claimed(claimed, f"{FORMER} does not serve.*systemctl start")
 
 
-def test_the_network_is_probed_for_a_member_that_runs_without_a_quorum(claimed):
+@pytest.mark.parametrize("is_starting", [False, True])
+def test_the_network_is_probed_for_a_member_that_runs_without_a_quorum(claimed, is_starting):
+    claimed.is_starting = is_starting
     claimed.answer("/readyz", AnswerTimeout("no answer"), at=1)
     with pytest.raises(Symptom, match=f"{FORMER} does not serve: no quorum") as raised:
         claimed.run("join")
