@@ -165,7 +165,7 @@ class Observations:
     logins: Mapping[str, LoginsView] = field(default_factory=dict)
     """The key is a cluster whose update may make a Patroni in `hosts` log in again."""
     restart_pending: Collection[str] = ()
-    """The members whose rollout runs again, and whose files have changed since their start."""
+    """The members that a rollout restarts for other files, although the state does not show it."""
     before_replacement: Mapping[str, Sequence[ObservedMember]] = field(default_factory=dict)
     """The members that etcd lists, for each cluster in which `--replace` names one."""
     endpoints: Mapping[str, Mapping[str, Endpoint]] = field(default_factory=dict)

@@ -113,6 +113,34 @@ def test_an_outdated_password_is_mended_before_any_user_changes(story):
         assert "first delivered the files of the last update" in words(said(story.stack.up()))
 
 
+def forget(stack, *names):
+    """Remove steps from the state, as if the update had been killed before it recorded them."""
+    state = json.loads(stack.pulumi("stack", "export", keep=False).text)
+    resources = state["deployment"]["resources"]
+    gone = {each["urn"] for each in resources if each["urn"].rpartition("::")[2] in names}
+    assert len(gone) == len(names)
+    resources[:] = (each for each in resources if each["urn"] not in gone)
+    for each in resources:
+        for urns in (each.get("dependencies"), *each.get("propertyDependencies", {}).values()):
+            if urns:
+                urns[:] = (urn for urn in urns if urn not in gone)
+    stack.pulumi("stack", "import", stdin=json.dumps(state))
+
+
+def test_an_outdated_password_is_mended_before_an_unrecorded_member_restarts(story):
+    stack, pair = story.stack, story.pair
+    with same_primary(pair):
+        set_host(stack, 3, etcd_learner=False)
+        stack.up()
+        forget(stack, "etcd-4-member", "etcd-4-rollout")
+        story.load_outdated_password(pair.leader)
+        assert "Before the cluster changes" not in words(said(stack.patient.preview()))
+        before = processes(pair.lab, 4)
+        set_host(stack, 3, etcd_listen_address="0.0.0.0")
+        assert "first delivered the files of the last update" in words(said(stack.up()))
+        assert [each in before for each in processes(pair.lab, 4)] == [True, True, True, False]
+
+
 def test_a_revoked_certificate_and_an_unreadable_key_are_mended(story):
     stack, pair = story.stack, story.pair
     primary, certificate, key = pair.leader, story.read(show("cert")), story.read(show("key"))

@@ -8,13 +8,13 @@ from itertools import compress
 
 from etcd_component.debug_log.errors import ignoring
 from etcd_component.etcd_api.errors import ApiError
-from etcd_component.model import Client, Instance, Login
+from etcd_component.model import Client, Login
 from etcd_component.model.errors import ReportedError
 from etcd_component.observe.clients import client_servers, scopes
 from etcd_component.observe.nodes.unreachable import listed_members
 from etcd_component.plan.delivery import login_verdicts, tokens
 from etcd_component.plan.observations import LoginsView
-from etcd_component.plan.types import ClusterPlan, Mode, StackPlan
+from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, Mode, StackPlan
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.delivery import request
 from etcd_component.shared.io.parallel import for_each
@@ -40,17 +40,23 @@ def observed(stack: StackPlan) -> dict[str, LoginsView]:
 
 
 def restart_pending(stack: StackPlan) -> list[str]:
-    """Return the members that a repeated rollout restarts, because they were edited by hand."""
+    """Return the members that restart after an edit by hand, or after an unrecorded join."""
 
-    def is_pending(instance: Instance) -> bool:
+    def is_pending(member: MemberPlan) -> bool:
+        instance = member.instance
         facts = nodes.inspect(instance.cluster, instance.data_dir, instance.node.login)
-        return not (isinstance(facts, str) or facts.runs_the_files)
+        if isinstance(facts, str):
+            return False
+        if member.action is MemberAction.KEEP:
+            return not facts.runs_the_files
+        is_current = facts.runs_the_files and (facts.settings, facts.unit_file) == member.files
+        return facts.unit == "active" and not is_current
 
     asked = [
-        member.instance
+        member
         for plan in _with_patroni(stack)
         if not (tokens.recovers_cluster(plan) or stack.configuration.unknown)
-        for member in tokens.idle_rollouts(stack, plan)
+        for member in (*tokens.idle_rollouts(stack, plan), *tokens.resumed_joins(plan))
     ]
     return [each.name for each in compress(asked, for_each(is_pending, asked))]
 

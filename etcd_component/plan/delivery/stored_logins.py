@@ -65,7 +65,7 @@ def deferral(stack: StackPlan, plan: ClusterPlan) -> Deferral | None:
     # Only the engine knows which deletions `--target` and `--exclude` admit.
     leaving = [e.name for e in plan.leaving if e.name in repairs and not stack.run.is_limited]
     problem = Problem(plan.place, text, _ways_out(stack, plan, seen))
-    return Deferral(tokens.serving(plan, seen.down), tuple(leaving), problem)
+    return Deferral(tokens.serving(stack, plan, seen.down), tuple(leaving), problem)
 
 
 def warnings(stack: StackPlan) -> Iterator[Problem]:

@@ -18,7 +18,7 @@ from etcd_component.state.records.machine import Counters
 
 def may_end(stack: StackPlan, plan: ClusterPlan, down: Collection[str] = ()) -> bool:
     """Tell whether a serving voter stops, an adoption runs, or a user or role changes."""
-    voters = _disrupted(stack, plan) & serving(plan, down)
+    voters = _disrupted(stack, plan) & serving(stack, plan, down)
     return bool(voters or plan.adopting or _changes_users(stack, plan))
 
 
@@ -31,12 +31,13 @@ def stopping(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -> list
         *names_of(plan.leaving),
         *replaced_members(stack),
     }
-    return sorted(filter(stack.run.may_update, names & serving(plan, down)))
+    return sorted(filter(stack.run.may_update, names & serving(stack, plan, down)))
 
 
-def serving(plan: ClusterPlan, down: Collection[str]) -> frozenset[str]:
+def serving(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -> frozenset[str]:
     """Return the members at which a client may have a token. A learner takes no login."""
     declared = plan.members_to(MemberAction.KEEP, MemberAction.ADOPT)
+    declared += [e for e in resumed_joins(plan) if e.name in stack.observed.restart_pending]
     staying = (each.name for each in declared if not (each.instance.learner or each.is_promoted))
     leaving = (name for name in names_of(plan.leaving) if not plan.previous.of(name).is_learner)
     return frozenset({*staying, *leaving}).difference(down)
@@ -49,7 +50,7 @@ def repairs(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -> list[
         *_removed(plan),
     }
     # A changed setting restarts a learner too, which is no repair.
-    return sorted((_disrupted(stack, plan) - serving(plan, down)) & {*down, *named})
+    return sorted((_disrupted(stack, plan) - serving(stack, plan, down)) & {*down, *named})
 
 
 def can_take_back(plan: ClusterPlan) -> bool:
@@ -96,6 +97,12 @@ def idle_rollouts(stack: StackPlan, plan: ClusterPlan) -> list[MemberPlan]:
 
     kept = plan.members_to(MemberAction.KEEP)
     return [each for each in kept if not _may_restart(plan, each) and reruns(each)]
+
+
+def resumed_joins(plan: ClusterPlan) -> list[MemberPlan]:
+    """Return the instances that an interrupted update may have joined without recording that."""
+    joining = plan.members_to(MemberAction.JOIN)
+    return [each for each in joining if plan.previous.of(each.name).etcd_config]
 
 
 def _disrupted(stack: StackPlan, plan: ClusterPlan) -> set[str]:

@@ -302,6 +302,43 @@ def test_a_rollout_that_reruns_counts_if_the_member_was_edited_by_hand(
     assert review(update()) == (REFUSED if is_edited else [])
 
 
+def resumed_join(**seen):
+    """Return a plan that has etcd-3's files but not its join, and the facts of that node."""
+    (plan,) = (stack := edit()).clusters
+    member = replace(plan.members["etcd-3"], action=MemberAction.JOIN)
+    running = {"unit": "active", "settings": member.files.config, "unit_file": member.files.unit}
+    stack = with_plan(stack, members={**plan.members, "etcd-3": member})
+    return stack, Facts("", "", "", **running | seen)
+
+
+@pytest.mark.parametrize(
+    ("seen", "result"),
+    [
+        ({}, []),
+        ({"settings": "before the edit"}, REFUSED),
+        ({"unit_file": "before the edit"}, REFUSED),
+        ({"runs_the_files": False}, REFUSED),
+        ({"settings": "before the edit", "unit": "inactive"}, []),
+    ],
+)
+def test_a_member_that_joined_unrecorded_counts_if_it_restarts(world, monkeypatch, seen, result):
+    world.program, (stack, facts) = {"is_foreign": True}, resumed_join(**seen)
+    monkeypatch.setattr(nodes, "inspect", lambda *_: facts)
+    assert review(stack) == result
+
+
+def test_a_join_waits_for_the_logins_only_if_it_restarts_a_member():
+    stack, _ = resumed_join()
+    assert "etcd-3" not in tokens.serving(stack, *stack.clusters, ())
+    stack = replace(stack, observed=replace(stack.observed, restart_pending=("etcd-3",)))
+    assert "etcd-3" in tokens.serving(stack, *stack.clusters, ())
+
+
+def test_no_node_is_asked_that_joins_for_the_first_time(world, monkeypatch):
+    monkeypatch.delattr(nodes, "inspect")
+    assert review(edit(size=4)) == []
+
+
 def test_no_node_is_asked_whose_member_restarts_anyway(world, monkeypatch):
     monkeypatch.delattr(nodes, "inspect")
     assert review(edit(root_password_generation=2, **RESTART)) == []
