@@ -90,8 +90,12 @@ class Injected:
 
         `is_observed`: whether the status has asked the members.
         """
-        if not self._kind or (is_observed and not self._kind.may_stay):
+        if not self._kind:
             return None
+        if not self._kind.may_stay:
+            error = error.partition("Fix:")[2].partition("; then run")[0]
+            if is_observed or _NAME not in error:
+                return None
         found = re.search(self._kind.cause, error)
         return Manual(Action.OTHER, found[0]) if found else None
 

@@ -96,9 +96,10 @@ def test_fault_is_cured_by_a_step_that_names_its_cause():
 
 
 def test_refusal_may_name_the_fault_only_if_the_status_asks_no_member():
-    named, adopting = Outcome(1, "error: lower the MTU"), advising(UP, key="adoption-unfinished")
+    named, other = (Outcome(1, f"error: etcd-3: Fix: lower the MTU of etcd-{n}") for n in (3, 1))
+    adopting = advising(UP, key="adoption-unfinished")
     assert follow(named, [adopting, HEALTHY], [DONE], Fault.SMALL_MTU) == EDITED
-    for error, status in ((named, advising(UP)), (FAILED, adopting)):
+    for error, status in ((named, advising(UP)), (FAILED, adopting), (other, adopting)):
         with pytest.raises(Violation, match="was advised, and has failed"):
             follow(error, [status], [error], Fault.SMALL_MTU)
 
