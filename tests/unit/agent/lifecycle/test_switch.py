@@ -111,6 +111,12 @@ def test_no_member_is_switched_to_a_certificate_that_a_peer_rejects(claimed, err
     stays_claimed(claimed, "etcd-3 at .* fails with the new certificate")
 
 
+def test_a_member_that_rejects_the_certificate_is_not_said_to_lack_a_quorum(claimed):
+    for path in ("/version", "/readyz"):
+        claimed.answer(path, CertificateRefused("unknown ca"))
+    stays_claimed(claimed, "etcd-1 at .* fails with the new certificate")
+
+
 @pytest.mark.parametrize(
     "error", [AnswerTimeout("no answer"), Unreachable("no route to host"), Unresolved("no name")]
 )
