@@ -13,6 +13,8 @@ from dev.walk.invariants import Violation, require
 from dev.walk.model import Cluster, Variables
 
 _AS_DECLARED = "certificates log in as declared"
+_USER = "tool+cert"
+_UNMANAGED = f"not in the inventory: user {_USER}"
 _CLIENTS = {"tool": {"kind": "generic", "prefix": "/tool/", "login": "certificate"}}
 PREPARED = {"etcd_cert_logins": "prepare"}
 ALLOWED = {"etcd_cert_logins": True, "etcd_clients": _CLIENTS}
@@ -45,13 +47,13 @@ def are_allowed(cluster: Cluster) -> bool:
 def check(scene: Scene) -> None:
     """Each member takes the client's certificate for a login, or its user is gone.
 
-    Raises Violation.
+    A new state does not know the user, and so keeps it; the status must name it. Raises Violation.
     """
     site = scene.site
     if not are_allowed(scene.cluster):
-        require(
-            _AS_DECLARED, {"tool+cert"}.intersection(site.etcdctl("user", "list").split()), set()
-        )
+        left = {_USER}.intersection(site.etcdctl("user", "list").split())
+        is_reported = scene.story.has_lost_state and _UNMANAGED in scene.status().text
+        require(_AS_DECLARED, left, {_USER} if is_reported else set())
         return
     with tempfile.TemporaryDirectory(dir=site.directory) as directory:
         site.stack.client("tool", Path(directory, "tool"))

@@ -50,6 +50,7 @@ class Story:
     snapshot: Path | None = None
     """What a restore brings back."""
     in_snapshot: frozenset[str] = frozenset()
+    has_lost_state: bool = False
     asked_restore: bool = False
     asked_destroy: bool = False
     asked_hand_back: bool = False

@@ -105,7 +105,7 @@ def _lose_state(scene: Scene) -> None:
     }
     hosts = {seq: Host(nodes[seq]) for seq in seqs}
     story.inventories = [replace(scene.cluster, hosts=hosts, variables=variables, restores=0)]
-    story.is_applied = False
+    story.is_applied, story.has_lost_state = False, True
 
 
 def _has_cert_logins(scene: Scene, seqs: Iterable[int]) -> bool:
