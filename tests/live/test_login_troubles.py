@@ -69,6 +69,8 @@ def test_a_power_cut_during_an_update_and_a_destroy_is_named(nodes, project):
         shell(nodes, FIRST, "mkfifo /run/hangs")
         with printing_start_file(nodes, FIRST, command=hang), run() as running:
             shell(nodes, FIRST, "timeout 120 cat /run/hangs")
+            # A node's processes die one by one, and etcd's port must not outlast sshd.
+            shell(nodes, FIRST, "systemctl kill --signal=KILL etcd; systemctl stop etcd")
             nodes.kill(FIRST)
             texts = running.wait().text, stack.status().text
             nodes.start(FIRST)
