@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import Any, Final
 
@@ -27,7 +28,7 @@ from etcd_component.status.results import Observation, Report
 from etcd_component.status.survey import query_members, ssh_ports
 
 SECONDS: Final = 4.0
-"""Limit of the whole observation, unless the rest of the preview takes longer."""
+"""Limit of the observation if all members answer, unless the rest of the preview takes longer."""
 GRACE: Final = 0.3
 """Added when the rest of the preview has taken longer than that."""
 _CONNECT_SECONDS: Final = 2
@@ -69,7 +70,7 @@ class DriftObserver:
 
         Call it when the rest of the preview is done. It does not wait for nodes that are new.
         """
-        self._deadline = max(self._deadline, time.monotonic() + GRACE)
+        self._allow(GRACE)
         self._wait_for(self._members_thread)
         observations = [*self._observations.values()]
         for observation in observations:
@@ -80,6 +81,9 @@ class DriftObserver:
         if len(observations) != self._cluster_count and not self.problem:
             self.problem = "timed out while querying a member"
         return [analyze(self._with_facts(observation)) for observation in observations]
+
+    def _allow(self, seconds: float) -> None:
+        self._deadline = max(self._deadline, time.monotonic() + seconds)
 
     def _wait_for(self, thread: threading.Thread) -> None:
         # Another thread may extend the deadline meanwhile.
@@ -109,7 +113,7 @@ class DriftObserver:
                 sharing.drop_if_dead(login, _CONNECT_SECONDS)
                 seconds = SECONDS + _PROXY_SECONDS * route.is_proxied(login)
                 seconds += sudo_password.SECONDS * sudo_password.is_usable(login)
-                self._deadline = max(self._deadline, time.monotonic() + seconds)
+                self._allow(seconds)
             self._relays[instance.name] = partial(relay.dial, node)
             self._facts[instance.name] = nodes.inspect(instance.cluster, instance.data_dir, node)
         except InspectionError as error:
@@ -135,14 +139,15 @@ class DriftObserver:
             direct, status = query_members(cluster, tls, {}, _REQUEST_SECONDS)
             # This observation counts if the nodes take too long.
             self._observations[cluster.name] = Observation(cluster, direct, status, {}, 0)
+            unreached = {url: each for url, each in direct.items() if not each.reached}
             if relays := {
                 member.client_url: self._relays[node]
                 for member in cluster.members
-                if not direct[member.client_url].reached
-                and (node := self._way_to(member.name, cluster))
+                if member.client_url in unreached and (node := self._way_to(member.name, cluster))
             }:
-                self._deadline = max(self._deadline, time.monotonic() + _RELAY_SECONDS)
-                seen, status = query_members(cluster, tls, relays, _REQUEST_SECONDS, direct)
+                self._allow(_RELAY_SECONDS)
+                # Those that answer are asked again, so that the positions in their logs compare.
+                seen, status = query_members(cluster, tls, relays, _REQUEST_SECONDS, unreached)
                 self._observations[cluster.name] = Observation(cluster, seen, status, {}, 0)
         except ReportedError as error:
             self.problem = str(error)
@@ -151,6 +156,8 @@ class DriftObserver:
 
     def _way_to(self, name: str, cluster: DesiredCluster) -> str:
         """Return the instance whose node can reach a member, if any: its own, or else a peer."""
+        # Only the nodes can tell a closed port from a dead member, so their inspections may finish.
+        self._allow(nodes.SECONDS)
         if name in self._node_threads:
             self._wait_for(self._node_threads[name])
         if isinstance(facts := self._facts.get(name), Facts):
@@ -158,7 +165,15 @@ class DriftObserver:
         for peer in cluster.members:
             if peer.name in self._node_threads:
                 self._wait_for(self._node_threads[peer.name])
-        return next(iter(peers_reaching(name, dict(self._facts))), "")
+        inspected = {each.name: self._facts.get(each.name, "") for each in cluster.members}
+        # A busy node answers without the links that it has not probed in time.
+        untried = (
+            peer
+            for peer, seen in inspected.items()
+            if isinstance(seen, Facts)
+            and all(link.name != name for link in seen.readings.network.links)
+        )
+        return next(chain(peers_reaching(name, inspected), untried), "")
 
 
 def _start_thread(target: Callable[..., None], *arguments: Any) -> threading.Thread:

@@ -15,7 +15,6 @@ from etcd_component.model.words import join_words
 from etcd_component.plan.types import ClusterPlan, names_of
 from etcd_component.preview import split_brain
 from etcd_component.shared.diagnosis import reconnect
-from etcd_component.shared.diagnosis.links import ANSWERED
 from etcd_component.shared.machine.finding import in_sentences
 from etcd_component.shared.members import gate, leaving, next_start
 from etcd_component.shared.members import version as decide
@@ -45,8 +44,6 @@ def refusals(report: Report, plan: ClusterPlan) -> Iterator[str]:
     if reason := _lower_quota(rows, plan):
         yield reason
         return
-    if any(_answers_only_peers(row, rows) for row in rows):
-        return
     for lost in [row for row in rows if row.name in names_of(plan.lost)]:
         rows.remove(lost)
         verdict = leaving.remove_lost(lost.observed, _members(rows))
@@ -63,13 +60,6 @@ def refusals(report: Report, plan: ClusterPlan) -> Iterator[str]:
     yield from _restarting(report, rows, plan)
     yield from _joining(report, rows, names_of(plan.joining))
     yield from _leaving(rows, plan)
-
-
-def _answers_only_peers(row: Row, rows: Sequence[Row]) -> bool:
-    """Its health is then unknown, as when the time ran out before a query through a peer."""
-    seen = (link for each in rows if each.facts for link in each.facts.readings.network.links)
-    answers = any(link.name == row.name and link.outcome == ANSWERED for link in seen)
-    return answers and not (row.facts or row.observed.reached)
 
 
 def _started(rows: Sequence[Row], plan: ClusterPlan) -> set[str]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import ssl
 import threading
+from functools import partial
 from pathlib import Path
 from typing import Any, cast
 
@@ -18,6 +19,8 @@ from etcd_component.observe import drift
 from etcd_component.plan.types import names_of
 from etcd_component.preview.drift_warnings import warnings
 from etcd_component.preview.gates import refusals
+from etcd_component.shared.diagnosis import links
+from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
@@ -275,9 +278,10 @@ def test_all_nodes_are_inspected_with_the_logins_of_the_inventory(
     assert observer.problem == ""
 
 
-def test_members_behind_a_firewall_are_queried_through_their_nodes(
-    node_answers, state, observation, monkeypatch
-):
+@pytest.fixture
+def firewall(node_answers, observation, monkeypatch):
+    """Members answer only through a node."""
+
     def query(_cluster, _tls, relays, *_):
         seen = observation.members
         return {
@@ -285,6 +289,9 @@ def test_members_behind_a_firewall_are_queried_through_their_nodes(
         }, observation.status
 
     monkeypatch.setattr(drift, "query_members", query)
+
+
+def test_members_behind_a_firewall_are_queried_through_their_nodes(firewall, state):
     (report,) = drift.DriftObserver([cluster(3)], from_export({"deployment": state})).reports()
     assert [row.observed.healthy for row in report.rows] == [True] * 3
 
@@ -330,6 +337,70 @@ def test_nodes_may_answer_as_long_as_the_preview_runs(
     await_answers(observer, "etcd-1", "etcd-2", "etcd-3")
     (report,) = observer.reports()
     assert "not-inspected" not in {finding.key for finding in report.findings}
+
+
+def with_link_to_second(member, outcome):
+    found = (links.Link("etcd-2", "10.10.10.11", 2380, outcome),) if outcome else ()
+    return dataclasses.replace(facts(member), readings=Readings(network=links.Network(found)))
+
+
+@pytest.mark.parametrize("has_login", [True, False])
+def test_a_node_that_answers_late_still_leads_to_a_member(
+    has_login, firewall, node_answers, state, monkeypatch
+):
+    monkeypatch.setattr(drift, "SECONDS", 0)
+    monkeypatch.setattr(nodes, "SECONDS", NEVER)
+    (model,) = desired.read(state, "test")
+    is_late = threading.Event()
+
+    def answer_late(member):
+        is_late.wait()
+        is_inspected = has_login or member.name != "etcd-2"
+        return with_link_to_second(member, links.ANSWERED) if is_inspected else "timed out"
+
+    node_answers |= {each.name: partial(answer_late, each) for each in model.members}
+    observer = drift.DriftObserver([cluster(3)], from_export({"deployment": state}))
+    observer._members_thread.join(0.2)  # It must not give up meanwhile.
+    is_late.set()
+    await_answers(observer, "etcd-1", "etcd-2", "etcd-3")
+    (report,) = observer.reports()
+    assert [row.observed.healthy for row in report.rows] == [True] * 3
+
+
+@pytest.mark.parametrize(
+    ("outcomes", "way"),
+    [
+        ((links.REFUSED, links.REFUSED), ""),
+        ((links.REFUSED, None), "etcd-3"),
+        ((None, links.ANSWERED), "etcd-3"),
+    ],
+)
+def test_a_peer_whose_probe_was_late_is_tried_last(outcomes, way, node_answers, state):
+    first, _, third = desired.read(state, "test")[0].members
+    node_answers["etcd-2"] = lambda: "timed out"
+    for member, outcome in zip((first, third), outcomes, strict=True):
+        node_answers[member.name] = partial(with_link_to_second, member, outcome)
+    observer = drift.DriftObserver([cluster(3)], from_export({"deployment": state}))
+    assert observer._way_to("etcd-2", desired.read(state, "test")[0]) == way
+    observer.clean_up()
+
+
+def test_a_relayed_answer_is_not_compared_with_older_ones(
+    node_answers, state, observation, monkeypatch
+):
+    second = observation.cluster.members[1].client_url
+
+    def query(_cluster, _tls, relays, _seconds, known=None):
+        now = {
+            url: dataclasses.replace(each, applied=5000 if relays else 1000)
+            for url, each in observation.members.items()
+        }
+        answer = {second: now[second] if relays else ObservedMember()}
+        return now | (known or {}) | answer, observation.status
+
+    monkeypatch.setattr(drift, "query_members", query)
+    (report,) = drift.DriftObserver([cluster(3)], from_export({"deployment": state})).reports()
+    assert [row.observed.applied for row in report.rows] == [5000] * 3
 
 
 def test_an_unreachable_node_is_reported_with_the_reason(

@@ -8,21 +8,13 @@ import pytest
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.model import Restore
 from etcd_component.preview.gates import refusals
-from etcd_component.shared.diagnosis import links
-from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.status.analysis import analyze
 from tests.unit.helpers.model.models import with_instance
 from tests.unit.helpers.plan.plans import plan_of, plan_with
 from tests.unit.helpers.program.recording import cluster
 from tests.unit.preview.predictions import RESTARTED, observation, predict, previous, state
-from tests.unit.status.observations import (
-    DOWN,
-    with_facts,
-    with_members,
-    with_members_down,
-    with_status,
-)
+from tests.unit.status.observations import with_facts, with_members, with_members_down, with_status
 
 __all__ = ["observation", "predict", "previous", "state"]
 
@@ -72,24 +64,6 @@ def test_new_files_start_a_stopped_member_first(observation, predict, model):
     assert predict(stopped(observation, 3, crash="panic", crash_kind="data"), model) != []
     off = dataclasses.replace(observation, facts={**observation.facts, "etcd-3": "no answer"})
     assert predict(with_members_down(off, 3), model) != []
-
-
-@pytest.mark.parametrize(
-    ("outcome", "seen_from_here", "blocks"),
-    [
-        (links.ANSWERED, {}, False),
-        (links.ANSWERED, {"reached": True, "is_silent": True}, True),
-        (links.OPEN, {}, True),
-        (links.REFUSED, {}, True),
-    ],
-)
-def test_a_member_that_answers_only_its_peers_blocks_nothing(
-    observation, predict, outcome, seen_from_here, blocks
-):
-    network = links.Network((links.Link("etcd-3", "10.10.10.12", 2380, outcome),))
-    seen = with_facts(observation, 1, readings=Readings(network=network))
-    seen = dataclasses.replace(seen, facts={**seen.facts, "etcd-3": "timed out"})
-    assert bool(predict(with_status(seen, 3, **DOWN | seen_from_here), RESTARTED)) is blocks
 
 
 def test_a_repair_starts_a_stopped_member_first(observation, predict):
