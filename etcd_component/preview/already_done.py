@@ -3,13 +3,12 @@
 The state is behind after an older one was imported, or after an update was killed.
 """
 
-import hashlib
 from collections.abc import Iterator
 from dataclasses import replace
 
 from etcd_component.model.words import sentence
-from etcd_component.plan.types import ClusterPlan, MemberPlan, names_of
-from etcd_component.shared.protocol.facts import Facts
+from etcd_component.plan.members.up_to_date import is_up_to_date
+from etcd_component.plan.types import ClusterPlan, names_of
 from etcd_component.status.findings.members.unrecorded import OTHER_MEMBER
 from etcd_component.status.results import Report
 
@@ -26,7 +25,7 @@ def up_to_date(plan: ClusterPlan, report: Report) -> list[str]:
     return [
         each.name
         for each in plan.present
-        if each.name in facts and _is_current(plan, each, facts[each.name])
+        if each.name in facts and is_up_to_date(plan, each, facts[each.name])
     ]
 
 
@@ -67,18 +66,3 @@ def _parts(plan: ClusterPlan, report: Report) -> Iterator[str]:
         ],
     }
     return (sentence(names, outcome) for outcome, names in outcomes.items() if names)
-
-
-def _is_current(plan: ClusterPlan, member: MemberPlan, facts: Facts) -> bool:
-    """Tell whether a member runs with what the update installs. New token keys restart it."""
-    previous, cluster = plan.previous, plan.cluster
-    bundle, key = plan.pki.trust.bundle, plan.pki.token_key.public_key
-    if bundle is None or key is None or facts.unit != "active":
-        return False
-    if previous.of(member.name).pki.get("token.pub", key).strip() != key.strip():
-        return False
-    return facts.runs_the_files and (facts.version, facts.settings, facts.unit_file, facts.ca) == (
-        cluster.settings.version,
-        *member.files,
-        hashlib.sha256(bundle.encode()).hexdigest(),
-    )

@@ -13,6 +13,7 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.observe.clients import client_servers, scopes
 from etcd_component.observe.nodes.unreachable import listed_members
 from etcd_component.plan.delivery import login_verdicts, tokens
+from etcd_component.plan.members.up_to_date import is_up_to_date
 from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, Mode, StackPlan
 from etcd_component.render.client_files import ClientBundle
@@ -41,6 +42,7 @@ def observed(stack: StackPlan) -> dict[str, LoginsView]:
 
 def restart_pending(stack: StackPlan) -> list[str]:
     """Return the members that restart after an edit by hand, or after an unrecorded join."""
+    plans = {plan.cluster.name: plan for plan in _with_patroni(stack)}
 
     def is_pending(member: MemberPlan) -> bool:
         instance = member.instance
@@ -49,12 +51,11 @@ def restart_pending(stack: StackPlan) -> list[str]:
             return False
         if member.action is MemberAction.KEEP:
             return not facts.runs_the_files
-        is_current = facts.runs_the_files and (facts.settings, facts.unit_file) == member.files
-        return facts.unit == "active" and not is_current
+        return facts.unit == "active" and not is_up_to_date(plans[instance.cluster], member, facts)
 
     asked = [
         member
-        for plan in _with_patroni(stack)
+        for plan in plans.values()
         if not (tokens.recovers_cluster(plan) or stack.configuration.unknown)
         for member in (*tokens.idle_rollouts(stack, plan), *tokens.resumed_joins(plan))
     ]

@@ -1,5 +1,6 @@
 """An unsafe login of Patroni holds up neither a repair nor the cure of an alarm."""
 
+import hashlib
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -306,7 +307,13 @@ def resumed_join(**seen):
     """Return a plan that has etcd-3's files but not its join, and the facts of that node."""
     (plan,) = (stack := edit()).clusters
     member = replace(plan.members["etcd-3"], action=MemberAction.JOIN)
-    running = {"unit": "active", "settings": member.files.config, "unit_file": member.files.unit}
+    running = {
+        "unit": "active",
+        "settings": member.files.config,
+        "unit_file": member.files.unit,
+        "version": plan.cluster.settings.version,
+        "ca": hashlib.sha256(plan.pki.trust.bundle.encode()).hexdigest(),
+    }
     stack = with_plan(stack, members={**plan.members, "etcd-3": member})
     return stack, Facts("", "", "", **running | seen)
 
@@ -317,6 +324,8 @@ def resumed_join(**seen):
         ({}, []),
         ({"settings": "before the edit"}, REFUSED),
         ({"unit_file": "before the edit"}, REFUSED),
+        ({"version": "3.5.35"}, REFUSED),
+        ({"ca": "before the rotation"}, REFUSED),
         ({"runs_the_files": False}, REFUSED),
         ({"settings": "before the edit", "unit": "inactive"}, []),
     ],
