@@ -1,4 +1,4 @@
-"""Faults of a member's disk and system, each for the length of a `with` block."""
+"""Faults of a member's disk and system, most for the length of a `with` block."""
 
 from __future__ import annotations
 
@@ -49,6 +49,12 @@ def etcd_process(lab: Lab, number: int) -> int:
         if Path(command_line(process.pid).split("\0")[0]).name == "etcd"
     )
     return etcd
+
+
+def power_off(lab: Lab, number: int) -> None:
+    """Kill a node. Its processes die one by one, so etcd goes first and cannot outlast sshd."""
+    shell(lab, number, "systemctl kill --signal=KILL etcd; systemctl stop etcd", check=False)
+    lab.kill(number)
 
 
 @contextlib.contextmanager

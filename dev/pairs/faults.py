@@ -29,7 +29,6 @@ _RETRANSMISSION = 120
 """Seconds: the longest pause of TCP before it repeats a lost packet."""
 _USE_UP_INODES = """mkdir /data/many; cd /data/many
 seq "$(df --output=iavail . | tail -n 1)" | xargs touch || :"""
-_KILL_ETCD = "systemctl kill --signal=KILL etcd; systemctl stop etcd"
 _HANG = 'case $BASH_EXECUTION_STRING in *" rollout "*) touch /root/hangs; sleep 300;; esac\n'
 
 Inject = Callable[[Scene], AbstractContextManager[None]]
@@ -194,9 +193,7 @@ def _power_cut(scene: Scene) -> Iterator[None]:
             if (home / "hangs").exists():
                 has_struck.set()
         start_file.write_text(former)
-        # The processes of a container die one by one, and etcd's port must not outlast sshd.
-        scene.site.lab.exec(_NUMBER, "sh", "-c", _KILL_ETCD, check=False)
-        scene.machines.kill([_POSITION])
+        machine_faults.power_off(scene.site.lab, _NUMBER)
 
     start_file.write_text(_HANG + former)
     with _in_background(cut_power):

@@ -7,6 +7,7 @@ import pytest
 
 from dev.nodes.inspection import FIRST, shell
 from dev.nodes.login_faults import close_home, no_forwarding, printing_start_file
+from dev.nodes.machine_faults import power_off
 from dev.nodes.network_faults import DROP, PROHIBIT, REJECT
 from tests.live.conftest import inventory
 
@@ -69,9 +70,7 @@ def test_a_power_cut_during_an_update_and_a_destroy_is_named(nodes, project):
         shell(nodes, FIRST, "mkfifo /run/hangs")
         with printing_start_file(nodes, FIRST, command=hang), run() as running:
             shell(nodes, FIRST, "timeout 120 cat /run/hangs")
-            # A node's processes die one by one, and etcd's port must not outlast sshd.
-            shell(nodes, FIRST, "systemctl kill --signal=KILL etcd; systemctl stop etcd")
-            nodes.kill(FIRST)
+            power_off(nodes, FIRST)
             texts = running.wait().text, stack.status().text
             nodes.start(FIRST)
         print(*texts)
