@@ -30,6 +30,7 @@ def stopping(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -> list
         *names_of(plan.members_to(MemberAction.ADOPT)),
         *names_of(plan.leaving),
         *replaced_members(stack),
+        *stack.observed.restart_pending,
     }
     return sorted(filter(stack.run.may_update, names & serving(stack, plan, down)))
 

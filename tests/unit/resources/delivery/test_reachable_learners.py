@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from etcd_component.observe.clients import stored_logins
 from etcd_component.plan.types import MemberAction, MovePlan
 from etcd_component.state.records.stack import ResourceRecord
 from tests.unit.helpers.clients.simulated_servers import REPLICA
@@ -81,6 +82,14 @@ def test_these_edits_go_on(cluster):
 def test_a_repeated_rollout_a_move_and_an_adoption_stop_a_voter_too(fields):
     members = (stack := update(UNCHANGED)).clusters[0].members
     members = {**members, "etcd-1": replace(members["etcd-1"], **fields)}
+    assert review(with_plan(stack, members=members)) == REFUSED
+
+
+@pytest.mark.parametrize("action", [MemberAction.KEEP, MemberAction.JOIN])
+def test_a_voter_stops_too_if_only_its_node_shows_the_restart(monkeypatch, action):
+    members = (stack := update(UNCHANGED)).clusters[0].members
+    members = {**members, "etcd-1": replace(members["etcd-1"], action=action)}
+    monkeypatch.setattr(stored_logins, "restart_pending", lambda _: ["etcd-1"])
     assert review(with_plan(stack, members=members)) == REFUSED
 
 
