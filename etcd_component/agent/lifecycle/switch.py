@@ -33,12 +33,15 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, say
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import JoinOptions
+    from etcd_component.etcd_api.members import Member
     from etcd_component.shared.adoption.adoption_record import NodeAdoption
 
 _AGAIN = "and run `pulumi up` again"
@@ -114,11 +117,11 @@ def _prepare(
     """Everything that may refuse the switch while nothing has changed. Raises Refusal."""
     former_unit.require_no_other_stop(instance.paths, record, f"{instance.name} is not adopted")
     paths, client = instance.paths, session.client
-    _try_certificate(instance, client)
+    _try_certificate(instance, client, client.members_or_none(instance.peer_url) or ())
     _require_serving(run, instance, client, record.unit)
     session.choose_near(instance)
-    pass_gate(run, instance, session, turn, record.unit)
-    _require_accepted(instance, client)
+    if passed := pass_gate(run, instance, session, turn, record.unit):
+        _require_accepted(instance, client, passed.healthy_voters)
     if run.options.snapshot:
         size = session.require_status().size
         snapshot.save(session, paths, instance.name, "adoption", "before-adoption.db", size)
@@ -127,13 +130,13 @@ def _prepare(
     markers.accept_any_peer_name(paths)
 
 
-def _try_certificate(instance: Instance, client: EtcdClient) -> list[str]:
+def _try_certificate(instance: Instance, client: EtcdClient, peers: Iterable[Member]) -> list[str]:
     """Return the errors of members that do not answer. The gate finds those that are down.
 
     Raises Refusal if a member rejects our certificate.
     """
     urls, silent = {instance.peer_url: instance.name}, []
-    for member in client.members_or_none(instance.peer_url) or ():
+    for member in peers:
         urls[member.peer_url] = member.label
     for url, name in urls.items():
         doing(f"testing the new certificate at {name}")
@@ -160,9 +163,9 @@ def _try_certificate(instance: Instance, client: EtcdClient) -> list[str]:
     return silent
 
 
-def _require_accepted(instance: Instance, client: EtcdClient) -> None:
+def _require_accepted(instance: Instance, client: EtcdClient, voters: Iterable[Member]) -> None:
     """Repeat the test, because the gate may have waited for a member. Raises Refusal."""
-    if silent := _try_certificate(instance, client):
+    if silent := _try_certificate(instance, client, voters):
         raise Symptom(
             f"{instance.name} is not adopted: the new certificate cannot be tested, because"
             f" {silent[0]}; its etcd was not touched",

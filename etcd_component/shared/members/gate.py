@@ -92,6 +92,8 @@ class Pass:
     """The problems of other learners."""
     absent_voters: tuple[str, ...] = ()
     """The problems of the voters without which a recovery goes on."""
+    healthy_voters: tuple[Member, ...] = field(default=(), compare=False)
+    """The other voters that have no problem."""
     candidates: tuple[Member, ...] = field(default=(), compare=False)
     """The other healthy voters in the leader's zone; if it has none, those of all zones."""
 
@@ -156,6 +158,7 @@ def decide(view: View, asked: Operation = Operation.RESTART) -> Pass | Refuse:
         abandoned=tuple(each.listed for each in learners if each.listed and each.never_started),
         unhealthy_learners=_faults(started, view.reference),
         absent_voters=_faults(voters, view.reference),
+        healthy_voters=tuple(healthy),
         candidates=tuple(candidates),
     )
 

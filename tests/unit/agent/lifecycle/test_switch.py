@@ -23,7 +23,7 @@ from etcd_component.shared.adoption.adoption_record import (
 from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
 from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.adopting import join, switched
-from tests.unit.agent.fake_cluster import UNIT, VERSION
+from tests.unit.agent.fake_cluster import UNIT, VERSION, listed
 from tests.unit.agent.fake_machine import machine
 from tests.unit.helpers.codes import Code
 
@@ -136,6 +136,20 @@ def test_a_peer_that_was_silent_at_first_may_still_reject_the_certificate(claime
     claimed.answer("/version", ConnectTimeout("silent"), at=3)
     claimed.after("/readyz", lambda: claimed.answer("/version", CertificateRefused("no"), at=3))
     stays_claimed(claimed, "etcd-3 at .* fails with the new certificate")
+
+
+def test_the_peers_test_the_certificate_even_if_the_peer_port_lists_none(claimed):
+    claimed.answer("/members", AnswerTimeout("no answer"), at=1)
+    claimed.answer("/version", CertificateRefused("unknown ca"), at=3)
+    stays_claimed(claimed, "etcd-3 at .* fails with the new certificate")
+
+
+@pytest.mark.parametrize("error", [AnswerTimeout("no answer"), Unreachable("no route to host")])
+def test_a_learner_that_is_down_holds_up_no_switch(claimed, error):
+    claimed.members[4] = listed(4, learner=True)
+    for path in ("/version", "/readyz", "/health", "/metrics", "maintenance/status"):
+        claimed.answer(path, error, at=4)
+    assert claimed.run("join").restarted
 
 
 @pytest.mark.parametrize("error", [ConnectionRefused("refused"), ConnectTimeout("silent")])
