@@ -18,6 +18,7 @@ from tests.live.patroni_pair import (
     same_primary,
     switch_over,
 )
+from tests.live.runs import assert_refused
 from tests.support.instructions.vip_manager_files import (
     FORMER,
     SAMPLE,
@@ -92,9 +93,10 @@ def test_fresh_packages_former_names_and_a_mounted_file(pair, nodes, project, co
         former = story.login
         pair.run_on(replica, f"sed -i '1i# This replaces the file.' {DEBIAN.file}")
         clients = {name: each | {"password_generation": 2} for name, each in clients.items()}
-        print(story.up(etcd_clients=clients))
-        assert "mount the whole directory" in story.output
-        assert "warning: client vip-main" not in story.output
+        stack.edit(etcd_clients=clients)
+        refused = stack.up(check=False)
+        assert_refused(refused, "was not seen to load its files")
+        assert "mount the whole directory" in refused.text
         assert story.is_accepted(former)
 
         mount(pair, PATRONI)
