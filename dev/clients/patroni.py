@@ -37,6 +37,7 @@ FAILOVER_SECONDS = TTL + 2 * LOOP_WAIT + RETRY_TIMEOUT
 SHORT_TIMES = {"ttl": 20, "loop_wait": 2, "retry_timeout": 9}
 """Patroni allows no lower ttl. The rest of it goes to retries, which a busy machine needs."""
 
+_PATRONICTL_TRIES = 10
 _ANSWER_SECONDS = 5
 _WATCH_SECONDS = 15
 """A watch takes a leader that does not answer for none, so it must outwait a busy machine."""
@@ -243,10 +244,16 @@ class Pair:
         return shell(self.lab, self.lab.naming.number(name), script)
 
     def patronictl(self, *argv: str) -> str:
-        """Run patronictl on a running node; return its output."""
+        """Run patronictl on a running node, again if it picks a learner; return its output."""
         number = next(number for number in self.numbers if self._query(number))
         script = f'{FIND_CONFIGURATION}; timeout 120 patronictl "$@"'
-        return self.lab.exec(number, "sh", "-c", script, "sh", *argv).stdout
+        for _ in range(_PATRONICTL_TRIES):
+            try:
+                return self.lab.exec(number, "sh", "-c", script, "sh", *argv).stdout
+            except LabError as error:
+                if "rpc not supported for learner" not in str(error):
+                    raise
+        raise LabError("patronictl picks a learner every time.")
 
     def members_in_etcd(self) -> dict[str, tuple[str, str]]:
         """Names and states by role, which `patronictl list` reads from etcd."""

@@ -27,6 +27,8 @@ _SWITCH = Certain(
     " from the database servers",
 )
 """What follows once Patroni has switched to a learner."""
+_REPEAT_PATRONICTL = 'If patronictl fails with "rpc not supported for learner", run it again'
+"""Each run picks a member at random, and fails at a learner before it changes anything."""
 
 
 def no_room_to_join(plan: ClusterPlan) -> Iterator[Problem]:
@@ -73,7 +75,7 @@ def reached_by_primary(stack: StackPlan) -> Iterator[Problem]:
                 learners=join_words(sorted(learners)),
                 cause=_SWITCH.cause,
             )
-            ways = Instructions(stack, plan).ways_around(_SWITCH, scopes)
+            ways = [*Instructions(stack, plan).ways_around(_SWITCH, scopes), _REPEAT_PATRONICTL]
             yield demotions.refused(plan, scopes, text, [*ways, *other_clusters(stack, plan)])
 
 

@@ -52,7 +52,7 @@ def change_scope(world, **fields):
 def test_the_restart_or_removal_of_a_voter_is_refused(cluster):
     assert review(half_done(update(cluster))) == REFUSED
     assert (found := review(update(cluster))) == REFUSED
-    for way in ("unreachable", "promote", "patronictl pause", "etcd_accept_demotion"):
+    for way in ("unreachable", "promote", "patronictl pause", "it again", "etcd_accept_demotion"):
         assert way in str(*found)
 
 
