@@ -36,7 +36,7 @@ _CONNECT_SECONDS: Final = 2
 _REQUEST_SECONDS: Final = 1.5
 """Limit of a request to a member."""
 _RELAY_SECONDS: Final = 8.0
-"""Further time for members that must be queried through their nodes."""
+"""Time after the inspections for members that must be queried through a node."""
 _PROXY_SECONDS: Final = 6.0
 """Further time for a login through a person's proxy, which may take seconds to start."""
 _TIMED_OUT: Final = "timed out"
@@ -56,6 +56,7 @@ class DriftObserver:
         self._observations: dict[str, Observation] = {}
         self._relays: dict[str, members.Dial] = {}
         self._cluster_count: int | None = None
+        self._has_unreached = False
         self.problem = ""
         """Why nothing could be observed."""
         self._node_threads = {
@@ -72,6 +73,8 @@ class DriftObserver:
         """
         self._allow(GRACE)
         self._wait_for(self._members_thread)
+        if self._has_unreached:
+            self._members_thread.join(_RELAY_SECONDS)
         observations = [*self._observations.values()]
         for observation in observations:
             for member in observation.cluster.members:
@@ -140,12 +143,15 @@ class DriftObserver:
             # This observation counts if the nodes take too long.
             self._observations[cluster.name] = Observation(cluster, direct, status, {}, 0)
             unreached = {url: each for url, each in direct.items() if not each.reached}
+            if unreached:
+                # Only the nodes can tell a closed port from a dead member, so wait for their facts.
+                self._allow(nodes.SECONDS)
+                self._has_unreached = True
             if relays := {
                 member.client_url: self._relays[node]
                 for member in cluster.members
                 if member.client_url in unreached and (node := self._way_to(member.name, cluster))
             }:
-                self._allow(_RELAY_SECONDS)
                 # Those that answer are asked again, so that the positions in their logs compare.
                 seen, status = query_members(cluster, tls, relays, _REQUEST_SECONDS, unreached)
                 self._observations[cluster.name] = Observation(cluster, seen, status, {}, 0)
@@ -156,8 +162,6 @@ class DriftObserver:
 
     def _way_to(self, name: str, cluster: DesiredCluster) -> str:
         """Return the instance whose node can reach a member, if any: its own, or else a peer."""
-        # Only the nodes can tell a closed port from a dead member, so their inspections may finish.
-        self._allow(nodes.SECONDS)
         if name in self._node_threads:
             self._wait_for(self._node_threads[name])
         if isinstance(facts := self._facts.get(name), Facts):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import ssl
 import threading
+import time
 from functools import partial
 from pathlib import Path
 from typing import Any, cast
@@ -29,6 +30,7 @@ from etcd_component.state.decoding.stack import from_export
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired, members, nodes
 from etcd_component.status.collect.members import ClusterStatus
+from etcd_component.status.collect.reachability import peers_reaching
 from etcd_component.status.findings.members.health import NOT_HEALTHY
 from etcd_component.status.findings.nodes.files import UNIT
 from etcd_component.status.results import Finding, Observation
@@ -363,6 +365,40 @@ def test_a_node_that_answers_late_still_leads_to_a_member(
     observer._members_thread.join(0.2)  # It must not give up meanwhile.
     is_late.set()
     await_answers(observer, "etcd-1", "etcd-2", "etcd-3")
+    (report,) = observer.reports()
+    assert [row.observed.healthy for row in report.rows] == [True] * 3
+
+
+@pytest.mark.parametrize("slow", ["etcd-2", "etcd-3"])
+def test_a_node_that_hangs_does_not_use_up_the_time_of_a_peers_relay(
+    slow, node_answers, observation, state, monkeypatch, hang
+):
+    monkeypatch.setattr(drift, "SECONDS", 0)
+    monkeypatch.setattr(drift, "GRACE", 0)
+    monkeypatch.setattr(nodes, "SECONDS", 0)
+    monkeypatch.setattr(drift, "_RELAY_SECONDS", NEVER)
+    first, second, _ = observation.cluster.members
+    node_answers["etcd-1"] = partial(with_link_to_second, first, links.ANSWERED)
+    node_answers["etcd-2"] = lambda: "timed out"
+    node_answers[slow] = hang
+    has_facts, is_looking = threading.Event(), threading.Event()
+
+    def query(_cluster, _tls, relays, *_):
+        has_facts.wait()
+        silent = {} if relays else {second.client_url: ObservedMember()}
+        return {**observation.members, **silent}, observation.status
+
+    def look_slowly(name, seen):
+        is_looking.set()
+        time.sleep(0.2)  # The preview must not give up meanwhile.
+        return peers_reaching(name, seen)
+
+    monkeypatch.setattr(drift, "query_members", query)
+    monkeypatch.setattr(drift, "peers_reaching", look_slowly)
+    observer = drift.DriftObserver([cluster(3)], from_export({"deployment": state}))
+    observer._node_threads["etcd-1"].join()
+    has_facts.set()
+    is_looking.wait()
     (report,) = observer.reports()
     assert [row.observed.healthy for row in report.rows] == [True] * 3
 
