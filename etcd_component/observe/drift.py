@@ -39,6 +39,7 @@ _RELAY_SECONDS: Final = 8.0
 """Time after the inspections for members that must be queried through a node."""
 _PROXY_SECONDS: Final = 6.0
 """Further time for a login through a person's proxy, which may take seconds to start."""
+_POLL_SECONDS: Final = 0.05
 _TIMED_OUT: Final = "timed out"
 
 
@@ -57,6 +58,8 @@ class DriftObserver:
         self._relays: dict[str, members.Dial] = {}
         self._cluster_count: int | None = None
         self._has_unreached = False
+        self._is_awaited = False
+        self._error = ""
         self.problem = ""
         """Why nothing could be observed."""
         self._node_threads = {
@@ -69,9 +72,10 @@ class DriftObserver:
     def reports(self) -> list[Report]:
         """A report for each cluster of the state, when all have answered or the time is over.
 
-        Call it when the rest of the preview is done. It does not wait for nodes that are new.
+        It does not wait for nodes that are new. The observation goes on until `clean_up`.
         """
         self._allow(GRACE)
+        self._is_awaited = True
         self._wait_for(self._members_thread)
         if self._has_unreached:
             self._members_thread.join(_RELAY_SECONDS)
@@ -80,18 +84,18 @@ class DriftObserver:
             for member in observation.cluster.members:
                 if member.name in self._node_threads:
                     self._wait_for(self._node_threads[member.name])
-        self.clean_up()
-        if len(observations) != self._cluster_count and not self.problem:
-            self.problem = "timed out while querying a member"
+        self._is_awaited = False
+        is_complete = len(observations) == self._cluster_count
+        self.problem = self._error or ("" if is_complete else "timed out while querying a member")
         return [analyze(self._with_facts(observation)) for observation in observations]
 
     def _allow(self, seconds: float) -> None:
         self._deadline = max(self._deadline, time.monotonic() + seconds)
 
     def _wait_for(self, thread: threading.Thread) -> None:
-        # Another thread may extend the deadline meanwhile.
-        while thread.is_alive() and (left := self._deadline - time.monotonic()) > 0:
-            thread.join(left)
+        # The deadline counts only while the preview waits, and other threads may extend it.
+        while thread.is_alive() and not (self._is_awaited and time.monotonic() >= self._deadline):
+            thread.join(_POLL_SECONDS)
 
     def clean_up(self) -> None:
         """Remove the files with private keys."""
@@ -129,7 +133,7 @@ class DriftObserver:
         try:
             clusters = [*desired.formed_clusters(previous)]
         except ReportedError as error:
-            self.problem = str(error)
+            self._error = str(error)
             return
         self._cluster_count = len(clusters)
         threads = [_start_thread(self._query_cluster, cluster) for cluster in clusters]
@@ -156,9 +160,9 @@ class DriftObserver:
                 seen, status = query_members(cluster, tls, relays, _REQUEST_SECONDS, unreached)
                 self._observations[cluster.name] = Observation(cluster, seen, status, {}, 0)
         except ReportedError as error:
-            self.problem = str(error)
+            self._error = str(error)
         except OSError as error:
-            self.problem = error.strerror or str(error)
+            self._error = error.strerror or str(error)
 
     def _way_to(self, name: str, cluster: DesiredCluster) -> str:
         """Return the instance whose node can reach a member, if any: its own, or else a peer."""

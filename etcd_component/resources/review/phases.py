@@ -199,7 +199,9 @@ class UpdateReview:
         self._check(CheckStage.ADVICE, plan)
 
     async def _show_drift(self, observer: DriftObserver, _: object) -> Any:
-        self._report.drift(self._plan, await asyncio.to_thread(observer.reports), observer.problem)
+        reports = await asyncio.to_thread(observer.reports)
+        observer.clean_up()
+        self._report.drift(self._plan, reports, observer.problem)
 
     async def _show_servers(self, look: PreviewLook, _: object) -> Any:
         self._report.servers(self._plan, await asyncio.to_thread(look.seen))

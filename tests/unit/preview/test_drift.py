@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import dataclasses
 import ssl
 import threading
@@ -9,9 +10,11 @@ import time
 from functools import partial
 from pathlib import Path
 from typing import Any, cast
+from unittest.mock import Mock
 
 import pytest
 
+from dev.waiting import eventually
 from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.etcd_api.members import Alarm
@@ -20,6 +23,7 @@ from etcd_component.observe import drift
 from etcd_component.plan.types import names_of
 from etcd_component.preview.drift_warnings import warnings
 from etcd_component.preview.gates import refusals
+from etcd_component.resources.review.phases import UpdateReview
 from etcd_component.shared.diagnosis import links
 from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.observation.member import ObservedMember
@@ -351,7 +355,7 @@ def test_a_node_that_answers_late_still_leads_to_a_member(
     has_login, firewall, node_answers, state, monkeypatch
 ):
     monkeypatch.setattr(drift, "SECONDS", 0)
-    monkeypatch.setattr(nodes, "SECONDS", NEVER)
+    monkeypatch.setattr(nodes, "SECONDS", 0)
     (model,) = desired.read(state, "test")
     is_late = threading.Event()
 
@@ -381,7 +385,7 @@ def test_a_node_that_hangs_does_not_use_up_the_time_of_a_peers_relay(
     node_answers["etcd-1"] = partial(with_link_to_second, first, links.ANSWERED)
     node_answers["etcd-2"] = lambda: "timed out"
     node_answers[slow] = hang
-    has_facts, is_looking = threading.Event(), threading.Event()
+    has_facts = threading.Event()
 
     def query(_cluster, _tls, relays, *_):
         has_facts.wait()
@@ -389,7 +393,6 @@ def test_a_node_that_hangs_does_not_use_up_the_time_of_a_peers_relay(
         return {**observation.members, **silent}, observation.status
 
     def look_slowly(name, seen):
-        is_looking.set()
         time.sleep(0.2)  # The preview must not give up meanwhile.
         return peers_reaching(name, seen)
 
@@ -398,7 +401,7 @@ def test_a_node_that_hangs_does_not_use_up_the_time_of_a_peers_relay(
     observer = drift.DriftObserver([cluster(3)], from_export({"deployment": state}))
     observer._node_threads["etcd-1"].join()
     has_facts.set()
-    is_looking.wait()
+    eventually("the direct query", lambda: observer._has_unreached, NEVER, pause=0.01)
     (report,) = observer.reports()
     assert [row.observed.healthy for row in report.rows] == [True] * 3
 
@@ -464,5 +467,20 @@ def test_private_keys_are_deleted_after_the_inspection(
     observer = drift.DriftObserver([cluster(3)], from_export({"deployment": state}))
     directory = Path(observer._directory.name)
     assert directory.stat().st_mode & 0o077 == 0
-    observer.reports()
+    asyncio.run(UpdateReview._show_drift(Mock(), observer, None))
     assert not directory.exists()
+
+
+def test_the_summary_of_a_resumed_update_does_not_end_the_observation(firewall, state, monkeypatch):
+    monkeypatch.setattr(drift, "SECONDS", 0)
+    is_late, query = threading.Event(), drift.query_members
+    monkeypatch.setattr(drift, "query_members", lambda *given: is_late.wait() and query(*given))
+    observer = drift.DriftObserver([cluster(3)], from_export({"deployment": state}))
+    assert (observer.reports(), observer.problem) == ([], "timed out while querying a member")
+    assert Path(observer._directory.name).exists(), "a relay needs the keys"
+    for thread in observer._node_threads.values():
+        thread.join()
+    is_late.set()
+    await_answers(observer)
+    (report,) = observer.reports()
+    assert ([row.observed.healthy for row in report.rows], observer.problem) == ([True] * 3, "")
