@@ -18,6 +18,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
+from dev.clients import patronictl
 from dev.clients.patroni_layouts import DIRECTORY, LAYOUTS, Layout
 from dev.lab import Lab
 from dev.lab.errors import LabError
@@ -37,7 +38,6 @@ FAILOVER_SECONDS = TTL + 2 * LOOP_WAIT + RETRY_TIMEOUT
 SHORT_TIMES = {"ttl": 20, "loop_wait": 2, "retry_timeout": 9}
 """Patroni allows no lower ttl. The rest of it goes to retries, which a busy machine needs."""
 
-_PATRONICTL_TRIES = 10
 _ANSWER_SECONDS = 5
 _WATCH_SECONDS = 15
 """A watch takes a leader that does not answer for none, so it must outwait a busy machine."""
@@ -244,16 +244,15 @@ class Pair:
         return shell(self.lab, self.lab.naming.number(name), script)
 
     def patronictl(self, *argv: str) -> str:
-        """Run patronictl on a running node, again if it picks a learner; return its output."""
+        """Run patronictl on a running node; return its output. Raises LabError."""
         number = next(number for number in self.numbers if self._query(number))
         script = f'{FIND_CONFIGURATION}; timeout 120 patronictl "$@"'
-        for _ in range(_PATRONICTL_TRIES):
-            try:
-                return self.lab.exec(number, "sh", "-c", script, "sh", *argv).stdout
-            except LabError as error:
-                if "rpc not supported for learner" not in str(error):
-                    raise
-        raise LabError("patronictl picks a learner every time.")
+        result = patronictl.run(self.lab, number, script, *argv)
+        if result.returncode:
+            output = (result.stderr or result.stdout).strip()
+            message = f"`patronictl {' '.join(argv)}` on node{number} failed: {output}"
+            raise LabError(message)
+        return result.stdout
 
     def members_in_etcd(self) -> dict[str, tuple[str, str]]:
         """Names and states by role, which `patronictl list` reads from etcd."""
