@@ -40,6 +40,7 @@ _RELAY_SECONDS: Final = 8.0
 _PROXY_SECONDS: Final = 6.0
 """Further time for a login through a person's proxy, which may take seconds to start."""
 _POLL_SECONDS: Final = 0.05
+"""How often a wait checks whether the deadline applies and has passed."""
 _TIMED_OUT: Final = "timed out"
 
 
@@ -58,8 +59,11 @@ class DriftObserver:
         self._relays: dict[str, members.Dial] = {}
         self._cluster_count: int | None = None
         self._has_unreached = False
+        """Whether a member gave no direct answer, so that a query through a node may follow."""
         self._is_awaited = False
+        """Whether `reports` is waiting."""
         self._error = ""
+        """Why a query failed. Unlike a timeout, it still holds at the next call of `reports`."""
         self.problem = ""
         """Why nothing could be observed."""
         self._node_threads = {
@@ -72,7 +76,7 @@ class DriftObserver:
     def reports(self) -> list[Report]:
         """A report for each cluster of the state, when all have answered or the time is over.
 
-        It does not wait for nodes that are new. The observation goes on until `clean_up`.
+        It does not wait for nodes that are new. Call `clean_up` after the last report.
         """
         self._allow(GRACE)
         self._is_awaited = True
