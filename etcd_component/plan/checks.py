@@ -157,12 +157,8 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(versions.unsupported_change),
         _each_cluster(lost_voters.no_quorum_to_remove),
     ],
-    CheckStage.STORED_LOGINS: [stored_logins.refusals, learners.reached_by_primary],
-    CheckStage.CORRECTED_LOGINS: [
-        stored_logins.refusals,
-        learners.reached_by_primary,
-        deletions.last_sound_data,
-    ],
+    CheckStage.STORED_LOGINS: [stored_logins.refusals],
+    CheckStage.CORRECTED_LOGINS: [stored_logins.refusals, deletions.last_sound_data],
     CheckStage.ADVICE: [
         _each_cluster(adopted_settings.authentication_is_off),
         _each_cluster(adopted_settings.expiring_certificates),
@@ -170,7 +166,6 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(etcd_bugs.known_bugs),
         etcd_bugs.default_release,
         _each_cluster(generations.lowered),
-        _each_cluster(learners.under_patroni),
         _each_cluster(revocations.unknown_generations),
         _each_cluster(unreachable.skipped_members),
         _each_cluster(fence_warnings.weakened_fence),

@@ -77,16 +77,7 @@ def _try(
         else:
             is_rejected = etcd_login.is_rejection(error)
         return replace(result, error=str(error), is_rejected=is_rejected)
-    learners = {} if found.uses_proxies else request.learners
-    return replace(result, reached_learners=_reached(account, access, learners))
-
-
-def _reached(
-    account: UnixAccount, access: ConnectionSettings, urls: dict[str, str]
-) -> tuple[str, ...]:
-    """Return the names of the members that answer a request with Patroni's certificate."""
-    failures = etcd_login.handshakes(account, access._replace(urls=tuple(urls.values())))
-    return tuple(name for name, url in urls.items() if failures[url] is None)
+    return result
 
 
 def _login(request: DeliveryRequest, key: str, found: ProgramConfiguration) -> tuple[str, str]:

@@ -111,7 +111,6 @@ def _request(plan: ClusterPlan, seen: LoginsView, client: Client, address: str) 
         tries_login=False,
         members=tuple(members),
         local_members=tuple(key for key, (_, each) in members.items() if address in each.hosts),
-        learners={each.name: each.client_url for each in plan.cluster.present if each.learner},
     )
 
 

@@ -154,13 +154,6 @@ def test_no_edit_changes_a_login_from_the_environment(server, etcd):
     assert tried(server, own) == StoredLogin(KEY, is_loaded=True)
 
 
-def test_a_learner_counts_if_patroni_can_discover_and_reach_it(server, etcd, bundle, closed_port):
-    learners = {"near": f"https://{etcd.endpoint}", "far": f"https://{closed_port}"}
-    assert tried(server, bundle, learners=learners).reached_learners == ("near",)
-    edit(server, "etcd3:", "etcd3:\n  use_proxies: true")
-    assert tried(server, bundle, learners=learners) == StoredLogin(KEY, is_loaded=False)
-
-
 def test_an_unreadable_file_behind_a_new_link_does_not_count_as_loaded(server, bundle):
     older, config = server.write("patroni/older", "etcd3: ["), server.etc / "patroni/config.yml"
     server.start()

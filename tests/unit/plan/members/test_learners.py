@@ -10,7 +10,6 @@ from etcd_component.observe.nodes import unreachable
 from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.state.last_update import parse
-from tests.unit.helpers.clients.simulated_servers import MAIN
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.model.models import setting, with_instance
 from tests.unit.helpers.plan.checking import in_run
@@ -83,20 +82,3 @@ def test_a_learner_that_leaves_makes_room_too_late():
 )
 def test_with_room_nothing_is_refused(before, after):
     assert refusals(after, before) == []
-
-
-@pytest.mark.parametrize("clients", [(), (MAIN,)])
-@pytest.mark.parametrize("learner", [False, True])
-def test_a_learner_under_patroni_gets_a_warning(clients, learner):
-    model = with_instance(cluster(4, clients=clients), 4, learner=learner)
-    found = checked(stack_plan_of(parse(exported(cluster(3))), model), CheckStage.ADVICE).warnings
-    own = [str(each) for each in found if each == Code("learner-under-patroni")]
-    assert len(own) == bool(clients and learner)
-    assert all("a learner (etcd-4), which refuses its login" in each for each in own)
-
-
-@pytest.mark.parametrize("changes", [{}, {"election_timeout": 2000}])
-def test_a_learner_that_leaves_gets_the_warning_if_voters_restart_before(changes):
-    stack = stack_plan_of(parse(exported(WITH_LEARNER)), cluster(3, clients=(MAIN,), **changes))
-    found = checked(stack, CheckStage.ADVICE).warnings
-    assert (Code("learner-under-patroni") in found) is bool(changes)
