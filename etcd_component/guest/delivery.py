@@ -15,7 +15,7 @@ from etcd_component.guest.programs import installations, survey
 from etcd_component.guest.programs.configuration import ProgramConfiguration
 from etcd_component.guest.programs.installations import PATRONI
 from etcd_component.guest.programs.survey import ProgramSurvey
-from etcd_component.guest.steps import changes, placement, reporting, writing
+from etcd_component.guest.steps import changes, placement, probing, reporting, writing
 from etcd_component.guest.steps.changes import Changes
 from etcd_component.guest.system import accounts, systemd
 from etcd_component.shared.io.output import Refusal, rendered
@@ -54,9 +54,14 @@ class Visit:
 
     def run(self) -> DeliveryReport:
         """Do what the request's mode allows. Raises Refusal, OSError."""
+        # The probe comes first, so that the logins begin with a member that answers.
+        probes = probing.probe(self._request, self._survey, self._targets[0].changes.place)
+        if self._request.mode != LOOK:
+            self._deliver()
+        return replace(self._report(), probes=probes)
+
+    def _deliver(self) -> None:
         mode = self._request.mode
-        if mode == LOOK:
-            return self._report()
         if mode == RELOAD or self._outdated():
             self._request = replace(self._request, tries_login=True)
             with memory.locked():
@@ -68,7 +73,6 @@ class Visit:
             for found in self._survey.ours:
                 memory.note_start(found)
         self._remove_unused_sets()
-        return self._report()
 
     def _look(self) -> None:
         self._survey: ProgramSurvey = survey.take(self._request)

@@ -9,10 +9,11 @@ import ssl
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, TypeVar
+from urllib.parse import urlsplit
 
 from etcd_component.etcd_api import errors
 from etcd_component.etcd_api.auth import prefix_end
-from etcd_component.etcd_api.connection import Connection, client_context
+from etcd_component.etcd_api.connection import Connection, client_context, dial
 from etcd_component.guest.programs.access import ConnectionSettings
 from etcd_component.guest.programs.installations import PATRONI, VIP_MANAGER
 from etcd_component.guest.system import accounts
@@ -109,6 +110,31 @@ def handshakes(
 
     with accounts.acting_as(account):
         return dict(zip(access.urls, for_each(attempt, access.urls)))
+
+
+def try_endpoints(
+    account: UnixAccount, access: ConnectionSettings
+) -> dict[str, errors.ApiError | None]:
+    """Return for each URL why it cannot be used, or None. All are tried in parallel.
+
+    Without usable files for TLS, or without https, only the port is tried. Otherwise a missing
+    certificate would hide what the network allows.
+    """
+
+    def try_port(url: str) -> errors.ApiError | None:
+        parts = urlsplit(url)
+        try:
+            dial(parts.hostname or "", parts.port or 0).close()
+        except errors.ApiError as error:
+            return error
+        return None
+
+    with accounts.acting_as(account):
+        with contextlib.suppress(errors.ApiError):
+            _context(account, access)
+            if all(url.startswith("https://") for url in access.urls):
+                return handshakes(account, access)
+        return dict(zip(access.urls, for_each(try_port, access.urls)))
 
 
 def _ask(

@@ -58,6 +58,8 @@ class DeliveryRequest:
     """The `member_key` of each Patroni whose stored login is to be tried at `endpoints`."""
     local_members: tuple[str, ...] = ()
     """Those of them that advertise the address of this server."""
+    probed_endpoints: tuple[str, ...] = ()
+    """The voters, as `host:port`, that the server tries in parallel. Empty skips the probe."""
     learners: dict[str, str] = field(default_factory=dict)
     """The client URLs, by name, of the learners that each of `members` tries to reach."""
 
@@ -77,6 +79,29 @@ class StoredLogin:
     """The key that its files give it, if their namespace, scope or name changed after its start."""
     reached_learners: tuple[str, ...] = ()
     """The request's `learners` that Patroni can discover, and that have answered this server."""
+
+
+@dataclass(frozen=True)
+class ProbeFailure:
+    """Why a server cannot use one endpoint."""
+
+    endpoint: str
+    error: str
+    is_connected: bool = False
+    """Whether the port is open, so that TLS or the member is at fault, and not the network."""
+
+
+@dataclass(frozen=True)
+class Probe:
+    """Which endpoints one program reaches from its server, with its own certificate and CAs."""
+
+    reached: tuple[str, ...] = ()
+    """The endpoints, as `host:port`, that have answered."""
+    failures: tuple[ProbeFailure, ...] = ()
+    member: str = ""
+    """The `member_key` of a Patroni; empty for another program, or for the delivered files."""
+    uses_proxies: bool = False
+    """Whether Patroni's own endpoints were tried instead of the voters, as it uses no others."""
 
 
 @dataclass(frozen=True)
@@ -173,5 +198,8 @@ class DeliveryReport:
     """What else the user should know, such as that the owner does not exist yet."""
     stored_logins: tuple[StoredLogin, ...] = ()
     """Those of the request's `members` that run here, before the visit, and despite an `error`."""
+    probes: tuple[Probe, ...] = ()
+    """One for each Patroni or vip-manager of the client, or else one for the delivered files.
+    Empty if the request has no `probed_endpoints`, or the guest could not look."""
     is_cut_short: bool = False
     """Whether `error` has ended work that had begun, so that `written` may be incomplete."""

@@ -1,0 +1,63 @@
+"""Which voters, or which proxies, the programs of a client can reach from this server."""
+
+from __future__ import annotations
+
+import functools
+from dataclasses import replace
+
+from etcd_component.etcd_api import errors
+from etcd_component.guest.patroni import memory
+from etcd_component.guest.programs import etcd_login
+from etcd_component.guest.programs.access import ConnectionSettings, TlsPaths
+from etcd_component.guest.programs.configuration import ProgramConfiguration
+from etcd_component.guest.programs.survey import ProgramSurvey
+from etcd_component.guest.steps.placement import Placement
+from etcd_component.guest.system.accounts import UnixAccount
+from etcd_component.shared.protocol.delivery import DeliveryRequest, Probe, ProbeFailure
+
+_AFTER_CONNECTING = (errors.HandshakeFailed, errors.ConnectionLost, errors.AnswerTimeout)
+
+
+def probe(request: DeliveryRequest, survey: ProgramSurvey, place: Placement) -> tuple[Probe, ...]:
+    """Try the request's `probed_endpoints` for each program, or else with the delivered files."""
+    if not request.probed_endpoints:
+        return ()
+    voters = tuple(f"https://{endpoint}" for endpoint in request.probed_endpoints)
+    # Several Patronis often share their files, and each silent endpoint costs a timeout.
+    try_once = functools.cache(_try_endpoints)
+
+    def probe_program(found: ProgramConfiguration) -> Probe:
+        uses_proxies = found.is_patroni and found.uses_proxies
+        access = ConnectionSettings(found.access.urls if uses_proxies else voters, _paths(found))
+        return replace(
+            try_once(found.installation.account, access),
+            member=f"{found.keys}members/{found.name}" if found.is_patroni else "",
+            uses_proxies=uses_proxies,
+        )
+
+    # A Patroni whose files a delivery leaves alone still depends on our members.
+    left_alone = [each.found for each in survey.others if each.found and not each.is_foreign]
+    if programs := [*survey.ours, *left_alone]:
+        return tuple(map(probe_program, programs))
+    return (try_once(place.owner, ConnectionSettings(voters, place.paths)),)
+
+
+def _paths(found: ProgramConfiguration) -> TlsPaths:
+    """Return the files for TLS. A running Patroni keeps the paths that it was started with."""
+    process = found.installation.process
+    if process and found.is_patroni and (loaded := memory.recall(found, process).paths).cert:
+        return loaded
+    return found.access.paths
+
+
+def _try_endpoints(account: UnixAccount, access: ConnectionSettings) -> Probe:
+    failures = etcd_login.try_endpoints(account, access)
+    results = [(endpoint, failures[url]) for endpoint, url in zip(access.endpoints, access.urls)]
+    return Probe(
+        reached=tuple(endpoint for endpoint, error in results if error is None),
+        failures=tuple(
+            ProbeFailure(endpoint, str(error), isinstance(error, _AFTER_CONNECTING))
+            for endpoint, error in results
+            if error is not None
+        ),
+    )

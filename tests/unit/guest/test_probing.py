@@ -1,0 +1,91 @@
+"""A server tries every voter, or only the proxies of a Patroni that has some."""
+
+import socket
+import threading
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.guest.programs import etcd_login
+from etcd_component.shared.protocol.delivery import LOOK, WRITE, Probe, ProbeFailure
+from tests.support.running.waiting import NEVER
+from tests.unit.guest.database_server import Etcd
+
+KEY = "/pg/main/members/db-1"
+
+
+@pytest.fixture
+def bundle(server, etcd):
+    server.one_file(made := etcd.bundle())
+    server.start()
+    return made
+
+
+@pytest.fixture
+def closed():
+    with socket.socket() as bound:
+        bound.bind(("127.0.0.1", 0))
+        yield f"127.0.0.1:{bound.getsockname()[1]}"
+
+
+@pytest.fixture
+def second(etcd, tmp_path):
+    with Etcd(tmp_path, etcd.authority) as served:
+        yield served.endpoint
+
+
+def probes(server, bundle, *voters, mode=LOOK):
+    return server.visit(bundle, mode, tries_login=False, probed_endpoints=voters).probes
+
+
+@pytest.mark.parametrize("mode", [LOOK, WRITE])
+def test_every_voter_is_tried_even_if_patronis_file_lacks_it(
+    server, etcd, bundle, second, closed, mode
+):
+    assert probes(server, bundle, etcd.endpoint, closed, second, mode=mode) == (
+        Probe((etcd.endpoint, second), (ProbeFailure(closed, "connection refused"),), KEY),
+    )
+
+
+def test_the_voters_are_tried_in_parallel(server, etcd, bundle, second, monkeypatch):
+    both, ask = threading.Barrier(2, timeout=NEVER), etcd_login._ask
+
+    def ask_together(*arguments, **options):
+        both.wait()
+        return ask(*arguments, **options)
+
+    monkeypatch.setattr(etcd_login, "_ask", ask_together)
+    assert probes(server, bundle, etcd.endpoint, second)[0].reached == (etcd.endpoint, second)
+
+
+def test_a_request_without_endpoints_to_probe_tries_none(server, bundle, monkeypatch):
+    monkeypatch.delattr(etcd_login, "try_endpoints")
+    assert probes(server, bundle) == ()
+
+
+def test_a_voter_that_patroni_does_not_trust_is_not_reached(server, bundle, tmp_path):
+    with Etcd(tmp_path) as untrusted:
+        ((failure,),) = (each.failures for each in probes(server, bundle, untrusted.endpoint))
+    assert failure.is_connected
+    assert "not trusted" in failure.error
+
+
+def test_with_use_proxies_only_the_proxies_are_tried(server, etcd, closed):
+    bundle, proxy = etcd.bundle(), f"localhost:{etcd.server_port}"
+    file = server.one_file(replace(bundle, endpoints=(proxy,)))
+    file.write_text(file.read_text().replace("etcd3:\n", "etcd3:\n  use_proxies: true\n"))
+    server.start()
+    assert probes(server, bundle, etcd.endpoint, closed) == (
+        Probe((proxy,), (), KEY, uses_proxies=True),
+    )
+
+
+def test_a_server_without_files_tries_the_ports(server, etcd, closed):
+    assert probes(server, etcd.bundle(), etcd.endpoint, closed) == (
+        Probe((etcd.endpoint,), (ProbeFailure(closed, "connection refused"),)),
+    )
+
+
+def test_a_patroni_whose_key_is_gone_still_tries_the_ports(server, etcd, bundle, closed):
+    (server.etc / "patroni/etcd/client.key").unlink()
+    assert probes(server, bundle, etcd.endpoint, closed)[0].reached == (etcd.endpoint,)
