@@ -8,6 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from etcd_component.etcd_api import hidden_urls
 from etcd_component.etcd_api.errors import UnexpectedAnswer
 
 if TYPE_CHECKING:
@@ -26,8 +27,30 @@ class Member:
     """Empty if the member never started."""
     peer_urls: tuple[str, ...]
     client_urls: tuple[str, ...]
-    """Empty if the member never started."""
+    """Where the member serves, also if it is hidden. Empty if the member never started."""
     is_learner: bool = False
+    is_hidden: bool = False
+    """Whether the member list shows its client URLs with a scheme that Patroni cannot use."""
+
+    @classmethod
+    def from_json(cls, member_id: int, record: Mapping[str, Any]) -> Member:
+        """Parse an entry of a member list. Each API of etcd writes the ID in another way."""
+        advertised = [str(url) for url in record.get("clientURLs") or ()]
+        return cls(
+            member_id,
+            str(record.get("name") or ""),
+            tuple(str(url) for url in record.get("peerURLs") or ()),
+            tuple(map(hidden_urls.reveal, advertised)),
+            is_learner=bool(record.get("isLearner")),
+            is_hidden=bool(advertised) and all(map(hidden_urls.is_hidden, advertised)),
+        )
+
+    @property
+    def advertised_urls(self) -> tuple[str, ...]:
+        """The client URLs as the member list shows them."""
+        if self.is_hidden:
+            return tuple(map(hidden_urls.hide, self.client_urls))
+        return self.client_urls
 
     @property
     def is_voter(self) -> bool:
@@ -119,13 +142,7 @@ def parse_members(answer: Any) -> tuple[Member, ...]:
 
 
 def _member(record: Mapping[str, Any]) -> Member:
-    return Member(
-        int(record["ID"] if "ID" in record else record["id"]),
-        str(record.get("name") or ""),
-        tuple(str(url) for url in record.get("peerURLs") or ()),
-        tuple(str(url) for url in record.get("clientURLs") or ()),
-        bool(record.get("isLearner")),
-    )
+    return Member.from_json(int(record["ID"] if "ID" in record else record["id"]), record)
 
 
 def parse_status(answer: Mapping[str, Any]) -> MemberStatus:

@@ -98,8 +98,7 @@ class _V2:
     def membership(self) -> tuple[int, tuple[Member, ...]]:
         answer, id_ = self._port.get_with_header("/v2/members", "X-Etcd-Cluster-ID", ANSWER_SECONDS)
         return int(id_, 16), tuple(
-            Member(int(each["id"], 16), each["name"], (*each["peerURLs"],), (*each["clientURLs"],))
-            for each in answer["members"]
+            Member.from_json(int(each["id"], 16), each) for each in answer["members"]
         )
 
 

@@ -239,7 +239,7 @@ def _members(target: ProbeTarget) -> dict[str, Any]:
             "ID": str(member.id),
             "name": member.name,
             "peerURLs": member.peer_urls,
-            "clientURLs": member.client_urls,
+            "clientURLs": member.advertised_urls,
             "isLearner": member.is_learner,
         }
         for member in members

@@ -210,3 +210,17 @@ def test_versions_and_alarms_are_parsed() -> None:
 def test_voters_with_low_numbers_come_first() -> None:
     members = [Member(99 - n, f"etcd-{n}", (f"peer-{n}",), (f"client-{n}",)) for n in (10, 4, 2)]
     assert voter_urls(members) == ["client-2", "client-4", "client-10"]
+
+
+@pytest.mark.parametrize("address", ["10.0.0.4:2379", "[fd00::4]:2379", "db.example.com:3379"])
+def test_a_hidden_learner_is_read_with_the_url_at_which_it_serves(address):
+    entry = {"ID": "4", "peerURLs": ["https://p:2380"], "clientURLs": [f"unixs://{address}"]}
+    (learner,) = parse_members([entry | {"isLearner": True}])
+    assert (learner.client_url, learner.is_hidden) == (f"https://{address}", True)
+    assert learner.advertised_urls == (f"unixs://{address}",)
+
+
+@pytest.mark.parametrize("urls", [[], ["https://a:2379"], ["unixs://a:2379", "https://a:2379"]])
+def test_a_member_is_hidden_only_if_all_its_urls_are(urls):
+    (member,) = parse_members([{"ID": "4", "peerURLs": ["https://p:2380"], "clientURLs": urls}])
+    assert not member.is_hidden
