@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 from etcd_component.shared.patroni.scope import ScopesReading
+from etcd_component.status.findings.clients.reachability import list_unreachable
 from etcd_component.status.findings.clients.view import ClientsView
 from etcd_component.status.findings.finders import FinderStage, find
 from etcd_component.status.results import ClientsReport, Observation, Report
@@ -10,13 +11,16 @@ from etcd_component.status.results import ClientsReport, Observation, Report
 
 def with_clients(report: Report, seen: Observation, reading: ScopesReading, stack: str) -> Report:
     """Add the clients to a report, if there is anything to say about them."""
-    view, rows = ClientsView(seen, reading, report.has_quorum, stack), []
+    members = (row.observed for row in report.rows)
+    serving = {each.address: each.name for each in members if each.is_voter and each.healthy}
+    view, rows = ClientsView(seen, reading, report.has_quorum, stack, serving), []
     findings = find(FinderStage.COPIES, seen.cluster, stack, seen.agreed_time)
     for client in (each.client for each in seen.cluster.hosted if each.client.name in seen.servers):
         obstacles = view.obstacles(client)
         for row in view.rows(client):
             found = find(FinderStage.SERVER, row, obstacles, view)
-            rows.append(replace(row, is_healthy=all(each.note for each in found)))
+            is_healthy, unreachable = all(each.note for each in found), list_unreachable(row, view)
+            rows.append(replace(row, is_healthy=is_healthy, unreachable=unreachable))
             findings += found
         findings += find(FinderStage.CLIENT, client, obstacles, view)
     findings += find(FinderStage.CREDENTIAL_ROTATIONS, view)

@@ -407,6 +407,8 @@ class ServerRow:
     report: delivery.DeliveryReport
     is_healthy: bool = False
     """Whether all findings on it are notes."""
+    unreachable: tuple[str, ...] | None = None
+    """The serving voters or the proxies that it cannot reach, as `host:port`; None if unknown."""
 
     @property
     def programs(self) -> list[delivery.ClientProgram]:

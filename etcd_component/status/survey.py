@@ -12,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from urllib.parse import urlsplit
 
 from etcd_component.etcd_api import connection
 from etcd_component.shared.io.parallel import for_each
@@ -85,9 +86,7 @@ def _inspect_cluster(
             )
         read = partial(reader.read, hints=scopes.hints(cluster))
         statuses, cluster_status = query_members(cluster, tls, tunnels, read_scopes=read)
-        # Without etcd, a login would wait for each member in turn, and outlast the visit.
-        serves = any(each.healthy for each in statuses.values())
-        visited = servers.look(cluster.hosted if over_ssh else (), tries_login=serves)
+        visited = visit_servers(cluster, statuses) if over_ssh else {}
     facts |= {name: inspection.result() for name, inspection in inspections.items()}
     if detours := _through_peers(cluster, statuses, facts, tunnels):
         # Those that answer are asked again, so that the positions in their logs compare.
@@ -113,6 +112,18 @@ def _inspect_cluster(
     report = analyze(seen)
     reading = _scopes(seen, has_quorum=report.has_quorum)
     return with_clients(with_postgres(report, seen, reading, stack), seen, reading, stack)
+
+
+def visit_servers(
+    cluster: DesiredCluster, statuses: Mapping[str, ObservedMember]
+) -> servers.ServerReports:
+    """Inspect the servers of the clients, and let them try the voters. `statuses` are by URL."""
+    if not any(each.healthy for each in statuses.values()):
+        # Without etcd, a login would wait for each member in turn, and outlast the visit.
+        return servers.look(cluster.hosted, tries_login=False)
+    # A voter that has not answered here is tried too, because it may yet answer through a peer.
+    voters = tuple(urlsplit(url).netloc for url, each in statuses.items() if not each.is_learner)
+    return servers.look(cluster.hosted, voters=voters)
 
 
 def _through_peers(

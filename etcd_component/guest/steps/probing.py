@@ -56,7 +56,12 @@ def _try_endpoints(account: UnixAccount, access: ConnectionSettings) -> Probe:
     return Probe(
         reached=tuple(endpoint for endpoint, error in results if error is None),
         failures=tuple(
-            ProbeFailure(endpoint, str(error), isinstance(error, _AFTER_CONNECTING))
+            ProbeFailure(
+                endpoint,
+                str(error),
+                is_connected=isinstance(error, _AFTER_CONNECTING),
+                is_unresolved=isinstance(error, errors.Unresolved),
+            )
             for endpoint, error in results
             if error is not None
         ),

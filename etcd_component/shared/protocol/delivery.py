@@ -89,6 +89,8 @@ class ProbeFailure:
     error: str
     is_connected: bool = False
     """Whether the port is open, so that TLS or the member is at fault, and not the network."""
+    is_unresolved: bool = False
+    """Whether the server cannot resolve the endpoint's name, so that no port was tried."""
 
 
 @dataclass(frozen=True)

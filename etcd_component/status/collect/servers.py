@@ -46,13 +46,18 @@ def hosted_clients(record: ClusterRecord) -> Iterator[HostedClient]:
         )
 
 
-def look(hosted: Iterable[HostedClient], *, tries_login: bool = True) -> ServerReports:
-    """Ask all servers in parallel, with one login for all clients of a server."""
+def look(
+    hosted: Iterable[HostedClient], *, tries_login: bool = True, voters: tuple[str, ...] = ()
+) -> ServerReports:
+    """Ask all servers in parallel, with one login for all clients of a server.
+
+    Each server also tries whether it reaches `voters`, which are given as `host:port`.
+    """
     asked: dict[tuple[str, Login], list[DeliveryRequest]] = {}
     found: dict[str, dict[str, DeliveryReport]] = {}
     for each in hosted:
         found[each.client.name] = {}
-        wanted = replace(each.request, tries_login=tries_login)
+        wanted = replace(each.request, tries_login=tries_login, probed_endpoints=voters)
         for server in each.client.delivery.servers if each.client.delivery else ():
             asked.setdefault((server.address, server.login), []).append(wanted)
     answers = for_each(lambda server: visit(server[1], asked[server]), asked)

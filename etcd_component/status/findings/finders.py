@@ -6,6 +6,7 @@ from enum import Enum, auto
 from etcd_component.status.findings.backups.future_dated import future_findings
 from etcd_component.status.findings.backups.outdated import backup_findings
 from etcd_component.status.findings.clients.copies import copy_findings
+from etcd_component.status.findings.clients.reachability import reachability_findings
 from etcd_component.status.findings.clients.rotations import rotation_findings
 from etcd_component.status.findings.clients.servers import server_findings, unlisted_findings
 from etcd_component.status.findings.cluster.ca_expiry import ca_expiry_findings
@@ -116,7 +117,7 @@ FINDERS: Mapping[FinderStage, tuple[Callable[..., Iterable[Finding]], ...]] = {
     FinderStage.SCOPE_IN_FAULT: (fault_findings,),
     FinderStage.UNUSED_PREFIX: (rejection_findings, unused_findings),
     FinderStage.COPIES: (copy_findings,),
-    FinderStage.SERVER: (server_findings,),
+    FinderStage.SERVER: (reachability_findings, server_findings),
     FinderStage.CLIENT: (unlisted_findings,),
     FinderStage.CREDENTIAL_ROTATIONS: (rotation_findings,),
 }

@@ -72,4 +72,5 @@ def server_json(row: ServerRow) -> dict[str, Any]:
         "differs": row.differs,
         "outdated_files": list(row.report.outdated),
         "certificate_expires": end,
+        "unreachable": None if row.unreachable is None else list(row.unreachable),
     }

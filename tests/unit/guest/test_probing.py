@@ -70,6 +70,17 @@ def test_a_voter_that_patroni_does_not_trust_is_not_reached(server, bundle, tmp_
     assert "not trusted" in failure.error
 
 
+def test_a_name_that_does_not_resolve_is_no_closed_port(server, bundle, closed, monkeypatch):
+    def resolve(host, *arguments, original=socket.getaddrinfo, **options):
+        if host == "etcd.invalid":
+            raise socket.gaierror(socket.EAI_NONAME, "Name or service not known")
+        return original(host, *arguments, **options)
+
+    monkeypatch.setattr(socket, "getaddrinfo", resolve)
+    (probe,) = probes(server, bundle, "etcd.invalid:2379", closed)
+    assert [each.is_unresolved for each in probe.failures] == [True, False]
+
+
 def test_with_use_proxies_only_the_proxies_are_tried(server, etcd, closed):
     bundle, proxy = etcd.bundle(), f"localhost:{etcd.server_port}"
     file = server.one_file(replace(bundle, endpoints=(proxy,)))

@@ -8,68 +8,40 @@ import pytest
 
 from etcd_component.cli import arguments
 from etcd_component.cli.commands import status as command
-from etcd_component.model import Client, Delivery, Permission
-from etcd_component.render import sample_ca
-from etcd_component.render.client_files import ClientBundle
-from etcd_component.render.delivery import request
 from etcd_component.shared.access.hold import Hold
 from etcd_component.shared.diagnosis.rejections import LOGIN, Rejection
-from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
+from etcd_component.shared.patroni.scope import ScopesReading, Server
 from etcd_component.shared.protocol.delivery import (
-    LOOK,
-    ClientProgram,
     DeliveryReport,
-    FoundSettings,
 )
 from etcd_component.shared.values.times import DAY
 from etcd_component.state.records.credential_rotation import CredentialRotation, CredentialRotations
 from etcd_component.status.analysis import analyze
-from etcd_component.status.clients import with_clients
 from etcd_component.status.collect import servers
 from etcd_component.status.output import formats
 from etcd_component.status.postgres import with_postgres
-from tests.unit.helpers.program.recording import node
 from tests.unit.helpers.source_code import PACKAGE
+from tests.unit.status.client_servers import (
+    ADDRESS,
+    FILE,
+    GOOD,
+    MAIN,
+    PREFIX,
+    REFUSED,
+    found,
+    hosted,
+    report,
+    server,
+    with_hosted_client,
+)
 from tests.unit.status.observations import off, plain_certificates, with_facts
 
 __all__ = ["plain_certificates"]
 
-ADDRESS, PREFIX, FILE = "10.10.20.10", "/pg/main/", "/etc/patroni/patroni.yml"
-GOOD = FoundSettings("pg", certificate=sample_ca.generate()[0], login_works=True)
-PATRONI = ClientProgram(
-    "patroni.service", True, FILE, GOOD, has_loaded_login=True, name="db-1", prefix=PREFIX
-)
-MAIN = Scope(PREFIX, name="main", servers=(Server("db-1", hosts=(ADDRESS,)),))
-REFUSED = {"login_works": False, "login_error": "refused"}
-
-
-def hosted(name):
-    delivery = Delivery((node(ADDRESS),))
-    client = Client(name, "patroni", Permission("readwrite", "prefix", PREFIX), delivery=delivery)
-    bundle = ClientBundle("etcd", name, "patroni", PREFIX, ("a:1",), "", "", "", "")
-    return servers.HostedClient(client, request(bundle, delivery, LOOK))
-
-
-def server(*differs, outdated=(), login=(), **program):
-    settings = replace(GOOD, differs=differs, **dict(login))
-    programs = (replace(PATRONI, settings=settings, **program),)
-    return DeliveryReport("pg", settings=GOOD, programs=programs, outdated=outdated)
-
 
 @pytest.fixture
 def seen(well):
-    cluster = replace(well.cluster, hosted=(hosted("pg"),), patroni_clients={"pg": PREFIX})
-    return replace(well, cluster=cluster)
-
-
-def report(seen, answer, scope=MAIN, **reading):
-    seen = replace(seen, servers={"pg": {ADDRESS: answer}} if answer else {})
-    return with_clients(analyze(seen), seen, ScopesReading((scope,), **reading), "prod")
-
-
-def found(report):
-    print(formats.as_text([report], width=100, colour=False).partition("Clients")[2])
-    return " ".join("-" * each.note + each.key for each in report.clients.findings)
+    return with_hosted_client(well)
 
 
 @pytest.mark.parametrize(

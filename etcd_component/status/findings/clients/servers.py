@@ -10,6 +10,7 @@ from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.delivery.verification import Reason, ServerObstacle
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
 from etcd_component.shared.protocol.delivery import CERTIFICATE, PASSWORD, USER
+from etcd_component.status.findings.clients.reachability import is_cut_off_by_network
 from etcd_component.status.findings.clients.view import ClientsView
 from etcd_component.status.results import Finding, ServerRow
 
@@ -95,7 +96,8 @@ def server_findings(
     if row.report.has_answered:
         is_explained = any(_TYPES[each.reason] is UNUSED for each in own)
         yield from () if is_explained else _other_settings(row, view)
-        yield from _failed_login(row, view) if view.has_quorum else ()
+        if view.has_quorum and not is_cut_off_by_network(row, view):
+            yield from _failed_login(row, view)
         yield from _expiry(row, view)
         if not (drift or own):  # A reload would load the wrong settings.
             yield from _changed_files(row, obstacles)

@@ -1,6 +1,6 @@
 """What the functions that judge the servers of clients know."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
 from etcd_component.advice.remedy import UP, Remedy
@@ -19,6 +19,8 @@ class ClientsView:
     reading: ScopesReading
     has_quorum: bool
     stack: str
+    serving_voters: Mapping[str, str]
+    """The names of the voters that read through a quorum, by their `host:port`."""
 
     def rows(self, client: Client) -> Iterator[ServerRow]:
         """Yield the servers of a client that were asked."""

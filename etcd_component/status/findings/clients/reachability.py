@@ -1,0 +1,129 @@
+"""Findings on the voters, or the proxies, that the server of a client cannot reach."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+
+from etcd_component.advice.remedy import Action, Remedy, by_hand
+from etcd_component.model.words import agreeing, join_words
+from etcd_component.plan.delivery.verification import ServerObstacle
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Urgency
+from etcd_component.shared.protocol.delivery import Probe, ProbeFailure
+from etcd_component.status.findings.clients.view import ClientsView
+from etcd_component.status.results import Finding, ServerRow
+
+UNREACHABLE = FindingType(
+    "server-unreachable",
+    Section.CLIENTS,
+    "A server cannot reach a voter that serves, or with `use_proxies` a proxy. It is a note if the"
+    " server reaches two others, because a site may be closed on purpose.",
+    urgency=Urgency.OTHER,
+)
+CUT_OFF = FindingType(
+    "server-cut-off",
+    Section.CLIENTS,
+    "A server reaches none of the voters that serve, or none of its proxies.",
+    urgency=Urgency.OUTAGE,
+)
+
+_ENOUGH = 2
+"""A server that reaches so many endpoints keeps etcd while one of them restarts."""
+
+
+@dataclass(frozen=True)
+class _Reach:
+    """What one probe shows about the endpoints that should answer."""
+
+    reached: Sequence[str]
+    """The names of the voters or proxies that the server can use."""
+    failures: Mapping[str, ProbeFailure]
+    """The other ones, by name."""
+    uses_proxies: bool
+
+
+def reachability_findings(
+    row: ServerRow, _obstacles: Sequence[ServerObstacle], view: ClientsView
+) -> Iterator[Finding]:
+    """Report the endpoints that a server cannot reach, once for all programs that share them."""
+    reaches = (each for each in _judge_probes(row, view) if each.failures)
+    findings = (_describe(row, each) for each in reaches)
+    yield from {each.problem: each for each in findings}.values()
+
+
+def list_unreachable(row: ServerRow, view: ClientsView) -> tuple[str, ...] | None:
+    """Return the endpoints that the findings concern, or None if none was tried."""
+    if not (reaches := _judge_probes(row, view)):
+        return None
+    failures = (failure for each in reaches for failure in each.failures.values())
+    return tuple(dict.fromkeys(each.endpoint for each in failures))
+
+
+def is_cut_off_by_network(row: ServerRow, view: ClientsView) -> bool:
+    """Tell whether the server has connected to nothing, which explains why its logins fail."""
+    return not any(map(_has_connected, row.report.probes)) and bool(list_unreachable(row, view))
+
+
+def _judge_probes(row: ServerRow, view: ClientsView) -> list[_Reach]:
+    """Judge the probes that say something about the network."""
+    if not view.has_quorum:
+        return []  # Even a proxy may then refuse connections.
+    probes = row.report.probes
+    if any(each.login_error for each in row.settings):
+        # If TLS fails at every open port, the server's files are at fault, as its login says.
+        probes = tuple(each for each in probes if each.reached or not _has_connected(each))
+    return [_judge_probe(each, view.serving_voters) for each in probes]
+
+
+def _has_connected(probe: Probe) -> bool:
+    return bool(probe.reached) or any(each.is_connected for each in probe.failures)
+
+
+def _judge_probe(probe: Probe, serving_voters: Mapping[str, str]) -> _Reach:
+    """Leave out the members that do not serve, because their silence shows no firewall."""
+    failures = {each.endpoint: each for each in probe.failures}
+    names = serving_voters
+    if probe.uses_proxies:
+        names = {each: f"the proxy {each}" for each in (*probe.reached, *failures)}
+    return _Reach(
+        [name for endpoint, name in names.items() if endpoint in probe.reached],
+        {name: failures[endpoint] for endpoint, name in names.items() if endpoint in failures},
+        probe.uses_proxies,
+    )
+
+
+def _describe(row: ServerRow, reach: _Reach) -> Finding:
+    names_by_error: dict[str, list[str]] = {}
+    for name, failure in reach.failures.items():
+        names_by_error.setdefault(failure.error, []).append(name)
+    missed = " or ".join(
+        f"{join_words(names)} ({error})" for error, names in names_by_error.items()
+    )
+    is_note = len(reach.reached) >= _ENOUGH
+    if is_note:
+        consequence = f"but reaches {join_words(reach.reached)}"
+    elif reach.reached:
+        consequence = f"so it loses etcd if {reach.reached[0]} stops"
+    else:
+        consequence = "so it is cut off from etcd"
+    remedy = _advise(row.address, reach)
+    return Finding(
+        UNREACHABLE if reach.reached else CUT_OFF,
+        f"{row.address} cannot reach {missed}, {consequence}",
+        Remedy("unless that is on purpose, {remedy}", remedy=remedy) if is_note else remedy,
+        row.client,
+        note=is_note,
+    )
+
+
+def _advise(server: str, reach: _Reach) -> Remedy:
+    failures = reach.failures.values()
+    if unresolved := [each.endpoint.rpartition(":")[0] for each in failures if each.is_unresolved]:
+        return by_hand(Action.OTHER, f"make {join_words(unresolved)} resolvable on {server}")
+    closed = [each.endpoint for each in failures if not each.is_connected]
+    if not closed:
+        words = "the port is open, so check the server's certificate and CAs, and the path's MTU"
+        return by_hand(Action.LOOK, words)
+    words = f"open {join_words(closed)} for {server} in each firewall between them"
+    if reach.uses_proxies:
+        # Only the server has tried the proxies, so nothing shows that they are up.
+        words = agreeing("make sure that the <proxy runs|proxies run>, and ", closed) + words
+    return by_hand(Action.OPEN_PORT, words)
