@@ -209,6 +209,21 @@ def test_the_advised_files_are_those_of_this_cluster(seen):
     assert result.postgres.fix[0].line.endswith(" --cluster etcd")
 
 
+@pytest.mark.parametrize("old", [GONE, QUIET])
+def test_a_scope_without_a_client_is_not_advised_to_start(seen, old):
+    old = replace(old, prefix="/pg/main-15/", name="main-15")
+    result = report(seen, old, MAIN)
+    assert "start Patroni" not in words(result)
+    assert "if /pg/main-15/ is still in use, correct the `prefix`" in words(result)
+    assert ("only if the scope is retired for good" in words(result)) == (not old.servers)
+
+
+def test_a_scope_that_may_have_been_renamed_is_not_started_blindly(seen):
+    without_logins = replace(seen, status=replace(seen.status, rbac=False))
+    for each in (seen, without_logins):
+        assert "stopped and the scope was not renamed or retired" in words(report(each, GONE))
+
+
 def test_the_deletion_of_a_retired_scope_is_no_step_and_spares_other_scopes(well):
     result = report(well, GONE)
     assert '"$(etcd-cluster etcdctl prod)" && etcdctl del --prefix /pg/main/`' in text(result)

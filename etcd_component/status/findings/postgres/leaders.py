@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from etcd_component.advice import database_servers
 from etcd_component.advice.clients import FIXED_PATRONI
 from etcd_component.advice.remedy import NO_REMEDY, Action, Remedy, by_hand
+from etcd_component.advice.text import Text
 from etcd_component.etcd_api.versions import lists_members_without_login
 from etcd_component.model.words import join_words, some_of
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
@@ -74,9 +75,12 @@ def leader_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
         yield Finding(TWO_PRIMARIES, problem, by_hand(Action.DECIDE, choose), scope.name)
     if outage := _outage(scope, view):
         kind, problem = outage
-        look = _where_to_look(kind, scope, view)
+        if kind in CUT_OFF and _has_no_client(scope, view):
+            remedy = _advise_on_prefix(scope, view)
+        else:
+            remedy = by_hand(Action.LOOK, _where_to_look(kind, scope, view))
         retire = _retirement(scope, view) if kind is NO_MEMBERS else NO_REMEDY
-        yield Finding(kind, problem, by_hand(Action.LOOK, look), scope.name, alternative=retire)
+        yield Finding(kind, problem, remedy, scope.name, alternative=retire)
     if scope.has_pause:
         # A replica that resumes while the primary is cut off would promote itself beside it.
         resume = "once `patronictl list` shows every member and the Leader, "
@@ -91,10 +95,25 @@ def is_cut_off(scope: Scope, view: PostgresView) -> bool:
     return outage is not None and outage[0] in CUT_OFF
 
 
+def _has_no_client(scope: Scope, view: PostgresView) -> bool:
+    """Tell from the roles that no client may use the scope, because etcd logs no denied read."""
+    return bool(view.observation.status.rbac) and not view.access.writers(scope.prefix)
+
+
+def _advise_on_prefix(scope: Scope, view: PostgresView) -> Remedy:
+    """Advise no start, because a renamed scope leaves the keys of its former cluster behind."""
+    words = Text(
+        "if {prefix} is still in use, correct the `prefix` of its client in {etcd_clients}, and run"
+        " {pulumi:up}. If the scope was renamed, as in a major upgrade, leave its former cluster"
+        " stopped",
+        prefix=printable(view.needed_prefix(scope)),
+    )
+    return by_hand(Action.DECIDE, words)
+
+
 def _outage(scope: Scope, view: PostgresView) -> tuple[FindingType, str] | None:
     leader = scope.leading
-    # etcd logs no denied read, so only the roles can show that a client has lost its rights.
-    is_locked = view.observation.status.rbac and not view.access.writers(scope.prefix)
+    is_locked = _has_no_client(scope, view)
     rights = ", and no client has the right to its keys" if is_locked else ""
     if is_locked and view.unused_prefixes:
         needed, unused = printable(view.needed_prefix(scope)), some_of(view.unused_prefixes)
@@ -116,6 +135,8 @@ def _outage(scope: Scope, view: PostgresView) -> tuple[FindingType, str] | None:
 
 def _where_to_look(kind: FindingType, scope: Scope, view: PostgresView) -> str:
     verb = "start Patroni if it is stopped, and read" if kind in CUT_OFF else "read"
+    if kind is NO_MEMBERS:
+        verb = "start Patroni if it is stopped and the scope was not renamed or retired, and read"
     look = f"on the servers of {scope.name}, {verb} {database_servers.LOG}"
     # The release has expired with the members' keys, and etcd does not log this cause.
     versions = filter(None, (row.observed.version for row in view.etcd.rows))
