@@ -6,6 +6,9 @@ those may be unused, so a check starts from the path in Patroni's unit, and from
 
 from __future__ import annotations
 
+import shlex
+from typing import NamedTuple
+
 from etcd_component.advice.text import Text
 
 DIRECTORY = "/etc/patroni/etcd"
@@ -26,6 +29,11 @@ EACH_GROUP = "in each scope and Citus group"
 
 TRY_LOGIN = "timeout 30 runuser -u postgres patronictl list"
 """A command that fails for a wrong password or a key that only root reads, as no reload does."""
+BEFORE_RESTART = (
+    "Patroni exits if it starts with a wrong file, so `timeout 30 runuser -u postgres --"
+    f" patronictl list` must first show the members there ({WITH_CONFIGURATION})"
+)
+"""Advice to restart Patroni has this if it does not know the path for `PatroniCommands`."""
 SHOW_ADDRESS = "ip -o address show to VIRTUAL_IP"
 AFTER_LEADER = (
     f"only once `patronictl list` shows the Leader; then `{SHOW_ADDRESS}` must print a line on the"
@@ -53,6 +61,41 @@ _AWK = (
     ' /^[a-z]/{s=$1} /etcd3: *[{*]/{v=s=""}'
 )
 SHOW_HOSTS = _AWK + ' $1~/:$/{h=s $1~/^etcd3:hosts?:/; if(h)v=""} h&&s{v=v $0} END{print v}\''
+
+
+class PatroniCommands(NamedTuple):
+    """The commands for one Patroni whose server has been inspected."""
+
+    config: str
+    unit: str
+    user: str
+    variables: tuple[str, ...] = ()
+    """The assignments that patronictl needs beside the configuration. They must not be secret."""
+
+    @property
+    def trial(self) -> str:
+        """The command that shows the members only if Patroni's files work for its user."""
+        return f"timeout 30 runuser -u {shlex.quote(self.user)} -- {self._patronictl} list"
+
+    @property
+    def restart_in_pause(self) -> str:
+        """The steps that restart Patroni while PostgreSQL keeps running."""
+        restart = f"run `systemctl restart {self.unit}` there" if self.unit else "restart it"
+        return (
+            f"pause it with `{self._patronictl} pause --wait`, {restart}, and once `list` shows"
+            f" every member and the Leader, run `{self._patronictl} resume` until it prints Success"
+        )
+
+    @property
+    def checked_restart(self) -> str:
+        """The same steps after the trial, because Patroni exits if it starts with a wrong file."""
+        return f"only if `{self.trial}` shows the members there, {self.restart_in_pause}"
+
+    @property
+    def _patronictl(self) -> str:
+        environment = ["env", *self.variables] if self.variables else []
+        option = ["-c", self.config] if self.config else []
+        return shlex.join([*environment, "patronictl", *option])
 
 
 def show(key: str) -> str:

@@ -73,6 +73,7 @@ VARIABLES = {
     "ETCD3_SRV_DOMAIN": ["s.test"],
     "etcd3_password": ["small"],
 }
+EMPTY = ("''", "' '", "{}", "[]", "0", "off", "~")
 DELIVERED = (
     "etcd3: {hosts: ['m.test:1'], protocol: https, cacert: /a, cert: /b, key: /c,"
     " username: u, password: p}"
@@ -151,7 +152,7 @@ def test_files_directories_and_variables_are_read_alike(chance, tmp_path):
 def test_names_are_reported_exactly_if_patroni_cannot_start_with_them(tmp_path):
     cases = []
     for key in ("scope", "namespace", "name"):
-        for value in ("text", "15", "1.5", "on", "2020-01-01", "[a]", "'15'", ""):
+        for value in ("text", "15", "1.5", "on", "2020-01-01", "[a]", "'15'", "", *EMPTY):
             for indent in ("", "  "):
                 others = "".join(f"{each}: a\n" for each in {"scope", "name"} - {key})
                 text = f"{others}postgresql: {{}}\netcd3:\n  host: h.test\n{indent}{key}: {value}\n"

@@ -13,20 +13,45 @@ def first(found: ProgramConfiguration, keys: str) -> str:
     """Return a defect with its fix; empty if there is none. `keys` is the client's prefix."""
     if not (found.is_patroni and found.values):
         return ""
-    return next(iter([*_unusable(found), *_missing(found, keys)]), "")
+    defects = [*find_unusable_names(found, keys), *_unusable(found), *_missing(found, keys)]
+    return next(iter(defects), "")
+
+
+def find_unusable_names(found: ProgramConfiguration, keys: str) -> Iterator[str]:
+    """Yield the defects of `namespace`, `scope` and `name`, with which Patroni has no keys."""
+    names = {**section(found.values, ETCD3), **found.values} if found.is_patroni else {}
+    for key in ("namespace", "scope", "name"):
+        # Patroni replaces an empty value at the top level by a mapping, and then fails on that.
+        if key in found.values and names.get(key, key) in ("", None, [], {}):
+            yield (
+                f"{found.installation.title} cannot start with an empty `{key}`."
+                f" Fix: set {found.locate(key)}{_suggest_value(found, key, keys)}"
+            )
+        elif not isinstance(names.get(key, ""), str):
+            yield _describe_unquoted(found, key)
+
+
+def _suggest_value(found: ProgramConfiguration, key: str, keys: str) -> str:
+    if key == "name":
+        return " to the name of this member"
+    scope = f"{found.values.get('scope')}/"
+    if key == "namespace" and keys.endswith(f"/{scope}"):
+        return f"; the client's prefix needs {json.dumps(keys.removesuffix(scope))}"
+    return f"; the client's prefix {keys} must cover /NAMESPACE/SCOPE/"
+
+
+def _describe_unquoted(found: ProgramConfiguration, key: str) -> str:
+    return (
+        f"{found.installation.title} cannot use a `{key}` that YAML does not read as a string."
+        f" Fix: quote `{key}` in {_source(found, key)}"
+    )
 
 
 def _unusable(found: ProgramConfiguration) -> Iterator[str]:
     title, etcd = found.installation.title, section(found.values, ETCD3)
-    names = {**etcd, **found.values}
-    texts = {key: names[key] for key in ("scope", "namespace", "name") if key in names}
-    texts |= {key: etcd[key] for key in ("username", "password") if etcd.get(key) is not None}
-    for key, value in texts.items():
-        if not isinstance(value, str):
-            yield (
-                f"{title} cannot use a `{key}` that YAML does not read as a string."
-                f" Fix: quote `{key}` in {_source(found, key)}"
-            )
+    for key in ("username", "password"):
+        if etcd.get(key) is not None and not isinstance(etcd[key], str):
+            yield _describe_unquoted(found, key)
     key = "proxy" if "proxy" in etcd else "url"
     if "@" in str(etcd.get(key)) and not found.access.password:
         yield (

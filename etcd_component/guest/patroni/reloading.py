@@ -74,7 +74,7 @@ def _obstacle(found: ProgramConfiguration, process: Process) -> str:
     if not process.catches_hangup:
         return "it is just starting, and the signal would end it. Fix: update again"
     if not found.texts:
-        return "it has no configuration file. Fix: put that back, or restart it in a pause"
+        return "it has no configuration file. Fix: put that back, and update again"
     for key in ("data_dir", "config_dir"):
         directory = found.directory("postgresql", key)
         if directory.is_dir() and shutil.disk_usage(directory).free < _FREE_BYTES:

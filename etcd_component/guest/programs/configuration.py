@@ -104,6 +104,27 @@ class ProgramConfiguration(NamedTuple):
             return self.cache.lstat().st_uid
         return None
 
+    def value_of(self, key: str) -> Any:
+        """Return a setting of the top level, or else of the section of Patroni's DCS."""
+        return self.values.get(key, section(self.values, _dcs_section(self.values)).get(key))
+
+    def source_of(self, key: str) -> str:
+        """Return the file, variable or flag whose value of a key is in effect; empty if none is."""
+        for path in ((), (_dcs_section(self.values),)):
+            if key in section(self.values, *path):
+                layers = reversed(self.layers.items())
+                return next(name for name, layer in layers if key in section(layer, *path))
+        return ""
+
+    def locate(self, key: str) -> str:
+        """Return where a person sets a key: under its name there, in a file or in the unit."""
+        source = self.source_of(key) or str(self.installation.config or "its configuration")
+        if source.startswith(("PATRONI_", "VIP_", "--")) and source != _WHOLE:
+            return f"`{source}` in {self.installation.unit_name or 'its start script'}"
+        if not self.is_patroni and Path(source) in self.texts:
+            key = vip_settings.find_spelling(self.texts[Path(source)], key)
+        return f"`{key}` in {source}"
+
     def reads(self, file: Path) -> bool:
         """Return whether one of its files is this one, or a link to it."""
         return any(safe_files.is_same(path, file) for path in self.texts)

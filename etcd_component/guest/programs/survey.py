@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from etcd_component.guest.files import safe_files
-from etcd_component.guest.programs import configuration, identity, installations
+from etcd_component.guest.programs import configuration, identity, installations, other_keys
 from etcd_component.guest.programs.configuration import ProgramConfiguration
 from etcd_component.guest.programs.installations import PATRONI, VIP_MANAGER, Installation
 from etcd_component.guest.system import accounts, mounts
@@ -74,10 +74,7 @@ def _left_alone(request: DeliveryRequest, found: ProgramConfiguration) -> LeftAl
     if problem := vip_packages.sample_lines(found, request.keys):
         return LeftAlone(installation, found, problem, is_foreign=True, has_other_scope=True)
     if not identity.has_scope(request, found):
-        problem = (
-            f"{installation.title} uses {found.keys or 'another namespace'}, but the client has"
-            f" {request.keys}, so it was left alone. Fix: correct the client's `prefix` or `hosts`"
-        )
+        problem = other_keys.describe(found, request.keys)
         return LeftAlone(installation, found, problem, is_foreign=True, has_other_scope=True)
     if problem := identity.other_dcs(request, found):
         return LeftAlone(installation, found, problem, is_foreign=True)

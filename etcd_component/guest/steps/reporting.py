@@ -8,7 +8,6 @@ import shlex
 from dataclasses import replace
 from pathlib import Path
 
-from etcd_component.advice.database_servers import AFTER_LEADER
 from etcd_component.etcd_api import errors
 from etcd_component.guest.files import file_edit, file_set, safe_files
 from etcd_component.guest.patroni import memory, patroni_defects
@@ -17,12 +16,12 @@ from etcd_component.guest.programs.access import ConnectionSettings
 from etcd_component.guest.programs.configuration import ProgramConfiguration
 from etcd_component.guest.programs.installations import Installation
 from etcd_component.guest.programs.survey import LeftAlone
-from etcd_component.guest.steps import texts
+from etcd_component.guest.steps import override_advice, texts
 from etcd_component.guest.steps.changes import Changes, file_to_edit
 from etcd_component.guest.steps.placement import VARIABLES
 from etcd_component.guest.system import accounts, mounts
 from etcd_component.guest.system.accounts import UnixAccount
-from etcd_component.guest.vip_manager import vip_packages
+from etcd_component.guest.vip_manager import vip_defects, vip_packages
 from etcd_component.shared.protocol import delivery
 from etcd_component.shared.protocol.delivery import ClientProgram, DeliveryRequest, FoundSettings
 
@@ -42,9 +41,12 @@ def of_program(
     """Return the report on a Patroni or vip-manager of the client."""
     installation, process = found.installation, found.installation.process
     result = changes.result or found
+    vip_defect = "" if found.is_patroni else vip_defects.first(_next_start(result), request.keys)
     program = replace(
         _identified(installation, found),
-        problem=patroni_defects.first(result, request.keys) or obstacle(request, changes, result),
+        problem=patroni_defects.first(result, request.keys)
+        or obstacle(request, changes, result)
+        or vip_defect,
         overrides=_overrides(request, changes, result),
         keeps_login=_keeps_login(request, changes, result),
         # A vip-manager that has only its package's unit needs no former login.
@@ -62,6 +64,9 @@ def of_program(
         )
     else:
         program = _with_age(request, changes, installation, program)
+        if vip_defect:
+            # A restart would release the virtual IP, and vip-manager would not take it again.
+            program = replace(program, reload_is_due=False)
     wanted = replace(request, endpoints=changes.wanted.endpoints)
     settings = _settings(wanted, installation.account, in_effect, found.keys or request.keys)
     unseen = _unseen(found, in_effect)
@@ -233,15 +238,7 @@ def obstacle(request: DeliveryRequest, changes: Changes, result: ProgramConfigur
     if result.conflict and (result.is_patroni or not installation.process):
         return result.conflict
     if overrides := _overrides(request, changes, result):
-        fix = "delete them there"
-        if any(Path(name) not in result.texts for name in overrides):
-            fix += ", and restart it " + ("in a pause" if result.is_patroni else AFTER_LEADER)
-        if not result.texts:
-            fix = f"give it a configuration file, {fix}"
-        return (
-            f"{installation.title} takes settings for etcd from {', '.join(overrides)}, which beat"
-            f" the delivered ones. Fix: {fix}"
-        )
+        return override_advice.advise(result, overrides)
     is_right = result.access == changes.wanted and result.older_login == changes.wanted.login
     if is_right or _is_connected(request, changes, result):
         return ""

@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterable
 from pathlib import Path
 
-from etcd_component.advice.database_servers import AFTER_LEADER
+from etcd_component.advice.database_servers import AFTER_LEADER, BEFORE_RESTART
 from etcd_component.guest.system import accounts
 from etcd_component.guest.system.processes import Process
 
@@ -60,7 +60,7 @@ def _text(path: Path | str) -> str:
 
 def advice(title: str, paths: Iterable[str], *, is_patroni: bool) -> str:
     """Return the problem of a program that finds other texts at these paths."""
-    when = "while Patroni is paused" if is_patroni else AFTER_LEADER
+    when = f"while Patroni is paused. {BEFORE_RESTART}" if is_patroni else AFTER_LEADER
     return (
         f"{title} runs with its own mounts, as in a container, and does not see this server's"
         f" {', '.join(paths)}; the mount of a single file keeps a replaced one. Fix: mount the"

@@ -55,6 +55,12 @@ def key_of(name: object) -> str:
     return _FORMER.get(str(name).lower(), str(name).lower())
 
 
+def find_spelling(text: str, key: str) -> str:
+    """Return the name under which a valid file has a key, which may be a former name."""
+    names = [str(each.name) for each in _of_file(text, "") if each.key == key]
+    return names[0] if len(names) == 1 else key
+
+
 def layers(installation: Installation, texts: Mapping[Path, str]) -> dict[str, dict[str, Any]]:
     """Return the settings of each source, under their present names. Raises Refusal."""
     settings = [*_settings(installation, texts)]

@@ -8,7 +8,7 @@ from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.model.words import join_words
-from etcd_component.plan.delivery import login_verdicts, tokens
+from etcd_component.plan.delivery import login_verdicts, tokens, verification
 from etcd_component.plan.delivery.login_verdicts import (
     Patroni,
     Trial,
@@ -127,7 +127,7 @@ def _ways_out(stack: StackPlan, plan: ClusterPlan, seen: LoginsView, *more: str)
         lines.append(_new_certificate(plan, trials))
     scopes = sorted({each.scope.name for each in blocking})
     accept = accepting(scopes, plan.cluster.settings.accept_demotion)
-    last = "A pause does not help. To accept the demotion, set " + accept
+    last = "A pause alone only postpones the demotion. To accept the demotion, set " + accept
     lines += [*more, *other_clusters(stack, plan), last]
     return by_hand(Action.DECIDE, join(_NEXT_LINE, lines))
 
@@ -192,8 +192,9 @@ def _correction(seen: LoginsView, trial: Trial) -> str:
         return f"The state has no login of {client} that etcd accepts. {correct}"
     if trial.takes_delivery and trial.report.error:
         return trial.report.error
-    if trial.takes_delivery and program.needs_restart:
-        return "It was started with other paths of its certificates, so restart it in a pause"
+    if trial.takes_delivery and program.needs_restart and not program.problem:
+        restart = verification.advise_patroni_restart(program)
+        return f"It was started with other paths of its certificates; {restart}"
     return program.problem or correct
 
 

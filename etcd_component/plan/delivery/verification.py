@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from enum import Enum, Flag, auto
 
 from etcd_component.advice.clients import KUBERNETES, PATRONI, VIP_MANAGER
-from etcd_component.advice.database_servers import AFTER_LEADER
+from etcd_component.advice.database_servers import AFTER_LEADER, PatroniCommands
 from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Client
@@ -257,6 +257,9 @@ def _of_program(
     if lacks and (problem := program.problem or error):
         reason = Reason.OVERRIDDEN if program.overrides else Reason.UNDELIVERABLE
         return reason, who + f" {lacks}: " + problem, ""
+    if program.is_running and program.needs_restart and program.problem:
+        # The program would not start with its present settings, so those come first.
+        return Reason.UNDELIVERABLE, who + " needs a restart, but first: " + program.problem, ""
     if has_other_paths:
         text = who + " was started with other paths of its certificates"
         return Reason.NEEDS_RESTART, text, _restart(client, program)
@@ -300,15 +303,16 @@ def _failed_login(who: str, error: str) -> tuple[Reason, str, str]:
     return Reason.LOGIN_FAILS, text, fix
 
 
+def advise_patroni_restart(program: ClientProgram, owner: str = "") -> str:
+    """Return the steps that try Patroni's files as their owner, and then restart it in a pause."""
+    return PatroniCommands(program.config, program.unit, owner or "postgres").checked_restart
+
+
 def _restart(client: Client, program: ClientProgram) -> str:
+    if client.kind == PATRONI:
+        return advise_patroni_restart(program, client.delivery.owner if client.delivery else "")
     restart = f"run `systemctl restart {program.unit}` there" if program.unit else "restart it"
-    if client.kind != PATRONI:
-        return f"{restart}, but {AFTER_LEADER}" if client.kind == VIP_MANAGER else restart
-    patronictl = f"patronictl -c {program.config}" if program.config else "patronictl"
-    return (
-        f"pause it with `{patronictl} pause --wait`, {restart}, and `resume` once `list` shows"
-        " every member and the Leader"
-    )
+    return f"{restart}, but {AFTER_LEADER}" if client.kind == VIP_MANAGER else restart
 
 
 # ---- Patroni's keys

@@ -24,6 +24,8 @@ from etcd_component.render.delivery import request
 from etcd_component.shared.protocol.delivery import WRITE
 
 OTHER_USER = 54321
+VIP_VARIABLES = {"VIP_IP": "192.0.2.1", "VIP_NETMASK": "24", "VIP_INTERFACE": "eth0"}
+"""A unit of vip-manager has these, so that its file needs only what a test is about."""
 OWN = "name: db-1\npostgresql:\n  authentication: {superuser: {password: secret-of-postgres}}\n"
 
 
@@ -110,6 +112,8 @@ class Server:
     def install(self, config, unit="patroni.service", **environment):
         program = ["vip-manager", "--config"] if "vip" in unit else ["patroni"]
         argv = [*program, str(self.etc / config)] if config else program
+        if "vip" in unit:
+            environment = VIP_VARIABLES | environment
         self.units.append(Unit(unit, 0, str(os.getuid()), argv, environment, "/"))
 
     def one_file(self, bundle, **environment):

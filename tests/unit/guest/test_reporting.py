@@ -27,8 +27,8 @@ def test_a_stopped_vip_manager_that_cannot_start(server, etcd):
 
 def test_a_patroni_that_has_all_settings_in_a_variable(server, etcd):
     server.install("", PATRONI_CONFIGURATION=OWN + server.copy(etcd.bundle()))
-    fix = "Fix: give it a configuration file, delete them there, and restart it in a pause"
-    assert problem(server, etcd.bundle()).endswith(fix)
+    fix = "Fix: give it a configuration file; delete PATRONI_CONFIGURATION"
+    assert fix in problem(server, etcd.bundle())
 
 
 def test_a_new_patroni_without_a_file(server, etcd):

@@ -111,14 +111,18 @@ def test_upstreams_sample_stays_until_the_named_lines_are_gone(server, etcd, mon
 
 @pytest.mark.parametrize("is_set_up", [False, True])
 def test_debians_unit_gets_a_drop_in(server, etcd, bundle, is_set_up):
-    values = f"VIP_IP=a VIP_KEY={KEY} VIP_ENDPOINT=https://{etcd.endpoint}" * is_set_up
+    values = f"VIP_IP=192.0.2.1 VIP_KEY={KEY} VIP_ENDPOINT=https://{etcd.endpoint}" * is_set_up
     flags = "--ip=${VIP_IP} --trigger-key=${VIP_KEY} --dcs-endpoints=${VIP_ENDPOINT}"
     shown = f"Id={UNIT}\nEnvironment={values}\nUser={server.request(bundle).owner}\n"
     shown += f"ExecStart=argv[]=/usr/bin/vip-manager {flags} --etcd-password=secret-1\n"
     server.units = [systemd.parsed(shown)]
     (program,) = server.visit(bundle).programs
-    assert (program.is_foreign, "--ip=a" in program.problem) == (not is_set_up, is_set_up)
+    assert (program.is_foreign, "--ip=192.0.2.1" in program.problem) == (not is_set_up, is_set_up)
     server.units = [systemd.parsed(shown + drop_in(program.problem).replace("t=/", "t=argv[]=/"))]
+    (program,) = server.visit(bundle).programs
+    assert "`netmask`, `interface` to" in program.problem
+    with (server.etc / program.config).open("a") as file:
+        file.write("ip: 192.0.2.1\nnetmask: 24\ninterface: eth0\n")
     assert not connected(server.visit(bundle)).is_foreign
 
 

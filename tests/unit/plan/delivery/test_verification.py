@@ -68,6 +68,16 @@ def test_each_reason_holds_unless_the_scope_is_accepted(report, reason):
     assert reasons(report, served(paused=True)) == [reason]
 
 
+def test_patroni_is_restarted_only_after_its_files_were_seen_to_work():
+    def advice(**program):
+        reports = {FIRST: running("db1"), SECOND: running(needs_restart=True, **program)}
+        return str(*unverified(HOSTED, reports, ScopesReading((served(),)), Successor.LOGIN))
+
+    steps = advice(config="/etc/p.yml")
+    assert steps.index("-u postgres -- patronictl -c /etc/p.yml list`") < steps.index("pause --w")
+    assert advice(problem="add `name`").endswith("needs a restart, but first: add `name`")
+
+
 def test_only_the_successor_in_question_counts():
     assert not reasons(running(settings=replace(GOOD, differs=(ENDPOINTS,))))
     assert not reasons(running(settings=OLD, has_loaded_login=False), of=Successor.CERTIFICATE)

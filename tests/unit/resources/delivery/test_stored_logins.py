@@ -209,7 +209,7 @@ def test_a_second_client_without_recorded_files_does_not_hide_the_first(world):
         ({"name": "other"}, {"error": "no such user"}, "). no such user"),
         ({"name": "other"}, {}, "). wrong password"),
         ({"config": "/etc/p.yml"}, {}, "). Correct /etc/p.yml"),
-        ({"needs_restart": True}, {}, "restart it in a pause"),
+        ({"needs_restart": True}, {}, "only if `timeout 30 runuser -u postgres -- patronictl"),
         ({"needs_restart": True, "problem": "set `config`"}, {"error": "full"}, "). set `config`"),
     ],
 )
@@ -217,6 +217,13 @@ def test_a_refusal_names_the_obstacle_of_that_patroni(world, program, report, wa
     world.program, world.report, world.login = program, report, {"error": "wrong password"}
     world.login["is_rejected"] = True
     assert way in str(*review(edit(**RESTART)))
+
+
+def test_a_refusal_advises_no_restart_with_a_file_that_is_known_to_be_wrong(world):
+    world.primary.stored = RIGHT
+    world.program = {"needs_restart": True, "problem": "add `name`"}
+    world.login = {"error": "certificate expired", "is_rejected": True}
+    assert "). add `name`" in str(*review(edit(**RESTART)))
 
 
 def test_a_file_that_cannot_be_edited_but_has_the_login_is_reloaded(world):

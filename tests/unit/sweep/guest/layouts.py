@@ -82,7 +82,8 @@ def behind_a_users_link(host):
 
 
 def new_vip_manager(host):
-    host.server.write("vip.yml", "ip: 192.0.2.1\ndcs-type: etcd\ntrigger-key: /pg/main/leader\n")
+    address = "ip: 192.0.2.1\nnetmask: 24\ninterface: eth0\n"
+    host.server.write("vip.yml", address + "dcs-type: etcd\ntrigger-key: /pg/main/leader\n")
     host.install("vip-manager", "vip.yml", restart=True)
     host.add_neighbours(_DIRECTORY)
     return host.members.client("vip-manager")

@@ -1,0 +1,44 @@
+"""The message for a program whose keys are not those of its client."""
+
+from __future__ import annotations
+
+import json
+
+from etcd_component.guest.patroni import patroni_defects
+from etcd_component.guest.programs import configuration
+from etcd_component.guest.programs.configuration import ProgramConfiguration
+from etcd_component.guest.vip_manager.vip_settings import TRIGGER
+
+
+def describe(found: ProgramConfiguration, keys: str) -> str:
+    """Return which settings lead away from the client's `keys`, with the fix."""
+    if defect := next(patroni_defects.find_unusable_names(found, keys), ""):
+        return defect
+    names = _find_differing_names(found, keys) if found.is_patroni else [TRIGGER]
+    causes = " and ".join(_describe_setting(found, name) for name in names)
+    fix = "correct that there, or the client's `prefix` or `hosts`"
+    if found.is_patroni and (found.installation.process or found.former_uid is not None):
+        fix = (
+            "correct the client's `prefix` or `hosts`. This Patroni has run, and with other keys it"
+            " would leave its cluster, so edit its setting only if it was changed by mistake"
+        )
+    return (
+        f"{found.installation.title} uses {found.keys}, because {causes}, but the client has"
+        f" {keys}, so it was left alone. Fix: {fix}"
+    )
+
+
+def _find_differing_names(found: ProgramConfiguration, keys: str) -> list[str]:
+    """Return the setting whose correction alone would give the client's keys, or else both."""
+    namespace, _, scope = keys.strip("/").rpartition("/")
+    for name, value in (("namespace", namespace or scope), ("scope", scope)):
+        if configuration.prefix({**found.values, name: value}).startswith(keys):
+            return [name]
+    return ["namespace", "scope"]
+
+
+def _describe_setting(found: ProgramConfiguration, key: str) -> str:
+    if not found.source_of(key):
+        return f"{found.locate(key)} is not set"
+    value = json.dumps(str(found.value_of(key)), ensure_ascii=False)
+    return f"{found.locate(key)} is {value}"

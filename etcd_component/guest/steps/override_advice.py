@@ -1,0 +1,71 @@
+"""The steps that remove settings which beat the delivered ones.
+
+An update writes no file with which the running program could not log in. So the file may still be
+wrong while a variable overrides it, and a program that restarts without the variable would exit.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+
+from etcd_component.advice.database_servers import AFTER_LEADER, PatroniCommands
+from etcd_component.guest.programs.configuration import ProgramConfiguration
+
+_WORKING_VALUES = (
+    "the overriding values if they still work, else those of `etcd-cluster outputs --show-secrets`"
+)
+_SCOPE_VARIABLES = (
+    "PATRONI_NAMESPACE",
+    "PATRONI_SCOPE",
+    "PATRONI_CITUS_GROUP",
+    "PATRONI_CITUS_DATABASE",
+)
+
+
+def advise(found: ProgramConfiguration, overrides: Sequence[str]) -> str:
+    """Return the problem of a program with these overriding files, variables and flags."""
+    steps = _list_steps(found, overrides)
+    if not found.texts:
+        steps.insert(0, "give it a configuration file")
+    return (
+        f"{found.installation.title} takes settings for etcd from {', '.join(overrides)}, which"
+        f" beat the delivered ones. Fix: {'; '.join(steps)}"
+    )
+
+
+def _list_steps(found: ProgramConfiguration, overrides: Sequence[str]) -> list[str]:
+    installation = found.installation
+    files = [name for name in overrides if Path(name) in found.texts]
+    variables = [name for name in overrides if name not in files]
+    if not variables:
+        return ["delete them there"]
+    delete = f"delete {', '.join(variables)}"
+    if files:
+        delete += f" and those settings in {', '.join(files)}"
+    if installation.unit:
+        delete += ", and run `systemctl daemon-reload`"
+    # A variable that the unit has got since the start is not in the process.
+    if not (installation.process and found.layers.keys() & variables):
+        return [delete, "then update again before its next start, because its file may be wrong"]
+    config = str(installation.config or "FILE")
+    if not found.is_patroni:
+        correct = f"first put working settings for etcd into {config} ({_WORKING_VALUES})"
+        return [correct, f"then {delete}", f"then restart it, but {AFTER_LEADER}"]
+    commands = _build_commands(found, config)
+    correct = (
+        f"first correct `etcd3` in {config} until `{commands.trial}` shows the members, because"
+        f" Patroni exits if it starts with a wrong file (take {_WORKING_VALUES})"
+    )
+    return [correct, f"then {delete}", f"then {commands.restart_in_pause}"]
+
+
+def _build_commands(found: ProgramConfiguration, config: str) -> PatroniCommands:
+    """Pass the variables that name the scope, because a shell does not have those of the unit."""
+    installation = found.installation
+    variables = tuple(
+        f"{name}={installation.environment[name]}"
+        for name in _SCOPE_VARIABLES
+        if name in found.layers
+    )
+    return PatroniCommands(config, installation.unit_name, installation.account.name, variables)
