@@ -13,6 +13,7 @@ COMMITS: Final = {
     "0.6": "0e53bf64",
     "0.7": "0407c2db",
     "0.8": "1804f221",
+    "0.9": "ff958651",
 }
 """The commit of each release."""
 

@@ -23,7 +23,7 @@ __all__ = ["pair", "person"]
 pytestmark = pytest.mark.feature("release-0.8")
 
 
-@pytest.mark.core
+@pytest.mark.slow
 def test_cluster_and_patroni_are_continued(pair, person, project, connect, tmp_path):
     nodes, clients = pair.lab, {"pg-main": client_with_hosts(pair, AUTOBASE)}
     for number in *NODES, *pair.numbers:

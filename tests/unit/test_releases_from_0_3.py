@@ -1,6 +1,7 @@
 """The state and the node files of each release from 0.3 on, as tests/live/release.py recorded."""
 
 import json
+from dataclasses import replace
 from datetime import datetime, timedelta
 from pathlib import Path
 
@@ -15,6 +16,7 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import DataOptions
 from etcd_component.model import resource_types
 from etcd_component.model.login import Transport
+from etcd_component.plan.types import names_of
 from etcd_component.preview.changes.clients import notices
 from etcd_component.remote_agent import mock_run
 from etcd_component.shared.backups.manifest import Manifest
@@ -71,12 +73,26 @@ def test_every_resource_is_continued(model, previous, stored):
     assert own - registered.keys() == set()
 
 
-def test_configuration_and_unit_are_the_same_so_that_no_member_restarts(model, previous):
-    recording = recorded(model, before=previous)
-    for instance in model.instances:
-        name = f"{instance.name}-config"
-        (step,) = (each for key, each in recording.resources.items() if key[1] == name)
-        assert step.inputs["stdin"] == previous.commands[name].text("stdin")
+def reconfigured_members(model, previous):
+    steps = {key[1]: step for key, step in recorded(model, before=previous).resources.items()}
+    return [
+        instance.name
+        for instance in model.instances
+        if steps[name := f"{instance.name}-config"].inputs["stdin"]
+        != previous.commands[name].text("stdin")
+    ]
+
+
+def test_configuration_and_unit_are_the_same_so_that_no_voter_restarts(model, previous):
+    assert {*reconfigured_members(model, previous)}.isdisjoint(names_of(model.voters))
+
+
+@pytest.mark.parametrize("stored", ["0.9"], indirect=True)
+def test_a_learner_without_a_client_of_patroni_does_not_restart(model, previous):
+    assert [each.name for each in model.instances if each.learner] == ["etcd-4"]
+    clients = tuple(replace(each, kind="generic") for each in model.settings.clients)
+    model = replace(model, settings=replace(model.settings, clients=clients))
+    assert reconfigured_members(model, previous) == []
 
 
 def test_preview_refuses_nothing_and_announces_the_new_agent(model, monkeypatch, previous):
@@ -130,7 +146,8 @@ def test_node_files_and_manifest_are_read(node, previous, stored):
     formats.require_known_on_node(DataOptions(data=f"{node.root}/data/etcd"))
     instance = Instance.load(node.paths)
     state = node_state.read(instance.paths)
-    assert (instance.name, state.has_joined, len(instance.known_peers())) == ("etcd-1", True, 2)
+    assert (instance.name, state.has_joined) == ("etcd-1", True)
+    assert len(instance.known_peers()) == len(stored["inventory"]["etcd"]["hosts"]) - 1
     assert not state.under_way
     assert claim_file.read(node.paths).owner == previous.stashed("etcd-owner")
     assert DefragSettings.load(node.paths).rule.min_free_percent == 50
