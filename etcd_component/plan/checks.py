@@ -32,7 +32,7 @@ from etcd_component.plan.machines import (
     unreachable,
 )
 from etcd_component.plan.members import deletions, learners, lost_voters, moves, removals
-from etcd_component.plan.patroni import demotions, known_members
+from etcd_component.plan.patroni import demotions, known_members, visible_learners
 from etcd_component.plan.pki import ca_rotation, cipher_suites, revocations, wrong_clock
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.restore import fence_warnings, restore_refusals
@@ -173,6 +173,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         zones.weak_layout,
         demotions.unjudged,
         demotions.possible,
+        visible_learners.warn_before_voter_stops,
         early_edits.warnings,
         lockouts.warnings,
         stored_logins.warnings,

@@ -103,6 +103,8 @@ class PatroniView:
     roles: Mapping[str, Collection[RangePermission]] = field(default_factory=dict)
     alarms: Collection[str] | None = ()
     """Alarms of these kinds are raised; None if etcd did not say. Read only with a scope."""
+    learners: Sequence[ObservedMember] = ()
+    """The learners that are not hidden. They are queried only if the update stops a voter."""
 
     @property
     def write_obstacle(self) -> str:

@@ -18,6 +18,7 @@ from etcd_component.etcd_api import connection
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.patroni import reader
+from etcd_component.shared.patroni.learners import is_visible_learner
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.facts import Facts, FormerMember
 from etcd_component.ssh import Login, client
@@ -254,7 +255,13 @@ def query_members(
         for member in cluster_status.members or ()
         if member.client_urls and not statuses.keys() & set(member.client_urls)
     ]
-    return statuses | query_all(undeclared), cluster_status
+    statuses |= query_all(undeclared)
+    # Patroni may reach an undeclared learner whose port is closed to this machine.
+    voter_node = next((tunnels[url] for url in voters if url in tunnels), None)
+    for learner in filter(is_visible_learner, cluster_status.members or ()):
+        if (url := learner.client_url) in undeclared:
+            statuses[url] = through(voter_node, url, statuses[url])
+    return statuses, cluster_status
 
 
 def _may_be_foreign(cluster: DesiredCluster, direct: ObservedMember) -> bool:

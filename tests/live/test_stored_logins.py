@@ -8,14 +8,12 @@ import pytest
 from dev.clients.gateway import fill
 from dev.clients.patroni_layouts import DEBIAN
 from dev.nodes.inspection import process, processes, shell
-from dev.waiting import TimedOut
 from etcd_component.advice.database_servers import show, show_certificate
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.render import crl
 from tests.live.delivery_story import Story
 from tests.live.patroni_pair import (
     client_with_hosts,
-    leader_and_replica,
     pair,
     same_primary,
     start_as_installed,
@@ -212,8 +210,8 @@ def test_an_unsafe_login_holds_up_the_restarts_but_no_repair(story, connect):
         assert stack.patient.status().status == 0
 
 
-def test_a_learner_that_the_primary_reaches_holds_up_the_restarts_until_a_pause(story):
-    stack, pair, servers = story.stack, story.pair, leader_and_replica(story.pair)
+def test_a_learner_is_repaired_alone_and_holds_up_no_restart(story):
+    stack, pair = story.stack, story.pair
     with same_primary(pair):
         set_host(stack, 3, etcd_learner=True)
         stack.up()
@@ -224,18 +222,8 @@ def test_a_learner_that_the_primary_reaches_holds_up_the_restarts_until_a_pause(
         shell(pair.lab, 13, "systemctl is-active etcd")
         before = processes(pair.lab, 3)
         stack.edit(etcd_snapshot_count=20000)
-        assert_refused(said(up(stack)), "that server reaches etcd-4")
-        assert processes(pair.lab, 3) == before
-        assert "Success" in pair.patronictl("pause", "--wait")
-        said(stack.up())
+        assert "can pick the learner" not in words(said(stack.up()))
         assert not any(each in before for each in processes(pair.lab, 3))
-        try:
-            pair.wait_for_contact()
-        except TimedOut:
-            for name in servers:
-                pair.restart_patroni(name)
-        pair.eventually("the leader", lambda: pair.leader == servers[0])
-        pair.eventually("the resume", lambda: "Success" in pair.patronictl("resume"))
 
 
 def revoke_on_members(story):

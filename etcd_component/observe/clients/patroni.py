@@ -1,30 +1,37 @@
 """The reading of Patroni's keys for the checks, in the clusters where the edit could matter."""
 
 from collections.abc import Mapping
+from dataclasses import replace
+from functools import partial
 
 from etcd_component.model import Cluster
 from etcd_component.observe.clients import scopes
 from etcd_component.plan.observations import PatroniView
-from etcd_component.plan.patroni import demotions, logins
+from etcd_component.plan.patroni import demotions, logins, visible_learners
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.adoption.contents import Query
 from etcd_component.shared.adoption.found import Found
 from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.observation.member import ObservedMember
+from etcd_component.shared.patroni.learners import is_visible_learner
 from etcd_component.shared.patroni.scope import V3, ScopesReading
 from etcd_component.status.discovery import patroni_scopes
 
 
 def observed(stack: StackPlan) -> dict[str, PatroniView]:
-    """Read the clusters that the stack manages already."""
+    """Read the clusters that the stack manages already, except those that were read before."""
+    seen = {**stack.observed.patroni}
     if stack.configuration.unknown:
-        return {}
+        return seen
     plans = [
         plan
         for plan in stack.clusters
-        if not plan.adopting and _needs_keys(plan, is_preview=stack.run.is_preview)
+        if not plan.adopting and plan.cluster.name not in seen and _needs_keys(stack, plan)
     ]
-    seen = dict(zip((each.cluster.name for each in plans), for_each(_view, plans), strict=True))
-    return seen | {each.name: scopes.view(each) for each in demotions.deleted_clusters(stack)}
+    views = for_each(partial(_view, stack), plans)
+    seen |= zip((each.cluster.name for each in plans), views, strict=True)
+    deleted = (each for each in demotions.deleted_clusters(stack) if each.name not in seen)
+    return seen | {each.name: scopes.view(each) for each in deleted}
 
 
 def before_adoption(cluster: Cluster, waiting: Mapping[str, Found]) -> PatroniView:
@@ -40,16 +47,35 @@ def before_adoption(cluster: Cluster, waiting: Mapping[str, Found]) -> PatroniVi
     for store in machine.contents.stores:
         if store.pid == found.pid and not store.error and found.access.is_listed:
             reading = ScopesReading(tuple(each for each in store.scopes if each.api == V3))
-            return PatroniView(reading, found.access.users, found.access.roles)
+            learners = _find_learners(waiting)
+            return PatroniView(reading, found.access.users, found.access.roles, learners=learners)
     return PatroniView(ScopesReading(error=machine.error or "its member did not list the keys"))
 
 
-def _needs_keys(plan: ClusterPlan, *, is_preview: bool) -> bool:
+def _find_learners(waiting: Mapping[str, Found]) -> list[ObservedMember]:
+    """Return the learners among the running members that are still to be adopted."""
+    return [
+        replace(ObservedMember.of(found.member), error="", version=found.version)
+        for found in waiting.values()
+        if found.member and is_visible_learner(found.member)
+    ]
+
+
+def _needs_keys(stack: StackPlan, plan: ClusterPlan) -> bool:
+    is_preview = stack.run.is_preview
     may_announce_wait = is_preview and not all(each.delays_recovery for each in plan.departures)
-    return may_announce_wait or demotions.needs_keys(plan, is_preview=is_preview)
+    return (
+        may_announce_wait
+        or demotions.needs_keys(plan, is_preview=is_preview)
+        or visible_learners.needs_member_list(stack, plan)
+    )
 
 
-def _view(plan: ClusterPlan) -> PatroniView:
+def _view(stack: StackPlan, plan: ClusterPlan) -> PatroniView:
     return scopes.view(
-        plan.previous, plan.cluster, with_users=logins.may_change(plan), with_alarms=True
+        plan.previous,
+        plan.cluster,
+        with_users=logins.may_change(plan),
+        with_alarms=True,
+        with_learners=visible_learners.needs_member_list(stack, plan),
     )

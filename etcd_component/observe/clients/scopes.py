@@ -35,6 +35,7 @@ def view(
     leases: bool = True,
     with_users: bool = False,
     with_alarms: bool = False,
+    with_learners: bool = False,
 ) -> PatroniView:
     """Do the same as `read`. `with_users` adds etcd's users and roles if a scope is in use."""
     try:
@@ -48,6 +49,8 @@ def view(
         seen = PatroniView(reader.read(scopes.hints(cluster), leases=leases))
         if with_alarms and seen.reading.scopes:
             seen = replace(seen, alarms=reader.alarms())
+        if with_learners:
+            seen = replace(seen, learners=reader.query_visible_learners())
         if not (with_users and seen.in_use):
             return seen
         try:

@@ -39,7 +39,7 @@ def needs_keys(plan: ClusterPlan, *, is_preview: bool) -> bool:
         may_pause = any(PATRONI in each.kinds for each in plan.client_needs)
         return is_preview and may_pause and bool(plan.restore and not plan.restore.wanted.survivor)
     # A plain restart is never refused, so a preview spends that time only on a declared Patroni.
-    if plan.restarting and (_is_declared(plan) or not is_preview):
+    if plan.restarting and (is_declared(plan) or not is_preview):
         return True
     return (
         logins.may_change(plan)
@@ -125,7 +125,7 @@ def unjudged(stack: StackPlan) -> Iterator[Problem]:
     """Warn where the checks may have missed a scope."""
     for plan in stack.clusters:
         seen = stack.observed.patroni.get(plan.cluster.name, PatroniView(ScopesReading()))
-        if _is_declared(plan) and not seen.live:
+        if is_declared(plan) and not seen.live:
             for risk in settings.of_election(plan, Scope("")):
                 text = Coded(
                     "demotion-with-default-times",
@@ -142,7 +142,7 @@ def unjudged(stack: StackPlan) -> Iterator[Problem]:
             for each in plan.client_needs
         )
         if reading.error or reading.is_stale:
-            if may_demote and (_is_declared(plan) or reading.scopes or reading.skipped):
+            if may_demote and (is_declared(plan) or reading.scopes or reading.skipped):
                 text = Coded(
                     "patroni-keys-unread",
                     "this edit was not checked against Patroni's keys: {doubt}",
@@ -161,7 +161,8 @@ def unjudged(stack: StackPlan) -> Iterator[Problem]:
             yield _warning(plan, text, advice)
 
 
-def _is_declared(plan: ClusterPlan) -> bool:
+def is_declared(plan: ClusterPlan) -> bool:
+    """Tell whether the cluster has a client of kind `patroni` before or after the update."""
     former = plan.previous.declared.get("clients", {}).values()
     return PATRONI in (*former, *(each.kind for each in plan.cluster.settings.clients))
 

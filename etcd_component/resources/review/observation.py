@@ -110,6 +110,9 @@ def patroni_logins(stack: StackPlan) -> StackPlan:
         return stack
     pending = stored_logins.restart_pending(stack)
     stack = replace(stack, observed=replace(stack.observed, restart_pending=pending))
+    if pending:
+        # Only now is it known that a voter stops, so the learners may not have been queried yet.
+        stack = replace(stack, observed=replace(stack.observed, patroni=patroni.observed(stack)))
     return replace(stack, observed=replace(stack.observed, logins=stored_logins.observed(stack)))
 
 

@@ -60,8 +60,6 @@ class DeliveryRequest:
     """Those of them that advertise the address of this server."""
     probed_endpoints: tuple[str, ...] = ()
     """The voters, as `host:port`, that the server tries in parallel. Empty skips the probe."""
-    learners: dict[str, str] = field(default_factory=dict)
-    """The client URLs, by name, of the learners that each of `members` tries to reach."""
 
 
 @dataclass(frozen=True)
@@ -77,8 +75,6 @@ class StoredLogin:
     """Whether the login, its certificate or its key is at fault, and not the way to etcd."""
     renamed_to: str = ""
     """The key that its files give it, if their namespace, scope or name changed after its start."""
-    reached_learners: tuple[str, ...] = ()
-    """The request's `learners` that Patroni can discover, and that have answered this server."""
 
 
 @dataclass(frozen=True)

@@ -16,9 +16,12 @@ from etcd_component.etcd_api import connection
 from etcd_component.etcd_api.caller import Caller
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import ApiError, Unreachable, WrongPassword
-from etcd_component.etcd_api.members import parse_alarms
+from etcd_component.etcd_api.members import Member, parse_alarms, parse_members
 from etcd_component.model.errors import ReportedError
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.patroni import reader, search
+from etcd_component.shared.patroni.learners import is_visible_learner
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.ssh import Login, client
 from etcd_component.ssh.errors import InspectionError
@@ -97,18 +100,41 @@ class ScopeReader(contextlib.AbstractContextManager["ScopeReader"]):
                 return {each.kind for each in parse_alarms(answer)}
         return None
 
+    def query_visible_learners(self) -> tuple[ObservedMember, ...]:
+        """Query the learners that are not hidden, after a reading; none if that has failed."""
+        with ignoring(ApiError):
+            if self._session:
+                listed = parse_members(self._session("cluster/member/list", {}))
+                query = partial(self._query_learner, self._session.connection)
+                return tuple(for_each(query, [*filter(is_visible_learner, listed)]))
+        return ()
+
+    def _query_learner(self, voter: Connection, entry: Member) -> ObservedMember:
+        """Query a learner directly, or else through the node of the voter that has answered."""
+        seen = members.query_member(entry.client_url, voter.tls)
+        (own, *_) = (e for e in self._cluster.members if voter.url in (e.client_url, e.former_url))
+        if not seen.reached and (login := self._logins.get(own.name, own.login)):
+            with ignoring(ReportedError, OSError), _key_directory() as keys:
+                dial = partial(relay.dial, client.prepare(login, Path(keys) / own.name))
+                seen = members.query_member(entry.client_url, voter.tls, dial)
+        return replace(ObservedMember.of(entry), error=seen.error, version=seen.version)
+
     def _close(self) -> None:
         if self._session:
             self._session.connection.close()
             self._session = None
 
 
+def _key_directory() -> tempfile.TemporaryDirectory[str]:
+    """Return a directory for private keys, which only its owner can read."""
+    return tempfile.TemporaryDirectory(prefix="etcd-scopes-", ignore_cleanup_errors=True)
+
+
 def _log_in(cluster: DesiredCluster, logins: Mapping[str, Login]) -> Caller | str:
     if not cluster.root_passwords:
         return "the state no longer has root's password"
     try:
-        # Private keys are written here; only the owner can read the directory.
-        with tempfile.TemporaryDirectory(prefix="etcd-scopes-", ignore_cleanup_errors=True) as keys:
+        with _key_directory() as keys:
             return _first(_attempts(cluster, logins, Path(keys)))
     except (ReportedError, OSError) as error:
         return str(error)

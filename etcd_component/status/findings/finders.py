@@ -115,7 +115,7 @@ FINDERS: Mapping[FinderStage, tuple[Callable[..., Iterable[Finding]], ...]] = {
         learner_findings,
     ),
     FinderStage.SCOPE_IN_FAULT: (fault_findings,),
-    FinderStage.UNUSED_PREFIX: (rejection_findings, unused_findings),
+    FinderStage.UNUSED_PREFIX: (rejection_findings, unused_findings, learner_findings),
     FinderStage.COPIES: (copy_findings,),
     FinderStage.SERVER: (reachability_findings, server_findings),
     FinderStage.CLIENT: (unlisted_findings,),

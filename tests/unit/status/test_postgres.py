@@ -328,11 +328,3 @@ def test_a_citus_group_is_resumed_by_its_number(seen):
 
 def test_patronis_log_may_be_a_file(seen):
     assert "patroni.log in its `log.dir`" in words(report(seen, QUIET))
-
-
-def test_a_lasting_learner_gets_a_note(seen):
-    *voters, last = seen.cluster.members
-    cluster = replace(seen.cluster, members=(*voters, replace(last, learner=True)))
-    result = report(replace(seen, cluster=cluster), MAIN)
-    assert found(result) == "-patroni-fragile"
-    assert "if Patroni can reach a learner (etcd-3)" in words(result)

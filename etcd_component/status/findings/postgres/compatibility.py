@@ -3,14 +3,14 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.clients import FIXED_PATRONI
-from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model.words import some_of
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Urgency
-from etcd_component.shared.patroni import compatibility
+from etcd_component.shared.patroni import compatibility, learners
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres.view import PostgresView
-from etcd_component.status.results import Finding
+from etcd_component.status.results import Finding, Row
 
 TOO_OLD = FindingType(
     "patroni-too-old",
@@ -24,7 +24,7 @@ FRAGILE = FindingType(
     Section.POSTGRES,
     "A note: a member's"
     " [release of Patroni](../clients/patroni.md#supported-versions-of-patroni) may demote its"
-    " primary when etcd's leader stalls, or Patroni may switch to a learner when a voter stops.",
+    " primary when etcd's leader stalls, or Patroni can pick a learner that is not hidden.",
 )
 SHORT_TIMES = FindingType(
     "patroni-times",
@@ -67,15 +67,21 @@ def release_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
 
 
 def learner_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
-    """Note a lasting learner. The status does not know whether Patroni's servers reach it."""
-    learners = [each.name for each in view.etcd.cluster.members if each.learner]
-    if learners and scope.servers:
-        problem = (
-            f"if Patroni can reach a learner ({some_of(learners)}), it may switch to that learner"
-            " when a voter stops, fail to log in, and demote its primary"
-        )
-        fix = "promote or remove each learner, or keep it unreachable from the database servers"
-        yield Finding(FRAGILE, problem, by_hand(Action.DECIDE, fix), scope.name, note=True)
+    """Note each learner that Patroni can pick, also if the keys of its members have expired."""
+    for row in view.etcd.rows:
+        if learners.can_be_picked(row.observed):
+            problem = f"Patroni can pick the learner {row.name}. {learners.CONSEQUENCE}"
+            yield Finding(FRAGILE, problem, _advise_on_learner(row, view), scope.name, note=True)
+
+
+def _advise_on_learner(row: Row, view: PostgresView) -> Remedy:
+    if row.declared is None:
+        return learners.advise_on_unmanaged(row.observed)
+    if not row.declared.learner:
+        return Remedy("run {up}, which finishes its join", up=UP)
+    if view.etcd.cluster.patroni_clients:
+        return Remedy("run {up}, which hides it", up=UP)
+    return by_hand(Action.DECIDE, learners.HIDE_WITH_CLIENT)
 
 
 def time_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:

@@ -1,7 +1,10 @@
 """The scopes are read at whichever voter answers, and a failure never passes for no scopes."""
 
+import json
+
 import pytest
 
+from etcd_component.etcd_api import hidden_urls
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.status.collect import members
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
@@ -55,3 +58,24 @@ def test_only_a_declared_kubernetes_without_patroni_is_skipped_in_silence():
 
     assert skipped(["kubernetes"]) == ("/a/",)
     assert skipped(["kubernetes"], Scope("/pg/main/")) == skipped([]) == ("/a/", "/registry/")
+
+
+def test_only_the_learners_that_are_not_hidden_are_queried(servers):
+    voter, learner = servers
+    urls = {"voter": voter.url, "visible": learner.url, "hidden": hidden_urls.hide(learner.url)}
+    listed = [
+        {
+            "ID": 1,
+            "name": name,
+            "peerURLs": ["p"],
+            "clientURLs": [url],
+            "isLearner": name != "voter",
+        }
+        for name, url in urls.items()
+    ]
+    learner.answers = [(OK, b""), (OK, b'{"etcdserver":"3.6.16"}')]
+    voter.answers = [(OK, b'{"token":"a"}'), (OK, json.dumps({"members": listed}).encode())]
+    with reader([voter]) as scopes:
+        assert scopes.can_log_in()
+        (found,) = scopes.query_visible_learners()
+    assert (found.name, found.version, found.error) == ("visible", "3.6.16", "")

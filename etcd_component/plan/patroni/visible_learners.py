@@ -1,0 +1,142 @@
+"""The warning for an update that stops a voter while Patroni can switch to a learner."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Rank
+from etcd_component.advice.remedy import Action, Remedy, by_hand
+from etcd_component.advice.text import Text
+from etcd_component.etcd_api.members import Member
+from etcd_component.model.words import join_words
+from etcd_component.plan.delivery import tokens
+from etcd_component.plan.engine.replace_option import replaced_members
+from etcd_component.plan.observations import PatroniView
+from etcd_component.plan.patroni import demotions
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, StackPlan, names_of
+from etcd_component.shared.observation.member import ObservedMember
+from etcd_component.shared.patroni import learners
+
+
+def needs_member_list(stack: StackPlan, plan: ClusterPlan) -> bool:
+    """Return whether to look for learners, which is done together with Patroni's keys.
+
+    A preview spends that time only if the stack has a Patroni or a learner.
+    """
+    has_learner = any(each.instance.learner for each in plan.present) or any(
+        plan.previous.of(name).is_learner for name in plan.previous.members
+    )
+    is_worthwhile = not stack.run.is_preview or demotions.is_declared(plan) or has_learner
+    return is_worthwhile and bool(_find_stopping_voters(stack, plan))
+
+
+def warn_before_voter_stops(stack: StackPlan) -> Iterator[Problem]:
+    """Warn of each learner that Patroni can still pick when the update stops a voter."""
+    for plan in stack.clusters:
+        seen = stack.observed.patroni.get(plan.cluster.name)
+        if seen is None or not (seen.reading.scopes or demotions.is_declared(plan)):
+            continue
+        for learner in filter(learners.can_be_picked, _list_learners(plan, seen)):
+            if voters := _find_voters_stopping_beside(stack, plan, learner):
+                yield _build_warning(plan, learner, voters)
+
+
+def _build_warning(plan: ClusterPlan, learner: ObservedMember, voters: list[str]) -> Problem:
+    text = Coded(
+        "patroni-can-pick-learner",
+        "this update stops {voters} while Patroni can pick the learner {learner}. {consequence}",
+        voters=join_words(voters),
+        learner=learner.name,
+        consequence=learners.CONSEQUENCE,
+    )
+    lasting = _advise_if_lasting(plan, learner)
+    return Problem(
+        plan.place,
+        text,
+        lasting or by_hand(Action.DECIDE, _advise_on_order(plan, learner)),
+        is_warning=True,
+        rank=Rank.URGENT,
+        afterwards=None if lasting else "",
+    )
+
+
+def _find_stopping_voters(stack: StackPlan, plan: ClusterPlan) -> list[str]:
+    """Return the voters that stop while Patroni runs, which it does not in a restore."""
+    return [] if tokens.recovers_cluster(plan) else tokens.stopping(stack, plan, down=())
+
+
+def _list_learners(plan: ClusterPlan, seen: PatroniView) -> list[ObservedMember]:
+    """Return the visible learners that run now, and those that the update starts as visible."""
+    found = [each for each in seen.learners if not each.error]
+    running = {member.name for each in found if (member := _find_declared(plan, each))}
+    for member in plan.present:
+        starts = member.action is MemberAction.JOIN or member.restarts
+        if starts and _stays_visible(plan, member) and member.name not in running:
+            urls = (member.instance.peer_url,), (member.instance.client_url,)
+            entry = ObservedMember.of(Member(0, member.name, *urls, is_learner=True))
+            found.append(replace(entry, error="", version=plan.cluster.settings.version))
+    return found
+
+
+def _find_voters_stopping_beside(
+    stack: StackPlan, plan: ClusterPlan, learner: ObservedMember
+) -> list[str]:
+    """Return the voters that stop before the update hides, promotes or removes a learner.
+
+    An update first removes the instances that never joined. Moves, adoptions and replacements
+    follow. It then removes lost members and promotes learners, and its rolling restart begins with
+    the learners that it hides. Undeclared members leave last, in any order.
+    """
+    voters = _find_stopping_voters(stack, plan)
+    assert learner.listed
+    if learner.listed.is_at(each.peer_url for each in plan.unjoined_removals):
+        return []
+    member = _find_declared(plan, learner)
+    if member is None or not _ends_danger(stack, plan, member):
+        return voters
+    adopted = plan.members_to(MemberAction.ADOPT)
+    early = {*names_of(plan.moving), *names_of(adopted), *replaced_members(stack)}
+    return [name for name in voters if name in early]
+
+
+def _ends_danger(stack: StackPlan, plan: ClusterPlan, member: MemberPlan) -> bool:
+    """Return whether the update hides or promotes a declared learner, or removes it as lost."""
+    if member.action is MemberAction.SKIP or not stack.run.may_update(member.name):
+        return False
+    return not _stays_visible(plan, member)
+
+
+def _find_declared(plan: ClusterPlan, learner: ObservedMember) -> MemberPlan | None:
+    """Return a learner's instance. An adopted learner may have another name, and one may move."""
+    assert learner.listed
+    for member in plan.members_to(*{*MemberAction} - {MemberAction.IGNORE_LOST}):
+        if learner.listed.is_at([member.instance.peer_url]) or learner.name == member.name:
+            return member
+    return None
+
+
+def _advise_if_lasting(plan: ClusterPlan, learner: ObservedMember) -> Remedy | None:
+    """Return the advice for a learner that stays visible after the update; None for any other."""
+    member = _find_declared(plan, learner)
+    if member is None:
+        is_leaving = learner.name in names_of(plan.leaving)
+        return None if is_leaving else learners.advise_on_unmanaged(learner)
+    if _stays_visible(plan, member):
+        return by_hand(Action.DECIDE, Text("first {hide}", hide=learners.HIDE_WITH_CLIENT))
+    return None
+
+
+def _advise_on_order(plan: ClusterPlan, learner: ObservedMember) -> str:
+    """Return the advice for a learner that the update hides, promotes or removes too late."""
+    if plan.adopting:
+        return f"pause Patroni until the adoption has reached {learner.name}"
+    if learner.name in names_of(plan.leaving):
+        return f"first remove {learner.name} in an update of its own"
+    return Text("first run {pulumi:up} without options, and without the edit that stops a voter")
+
+
+def _stays_visible(plan: ClusterPlan, member: MemberPlan) -> bool:
+    """Return whether an instance is declared as a learner that is not hidden."""
+    is_hidden = any(each.kind == "patroni" for each in plan.cluster.settings.clients)
+    return member.instance.learner and not (member.instance.lost or is_hidden)

@@ -1,0 +1,42 @@
+"""The rule for which learners endanger Patroni, and its words for the status and for updates.
+
+`etcd_api.hidden_urls` explains the danger, and how the stack's own learners avoid it.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.advice.remedy import Action, Remedy, by_hand
+from etcd_component.advice.text import Text
+from etcd_component.etcd_api.versions import older
+
+if TYPE_CHECKING:
+    from etcd_component.etcd_api.members import Member
+    from etcd_component.shared.observation.member import ObservedMember
+
+CONSEQUENCE = "A Patroni that does so cannot log in, tries no other member, and demotes its primary"
+HIDE_WITH_CLIENT = Text(
+    "declare Patroni in {etcd_clients} with the kind `patroni`, which hides the learner, or promote"
+    " or remove the learner"
+)
+"""The advice for a declared learner in a cluster that has no such client."""
+_FIRST_HARMFUL_MINOR = "3.6"
+"""A learner of etcd 3.5 answers Unavailable, after which Patroni tries the next member."""
+
+
+def is_visible_learner(entry: Member) -> bool:
+    """Return whether the member list offers Patroni the URL of this learner."""
+    return entry.is_learner and entry.started and not entry.is_hidden
+
+
+def can_be_picked(member: ObservedMember) -> bool:
+    """Return whether this is a running learner that Patroni can pick, and would then not leave."""
+    is_visible = member.listed is not None and is_visible_learner(member.listed)
+    return is_visible and not member.error and not older(member.version, _FIRST_HARMFUL_MINOR)
+
+
+def advise_on_unmanaged(member: ObservedMember) -> Remedy:
+    """Return the advice for a learner that the stack lacks, and so cannot hide."""
+    advice = f"the learner is unmanaged: run `etcdctl member remove {member.id:x}` on a voter"
+    return by_hand(Action.OTHER, advice)

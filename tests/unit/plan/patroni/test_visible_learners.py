@@ -1,0 +1,209 @@
+"""An update warns if it stops a voter while Patroni can pick a learner."""
+
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.etcd_api.members import Member
+from etcd_component.observe.clients import patroni, scopes, stored_logins
+from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.observations import PatroniView
+from etcd_component.plan.types import MemberAction, MovePlan, Removal
+from etcd_component.resources.review import observation
+from etcd_component.shared.adoption.found import Access, Found
+from etcd_component.shared.observation.member import ObservedMember
+from etcd_component.shared.patroni.scope import Scope, ScopesReading
+from etcd_component.state.last_update import parse
+from etcd_component.state.records.stack import ResourceRecord
+from tests.unit.helpers.clients.moving import machine, store
+from tests.unit.helpers.clients.simulated_servers import MAIN
+from tests.unit.helpers.codes import Code
+from tests.unit.helpers.model.models import with_instance
+from tests.unit.helpers.plan.checking import having_seen, in_run
+from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.helpers.program.recording import cluster
+from tests.unit.helpers.state.half_done import exported
+
+KEYS = ScopesReading((Scope("/pg/main/", name="main"),))
+RESTART, PATRONI = {"election_timeout": 2000}, {"clients": (MAIN,)}
+ALL_VOTERS = "etcd-1, etcd-2 and etcd-3"
+
+
+def with_learner(fields=None, **settings):
+    return with_instance(cluster(4, **settings), 4, **{"learner": True} | (fields or {}))
+
+
+def running(entry, **fields):
+    return replace(ObservedMember.of(entry), **{"error": "", "version": "3.6.16"} | fields)
+
+
+FOURTH = cluster(4).instances[3]
+DECLARED = running(Member(4, "etcd-4", (FOURTH.peer_url,), (FOURTH.client_url,), is_learner=True))
+BY_HAND = running(Member(255, "by-hand", ("https://a:2380",), ("https://a:2379",), is_learner=True))
+
+
+def update(before, after):
+    return stack_plan_of(parse(exported(before)), after)
+
+
+def with_plan(stack, **fields):
+    return replace(stack, clusters=(replace(*stack.clusters, **fields),))
+
+
+def with_member(stack, name, **fields):
+    members = stack.clusters[0].members
+    return with_plan(stack, members={**members, name: replace(members[name], **fields)})
+
+
+def warnings(stack, *learners, keys=KEYS):
+    if not stack.observed.patroni:
+        stack = having_seen(stack, patroni={"etcd": PatroniView(keys, learners=learners)})
+    found = checked(stack, CheckStage.ADVICE).warnings
+    return [each for each in found if each == Code("patroni-can-pick-learner")]
+
+
+def warning_of(voters, learner="etcd-4"):
+    return [Code("patroni-can-pick-learner", voters=voters, learner=learner)]
+
+
+@pytest.mark.parametrize(
+    ("after", "voters"), [(cluster(3, **RESTART), ALL_VOTERS), (cluster(2), "etcd-3")]
+)
+def test_a_restart_or_removal_beside_an_unmanaged_learner_gets_a_warning(after, voters):
+    found = warnings(update(cluster(3), after), BY_HAND)
+    assert found == warning_of(voters, "by-hand")
+    assert "`etcdctl member remove ff`" in str(*found)
+    assert found[0].afterwards is None
+
+
+@pytest.mark.parametrize(
+    "learner",
+    [
+        replace(BY_HAND, version="3.5.35"),
+        replace(BY_HAND, error="no answer"),
+        running(replace(BY_HAND.listed, is_hidden=True)),
+    ],
+    ids=["3.5", "stopped", "hidden"],
+)
+def test_a_harmless_learner_gets_none(learner):
+    assert warnings(update(cluster(3), cluster(3, **RESTART)), learner) == []
+
+
+def test_an_update_that_stops_no_voter_gets_none():
+    assert warnings(update(cluster(3), cluster(4)), BY_HAND) == []
+    limited = in_run(update(with_learner(), with_learner(**RESTART)), targets=("**::etcd-4-*",))
+    assert warnings(limited, DECLARED) == []
+
+
+@pytest.mark.parametrize(("clients", "count"), [({}, 0), (PATRONI, 1)])
+def test_without_keys_only_a_declared_patroni_gets_it(clients, count):
+    stack = update(cluster(3, **clients), cluster(3, **clients, **RESTART))
+    assert len(warnings(stack, BY_HAND, keys=ScopesReading())) == count
+
+
+def test_a_declared_learner_without_a_client_of_patroni_gets_the_advice_to_declare_one():
+    found = warnings(update(with_learner(), with_learner(**RESTART)), DECLARED)
+    assert found == warning_of(ALL_VOTERS)
+    assert "declare Patroni in etcd_clients" in str(*found)
+
+
+@pytest.mark.parametrize("before", [cluster(3), with_learner(**PATRONI)], ids=["new", "revealed"])
+def test_a_learner_that_the_update_makes_visible_counts_too(before):
+    assert warnings(update(before, with_learner(**RESTART))) == warning_of(ALL_VOTERS)
+    assert warnings(update(before, with_learner(**RESTART, **PATRONI))) == []
+
+
+ENDING_THE_DANGER = {
+    "hidden": (with_learner(), with_learner(**PATRONI, **RESTART)),
+    "promoted": (with_learner(), cluster(4, **RESTART)),
+    "lost": (with_learner(), with_learner({"lost": True}, **RESTART)),
+    "resumed-join": (cluster(3), cluster(4, **RESTART)),
+}
+
+
+@pytest.fixture(params=ENDING_THE_DANGER)
+def ending(request):
+    return update(*ENDING_THE_DANGER[request.param])
+
+
+def test_a_learner_that_is_dealt_with_before_the_restarts_gets_none(ending):
+    assert warnings(ending, DECLARED) == []
+
+
+def test_a_move_comes_too_early_for_that(ending):
+    move = MovePlan(begins=False, is_pending=True, expects_data_from="")
+    found = warnings(with_member(ending, "etcd-2", move=move), DECLARED)
+    assert found == warning_of("etcd-2")
+    assert found[0].afterwards == ""
+
+
+def test_a_replacement_comes_too_early_for_that(ending):
+    step = ResourceRecord("urn::etcd-2-member", "Command", membership_of="etcd-2")
+    stack = replace(ending, previous=replace(ending.previous, resources=(step,)))
+    stack = in_run(stack, replaced=("**::etcd-2-member",))
+    assert warnings(stack, DECLARED) == warning_of("etcd-2")
+
+
+def test_an_update_that_leaves_the_learner_out_does_not_deal_with_it(ending):
+    assert warnings(in_run(ending, targets=("**::etcd-1-*",)), DECLARED) == warning_of("etcd-1")
+    skipping = with_member(ending, "etcd-4", action=MemberAction.SKIP)
+    assert warnings(skipping, DECLARED) == warning_of(ALL_VOTERS)
+
+
+def test_a_learner_leaves_only_after_the_restarts():
+    found = warnings(update(with_learner(**PATRONI), cluster(3, **PATRONI, **RESTART)), DECLARED)
+    assert found == warning_of(ALL_VOTERS)
+    assert "first remove etcd-4 in an update of its own" in str(*found)
+    assert warnings(update(with_learner(**PATRONI), cluster(3, **PATRONI)), DECLARED) == []
+
+
+def test_the_learner_of_an_abandoned_join_is_removed_first():
+    removal = Removal("etcd-4", FOURTH.peer_url, through="etcd-1")
+    stack = with_plan(update(cluster(3), cluster(3, **RESTART)), unjoined_removals=(removal,))
+    assert warnings(stack, DECLARED) == []
+
+
+@pytest.fixture
+def _etcd_lists_a_learner(monkeypatch):
+    def view(*_, with_learners=False, **__):
+        return PatroniView(KEYS, learners=(BY_HAND,) if with_learners else ())
+
+    monkeypatch.setattr(scopes, "view", view)
+
+
+@pytest.mark.usefixtures("_etcd_lists_a_learner")
+@pytest.mark.parametrize(
+    ("before", "after", "is_preview"),
+    [
+        (cluster(3), cluster(2), False),
+        (cluster(3), cluster(3, **RESTART), False),
+        (cluster(3, **PATRONI), cluster(3, **PATRONI, **RESTART), True),
+        (with_learner(), cluster(4, **RESTART), True),
+    ],
+)
+def test_the_learners_are_queried_if_a_voter_stops(before, after, is_preview):
+    stack = in_run(update(before, after), is_preview=is_preview)
+    assert patroni.observed(stack)["etcd"].learners == (BY_HAND,)
+
+
+@pytest.mark.usefixtures("_etcd_lists_a_learner")
+def test_an_update_without_a_change_asks_only_if_a_node_shows_a_restart(monkeypatch):
+    stack = update(cluster(3, **PATRONI), cluster(3, **PATRONI))
+    assert patroni.observed(stack) == {}
+    monkeypatch.setattr(stored_logins, "restart_pending", lambda _: ["etcd-1"])
+    monkeypatch.setattr(stored_logins, "observed", lambda _: {})
+    assert warnings(observation.patroni_logins(stack)) == warning_of("etcd-1", "by-hand")
+
+
+@pytest.mark.parametrize(("version", "count"), [("3.6.16", 1), ("3.5.35", 0)])
+def test_an_adoption_finds_the_learner_on_its_node(monkeypatch, version, count):
+    found = Found(
+        700, version=version, member_id=4, members=(DECLARED.listed,), access=Access(is_listed=True)
+    )
+    answer = machine(replace(store({}), scopes=KEYS.scopes))
+    monkeypatch.setattr(patroni.patroni_scopes, "read", lambda *_: [answer])
+    stack = update(with_learner(), with_learner())
+    for name in stack.clusters[0].members:
+        stack = with_member(stack, name, action=MemberAction.ADOPT)
+    seen = patroni.before_adoption(with_learner(), {"etcd-4": found})
+    assert warnings(having_seen(stack, patroni={"etcd": seen})) == warning_of(ALL_VOTERS) * count
