@@ -11,6 +11,16 @@ from tests.live.status import read_status
 pytestmark = pytest.mark.feature("status", "disks")
 
 ONE, TWO, THREE = range(FIRST, FIRST + 3)
+HOLD_WAL = """systemctl stop etcd; systemd-run -q --unit holder python3 -c '
+import fcntl, glob, signal
+file = open(max(glob.glob("/data/etcd/member/wal/*.wal")), "r+b")
+fcntl.lockf(file, fcntl.LOCK_EX)
+signal.pause()'"""
+DAMAGE_WAL = """systemctl stop etcd
+for file in /data/etcd/member/wal/*.wal; do
+  printf damage | dd of=$file bs=1 seek=40 conv=notrunc status=none
+done
+systemctl start --no-block etcd"""
 
 
 @pytest.fixture
@@ -87,6 +97,35 @@ def test_what_keeps_etcd_down_is_named(nodes, stack):
     change_unit(nodes, TWO, "")
     shell(nodes, THREE, "mount -o remount,bind,rw /data/etcd")
     recovers(stack)
+
+
+@pytest.mark.slow
+def test_a_limit_or_a_lock_on_the_wal_is_told_from_damage(nodes, stack):
+    def look_after(number, error):
+        journal = "journalctl -u etcd | grep -e fatal -e panic"
+        eventually(error, lambda: error in shell(nodes, number, journal, check=False))
+        return look(stack)
+
+    change_unit(nodes, TWO, "[Service]\nLimitFSIZE=1K\n")
+    found, fix = look_after(TWO, "file too large")
+    assert "`systemctl show -p LimitFSIZE etcd" in found["etcd-2", "unit-down"]
+    assert "etcd_rejoin" not in fix
+    assert "LimitFSIZE=1024" in shell(nodes, TWO, "systemctl show -p LimitFSIZE etcd")
+    change_unit(nodes, TWO, "")
+    recovers(stack)
+
+    shell(nodes, THREE, HOLD_WAL)
+    eventually("it is locked", lambda: ".wal" in shell(nodes, THREE, "lslocks --notruncate"))
+    shell(nodes, THREE, "systemctl start --no-block etcd")
+    found, fix = look_after(THREE, "file already locked")
+    assert "`lslocks`" in found["etcd-3", "unit-down"]
+    assert "etcd_rejoin" not in fix
+    shell(nodes, THREE, "systemctl stop holder")
+    recovers(stack)
+
+    shell(nodes, ONE, DAMAGE_WAL)
+    eventually("it is damaged", lambda: ("etcd-1", "data-broken") in look(stack)[0])
+    assert "etcd_rejoin" in look(stack)[1]
 
 
 @pytest.mark.slow

@@ -194,7 +194,7 @@ def set_data_aside(
     paths = instance.paths
     last_crash = crash.look(instance, systemd.show(paths.unit))
     cause = f"{cause} ({last_crash.text})" if last_crash and cause not in last_crash.text else cause
-    if last_crash.kind == crash.MACHINE:
+    if last_crash.outlasts_rejoin:
         refuse(
             f"{instance.name} does not run, but new data would not fix that: {last_crash.text}. Fix"
             " it and run `pulumi up` again; its data was not changed"

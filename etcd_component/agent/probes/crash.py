@@ -25,20 +25,52 @@ _LENGTH = 300
 _LINES = 3000
 """Number of journal lines to read."""
 
+_BAD_BLOCK = "input/output error|structure needs cleaning|bad message"
+"""The disk or its file system is faulty, perhaps only in one file."""
 _MACHINE = re.compile(
-    r"address already in use|cannot assign requested address|ermission denied"
-    r"|operation not permitted|ead-only file system|no space left|disk quota exceeded"
-    r"|too many open files|cannot allocate memory|out of memory|ertificate|x509|private key|tls:"
+    # Limits
+    r"no space left|disk quota exceeded|file too large|too many open files|file descriptor limit"
+    r"|cannot allocate memory|out of memory|resource temporarily unavailable"
+    # Permissions and locks. "timeout" is bbolt's error for a lock that another process holds.
+    r"|ermission denied|operation not permitted|file already locked|no locks available"
+    r"|failed to open database.*\btimeout\b|device or resource busy"
+    # Disks and mounts
+    rf"|{_BAD_BLOCK}|ead-only file system|is not mounted|stale (NFS )?file handle|no such device"
+    r"|transport endpoint is not connected|remote I/O error"
+    # Addresses, certificates and settings
+    r"|address already in use|cannot assign requested address|no such host"
+    r"|ertificate|x509|private key|tls:"
     r"|failed to verify flags|error verifying flags|failed to load config|flag provided"
-    r"|no such host|/etc/etcd/|is not mounted|file descriptor limit"
 )
 _DATA = re.compile(
-    r"tocommit|inconsistency|orrupt|checksum|crc mismatch|CRC mismatch|page |freelist|bolt"
-    r"|invalid database|version mismatch|no snapshot|snapshot|wal:|WAL|walpb|unexpected EOF"
-    r"|out of range|conflict with committed|assertion failed|unexpected fault|fatal error: fault"
-    r"|file size too small|backend|database|input/output error|permanently removed|another member"
-    r"|cluster ID mismatch|nil pointer|revision|unmarshal|proto:|^fenced: "
+    # Any file
+    r"orrupt|checksum|(crc|CRC) mismatch|unexpected EOF|unmarshal|proto:"
+    # The write-ahead log
+    r"|wal: (conflicting metadata|file not found|file sequence|snapshot (mismatch|not found))"
+    r"|max entry size limit|bad wal name|unexpected block type|record is missing type"
+    # Snapshots
+    r"|snap: (empty|no available) snapshot|snapshot file doesn't exist|snapshot is missing"
+    r"|failed to recover from snapshot|does not match with snapshot|snapshot from outdated index"
+    # The database
+    r"|invalid database|version mismatch|file size too small|the database in .*is missing"
+    r"|of the backend is missing|missing (term|confstate) information|failed to find a bucket"
+    r"|backend\.(ConsistentIndex|Term)|\bpages? |invalid meta pages|freelist|above high water mark"
+    r"|unexpected smaller revision|find revision pair|non-normal revision|required revision"
+    # Go's panics, when etcd follows a damaged reference
+    r"|out of range|assertion failed|unexpected fault|fatal error: fault|nil pointer"
+    # The history or the identity differs from that of the cluster
+    r"|tocommit|inconsistency|conflict with committed|permanently removed|another member"
+    r"|cluster ID mismatch|^fenced: "
 )
+"""Evidence of damage. etcd names the WAL, a snapshot or the database in any error of their
+files, so those words alone prove nothing."""
+_PATH = re.compile(r"(?<![\w/])/[^\s:)]*")
+_OUR_SETTINGS = "/etc/etcd/"
+_REPAIR_FAILED = "failed to repair WAL"
+_REPAIR_WARNING = re.compile(
+    r'"msg":"failed to (create backup file|read file|copy|truncate|fsync|repair)"'
+)
+"""etcd logs why it could not cut a torn write off its WAL only in one of these warnings."""
 _NETWORK = re.compile("cannot assign requested address|no such host")
 _RUNS = re.compile(r"ready to serve client requests|^Started ")
 _NEXT = re.compile(r"^(Starting|Stopped) ")
@@ -69,9 +101,16 @@ class Crash:
         """data, machine (other data would not fix it) or unknown; empty without a crash."""
         if not self:
             return ""
-        if self.is_disk_full or _MACHINE.search(self.text):
+        # The name of a directory may contain any word.
+        without_paths = _PATH.sub("", self.text)
+        if self.is_disk_full or _OUR_SETTINGS in self.text or _MACHINE.search(without_paths):
             return MACHINE
-        return DATA if _DATA.search(self.text) else UNKNOWN
+        return DATA if _DATA.search(without_paths) else UNKNOWN
+
+    @property
+    def outlasts_rejoin(self) -> bool:
+        """Whether it is known that etcd would fail with new data too."""
+        return self.kind == MACHINE and not re.search(_BAD_BLOCK, self.text)
 
     @property
     def is_local(self) -> bool:
@@ -119,20 +158,31 @@ def in_journal(unit: str) -> Crash:
 
 def read(journal: str) -> Crash:
     """The crash in the journal of a unit that is down (messages only)."""
-    return Crash(last_words(journal.splitlines())[:_LENGTH])
+    return Crash(_shorten(last_words(journal.splitlines())))
+
+
+def _shorten(message: str) -> str:
+    """Cut a long message, but keep its end if the error of the machine is there."""
+    if len(message) > _LENGTH and _MACHINE.search(end := message[-_LENGTH // 3 :]):
+        return f"{message[: _LENGTH // 2]} ... {end}"
+    return message[:_LENGTH]
 
 
 def last_words(lines: Iterable[str]) -> str:
     """The last fatal error in etcd's journal; empty if etcd was ready after it."""
-    message, is_known = "", False
+    message, is_known, repair_error = "", False, ""
     for line in lines:
         if _RUNS.search(line):
             message, is_known = "", False
         elif _NEXT.search(line):
-            is_known = False
+            is_known, repair_error = False, ""
+        elif _REPAIR_WARNING.search(line):
+            repair_error = _value(line, "error")
         elif _FATAL.search(line) or _ERROR.search(line):
             # The log line has more details than the panic that follows it.
             error = _value(line, "error")
+            if _REPAIR_FAILED in line and _MACHINE.search(repair_error):
+                error = repair_error
             message = _value(line, "msg") + (f": {error}" if error else "") or message
             is_known = True
         elif _NOT_STARTED.search(line):

@@ -69,6 +69,13 @@ _ON_THE_NODE = {
         " (`ss -tanp{selection}` as root names it; TIME-WAIT ends within a minute)"
     ),
     _LACKS_ADDRESS: "give the machine its address back (`ip address` lists them)",
+    "file too large": (
+        "lift the limit on the size of etcd's files (`systemctl show -p LimitFSIZE {unit}` shows"
+        " systemd's)"
+    ),
+    "file already locked": (
+        "stop the program that has locked etcd's files (`lslocks` as root lists the locks)"
+    ),
 }
 """No update removes these errors of etcd, so each has its own cure."""
 _OUR_FILES = re.compile("/etc/etcd/|private key|tls: failed to")
@@ -119,7 +126,8 @@ def _unit_down(row: Row, facts: Facts, *, has_drift: bool) -> Finding:
         problem += f" ({ending})"
     if error := next((error for error in _ON_THE_NODE if error in crash), ""):
         port = re.search(r":(\d+): bind", crash)
-        cure = _ON_THE_NODE[error].format(selection=f" sport = :{port[1]}" if port else "")
+        selection = f" sport = :{port[1]}" if port else ""
+        cure = _ON_THE_NODE[error].format(selection=selection, unit=row.unit)
         remedy = Remedy(
             "{cure}",
             cure=Manual(Action.OTHER, cure, row.name),

@@ -106,6 +106,16 @@ def test_no_rejoin_is_proposed_if_etcd_crashes_for_another_reason(
     assert edits(observation) == proposed
 
 
+@pytest.mark.parametrize(
+    ("error", "command"),
+    [("file too large", "-p LimitFSIZE etcd`"), ("file already locked", "`lslocks`")],
+)
+def test_a_limit_or_a_lock_on_the_wal_has_its_own_cure(error: str, command: str) -> None:
+    observation = crashed(three(), f"failed to open WAL: {error}", "machine")
+    assert command in finding_of(observation, "unit-down").message
+    assert edits(observation) == []
+
+
 def test_the_command_for_a_port_in_use_also_shows_an_outgoing_connection() -> None:
     observation = crashed(three(), "listen tcp [::1]:2390: bind: address already in use", "machine")
     assert "`ss -tanp sport = :2390`" in finding_of(observation, "unit-down").message
