@@ -45,7 +45,7 @@ def _settings(match: re.Match[str]) -> Remedy:
 
 
 _CORRECTIONS: Mapping[str, Callable[[re.Match[str]], Remedy]] = {
-    r"\b[Uu]ndo (this|the|that) (edit|change)": lambda _: (UNDO, UP),
+    r"\b[Uu]ndo (only )?(this|the|that) (edit|change)": lambda _: (UNDO, UP),
     r"delete this instance's|Set etcd_restore .* again": lambda _: (UNDO, UP),
     rf"\b[Ss]et {_SETTING}.*?(?=\. | error: |$)": _settings,
     r"et etcd_version to [^,]* first, such as ([\d.]+)": lambda match: (

@@ -140,6 +140,18 @@ class Remedy(Text):
         remedy.is_partial = self.is_partial
         return remedy
 
+    def with_step(self, old: Step, new: Step) -> Remedy:
+        """Return the same remedy with another step in place of `old`, also in nested remedies."""
+        values = dict(self.values)
+        for name, value in values.items():
+            if isinstance(value, Remedy):
+                values[name] = value.with_step(old, new)
+            elif value == old:
+                values[name] = new
+        remedy = Remedy(self.template, **values)
+        remedy.is_partial = self.is_partial
+        return remedy
+
     def as_partial(self) -> Remedy:
         """The same words and steps, without the promise that they end the problem."""
         remedy = Remedy(self.template, **self.values)
@@ -165,9 +177,9 @@ def steps(message: str) -> tuple[Step, ...]:
 UP = Command("pulumi up")
 DEFRAG = Command("etcd-cluster defrag")
 DESTROY = Command("etcd-cluster destroy")
+UNDO = Manual(Action.UNDO_EDIT, "undo this edit")
+"""The plan replaces this step of the table with one that names the edit."""
 
 NO_REMEDY = Remedy("")
-REPEAT_LATER = Remedy(
-    "{undo}, run {up}, and then repeat it", undo=Manual(Action.UNDO_EDIT, "undo this edit"), up=UP
-)
+REPEAT_LATER = Remedy("{undo}, run {up}, and then repeat it", undo=UNDO, up=UP)
 """For an edit that must wait until an unfinished update has ended."""

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 from etcd_component.advice.codes import Coded
-from etcd_component.advice.remedy import Edit, Remedy
-from etcd_component.plan import operations
+from etcd_component.advice.remedy import UNDO, Edit, Remedy
+from etcd_component.plan import operations, undo_advice
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, OperationRequest
 from etcd_component.shared.operations import table
@@ -22,7 +22,7 @@ def must_wait(plan: ClusterPlan) -> Iterator[Problem]:
         alone = replace(situation, under_way=frozenset({request.operation}))
         decision = table.decide(alone, Operation.REVERT)
         if decision.is_refused:
-            yield Problem.at(plan.place, decision.finding(request.denial))
+            yield _refusal(plan, request, decision)
         else:
             situation = replace(situation, under_way=situation.under_way - {request.operation})
     asked = plan.operations
@@ -46,7 +46,14 @@ def _refused(
     for request in asked:
         decision = table.decide(situation, request.operation, update)
         if decision.is_refused:
-            yield Problem.at(plan.place, decision.finding(request.denial))
+            yield _refusal(plan, request, decision)
+
+
+def _refusal(plan: ClusterPlan, request: OperationRequest, decision: table.Decision) -> Problem:
+    """Return the refusal of a request, with advice that undoes no other edit."""
+    undo = undo_advice.build_step(plan, request)
+    ways = tuple(way.with_step(UNDO, undo) for way in decision.ways)
+    return Problem.at(plan.place, replace(decision, ways=ways).finding(request.denial))
 
 
 def must_wait_for_adoption(plan: ClusterPlan) -> Iterator[Problem]:

@@ -103,7 +103,7 @@ def _named(operation: Operation, names: list[str], denial: str) -> Iterator[Oper
             denial=denial,
             operation=operation,
         )
-        yield OperationRequest(operation, text)
+        yield OperationRequest(operation, text, tuple(names))
 
 
 def _during_adoption(plan: ClusterPlan) -> Iterator[OperationRequest]:

@@ -257,6 +257,8 @@ class OperationRequest:
     operation: Operation
     denial: str
     """Its refusal begins with these words, such as "etcd-4 cannot join"."""
+    names: tuple[str, ...] = ()
+    """The instances, users or roles that it concerns; empty for the whole cluster."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -189,7 +189,7 @@ def _one_after_another(row: TableRow) -> Decision:
     assert isinstance(first, Operation)
     fix = Remedy(
         "{undo}, run {up} for the {first} alone, and then repeat it{note}",
-        undo=Manual(Action.UNDO_EDIT, "undo this edit"),
+        undo=remedy.UNDO,
         up=remedy.UP,
         first=first.noun,
         note=row.note,

@@ -287,7 +287,7 @@ _UNDER_WAY = (
         (
             Remedy(
                 "{undo} and run {up}; a further generation then gives root another password",
-                undo=Manual(Action.UNDO_EDIT, "undo this edit"),
+                undo=remedy.UNDO,
                 up=UP,
             ),
         ),
@@ -461,13 +461,7 @@ _UNDER_WAY = (
         (Op.SHRINK, Op.REMOVE_ACCESS, Op.DESTROY),
         Outcome.FINISH_FIRST,
         "the migration from release 0.1 is not finished",
-        (
-            Remedy(
-                "{undo}, run {up}, then repeat this edit",
-                undo=Manual(Action.UNDO_EDIT, Text("put the {inventory} back")),
-                up=UP,
-            ),
-        ),
+        (_REMOVE_LATER,),
     ),
     TableRow(
         "edit-during-hand-back",
@@ -496,7 +490,7 @@ _UNDER_WAY = (
             Remedy(
                 "{undo}, raise {repair} on that {host} to adopt its member again, run {up}, and"
                 " then repeat the edit",
-                undo=Manual(Action.UNDO_EDIT, "undo this edit"),
+                undo=remedy.UNDO,
                 repair=Edit("etcd_repair", EditKind.RAISE),
                 up=UP,
             ),
