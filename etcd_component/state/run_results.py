@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from etcd_component.model import Cluster, resource_names
 from etcd_component.model.resource_names import Step
-from etcd_component.shared.protocol.result import Result
+from etcd_component.shared.protocol.result import NOSPACE_ENDED, Result
 from etcd_component.state import results
 from etcd_component.state.records.cluster import ClusterRecord
 
@@ -19,17 +19,24 @@ class RunResults:
     rollouts: Mapping[str, Result]
     restores: tuple[tuple[str, Result], ...]
     """Instance and result of each switch to restored data, also in earlier updates."""
+    has_ended_nospace: bool
+    """Whether a step of this update has disarmed the alarm NOSPACE."""
 
 
 def read(
     previous: ClusterRecord, cluster: Cluster, outputs: Mapping[str, str | None]
 ) -> RunResults:
     """`outputs` are those of the cluster's Commands after the update, by logical name."""
+    new_lines: list[str] = []
 
     def new(name: str, step: Step, former: Result) -> Result | None:
         # A Command that failed or did not run has the result of an earlier update.
-        result = results.decode(outputs.get(resource_names.of_step(name, step)) or "")
-        return None if result == former else result
+        stdout = outputs.get(resource_names.of_step(name, step)) or ""
+        result = results.decode(stdout)
+        if result is None or result == former:
+            return None
+        new_lines.extend(stdout.splitlines())
+        return result
 
     joins, rollouts = {}, {}
     restores: list[tuple[str, Result]] = []
@@ -45,4 +52,4 @@ def read(
             restores += (
                 (name, each) for each in (switch, former.switch, reset, former.reset) if each
             )
-    return RunResults(joins, rollouts, tuple(restores))
+    return RunResults(joins, rollouts, tuple(restores), NOSPACE_ENDED in new_lines)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import re
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
@@ -113,7 +114,7 @@ def test_five_voters_are_cured_while_the_first_machine_is_off(
     previewed = stack.preview().text
     assert "this update leaves out etcd-1" in previewed
     assert "would refuse" not in previewed
-    assert "NOSPACE is disarmed" in stack.up().text
+    assert re.search("Done in cluster etcd: .*; the alarm NOSPACE has ended", stack.up().text)
     client("put", "/after", "the higher quota")
 
     # It returns with its former quota, and the next update restarts no other member.

@@ -7,10 +7,12 @@ import json
 
 import pytest
 
+from dev.lab.releases import RECOMMENDED
 from dev.nodes.inspection import FIRST, shell
 from etcd_component.state import last_update
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
+from tests.live.space import fill
 from tests.live.status import read_status
 from tests.unit.helpers.state.exported import record_of
 
@@ -19,21 +21,22 @@ pytestmark = pytest.mark.feature("members")
 UP = ("up", "--yes", "--skip-preview")
 _GATE = """
 case "$SSH_ORIGINAL_COMMAND" in
-  *" {command} "*) ! {runs} || sh -c "$SSH_ORIGINAL_COMMAND"; echo "no {command} now" >&2; exit 1 ;;
+  *" {command} "*) ! {runs} || sh -c "$SSH_ORIGINAL_COMMAND {options}"
+    echo "no {command} now" >&2; exit 1 ;;
 esac
 exec sh -c "$SSH_ORIGINAL_COMMAND"
 """
 _KEYS = "/root/.ssh/authorized_keys"
 
 
-def fail_at(nodes, seq, command, *, after_its_work=False):
+def fail_at(nodes, seq, command, *, after_its_work=False, options=""):
     """From now on, this command of the agent fails on the instance's node, and no other."""
     script = f"""cat >/tmp/gate; sed -i 's|^ssh-|command="sh /tmp/gate" &|' {_KEYS}"""
     shell(
         nodes,
         FIRST + seq - 1,
         script,
-        stdin=_GATE.format(command=command, runs=str(after_its_work).lower()),
+        stdin=_GATE.format(command=command, runs=str(after_its_work).lower(), options=options),
     )
 
 
@@ -86,10 +89,64 @@ def test_a_half_done_join_is_told_from_a_half_done_removal(nodes, project, conne
     assert_up_fails(stack, "so no member leaves", "--target", "**::etcd-2", "--target-dependents")
     assert under_way(stack) == both
 
+    # This leaves a running learner, as a join does that is interrupted before the promotion.
     stop_failing(nodes, 3)
-    stack.up()
+    fail_at(nodes, 3, "join", after_its_work=True, options="--learner")
+    assert_up_fails(stack, "joined the cluster; runs, learner")
+
+    stop_failing(nodes, 3)
+    assert "Done in cluster etcd: etcd-3 finished joining as a voter" in stack.up().text
     assert under_way(stack) == set()
     connect(stack).assert_one_healthy_cluster(*names(1, 3))
+
+
+@pytest.mark.slow
+@pytest.mark.feature("lost-members", "versions", "half-done")
+def test_a_dead_machine_is_replaced_in_half_an_upgrade_as_advised(nodes, project, connect):
+    stack = project.running(inventory(nodes, 3))
+    connect(stack)("put", "kept", "yes")
+    stack.edit(etcd_version=RECOMMENDED)
+    fail_at(nodes, 2, "rollout")
+    assert_up_fails(stack, "no rollout now")
+    assert under_way(stack) == {"upgrade"}
+    stop_failing(nodes, 2)
+    nodes.kill(FIRST + 2)
+
+    hosts = {1: {}, 2: {}, 3: {"etcd_lost": True}}
+    write_hosts(stack, nodes, {**hosts, 4: {}}, etcd_version=RECOMMENDED)
+    assert_up_fails(stack, "adds etcd-4 (delete its line; keep etcd_lost: true on etcd-3), run")
+    write_hosts(stack, nodes, hosts, etcd_version=RECOMMENDED)
+    assert f"all members run etcd {RECOMMENDED}" in stack.up().text
+    write_hosts(stack, nodes, {**hosts, 4: {}}, etcd_version=RECOMMENDED)
+    stack.up()
+
+    client = connect(stack)
+    client.assert_one_healthy_cluster(*names(1, 2, 4))
+    assert {status["version"] for status in client.statuses()} == {RECOMMENDED}
+    assert client("get", "kept", "--print-value-only").strip() == "yes"
+
+
+@pytest.mark.slow
+@pytest.mark.feature("defrag", "half-done")
+def test_a_higher_quota_stays_while_another_edit_waits_as_advised(nodes, project, connect):
+    stack = project.stack(inventory(nodes, 3, etcd_quota="16MiB"))
+    stack.up()
+    client = connect(stack)
+    stack.edit(etcd_version=RECOMMENDED)
+    fail_at(nodes, 2, "rollout")
+    assert_up_fails(stack, "no rollout now")
+    stop_failing(nodes, 2)
+    fill(client)
+
+    edits = {"etcd_version": RECOMMENDED, "etcd_quota": "64MiB"}
+    stack.write(inventory(nodes, 4, **edits))
+    assert_up_fails(stack, "adds etcd-4 (delete its line; keep the higher etcd_quota), run")
+    stack.write(inventory(nodes, 3, **edits))
+    assert f"run etcd {RECOMMENDED}; the alarm NOSPACE has ended" in stack.up().text
+    client("put", "again", "yes")
+    stack.write(inventory(nodes, 4, **edits))
+    assert "NOSPACE" not in stack.up().text
+    connect(stack).assert_one_healthy_cluster(*names(1, 2, 3, 4))
 
 
 @pytest.mark.slow

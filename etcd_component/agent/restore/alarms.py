@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.shared.io.output import say
+from etcd_component.etcd_api.members import NOSPACE
+from etcd_component.shared.io.output import note_event, say
+from etcd_component.shared.protocol.result import NOSPACE_ENDED
 
 if TYPE_CHECKING:
     from etcd_component.agent.etcd.session import Session
@@ -15,4 +17,6 @@ def disarm(session: Session, name: str) -> None:
     for alarm in session.alarms():
         body = {"action": "DEACTIVATE", "memberID": str(alarm.member_id), "alarm": alarm.kind}
         session.settle("maintenance/alarm", body)
+        if alarm.kind == NOSPACE:
+            note_event(NOSPACE_ENDED)
         say(f"{name}: the alarm {alarm.kind} of the backup is disarmed")

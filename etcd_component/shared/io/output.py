@@ -126,6 +126,12 @@ def warn(text: str, *, is_urgent: bool = False, down: tuple[str, ...] = ()) -> N
     print(printed, flush=True)
 
 
+def note_event(line: str) -> None:
+    """Print a line of the protocol for the summary of an update, unless a person runs this."""
+    if _State.is_annotating:
+        print(line, flush=True)
+
+
 def annotated_warnings() -> tuple[str, ...]:
     """Return this run's warnings as they were printed."""
     return _State.annotated

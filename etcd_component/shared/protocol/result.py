@@ -14,6 +14,9 @@ if TYPE_CHECKING:
 
 VERSION = 1
 """Increase it when a field is renamed, changes its meaning, or is added to existing results."""
+NOSPACE_ENDED = 'result v1: {"event": "nospace-ended"}'
+"""The line of a step that has disarmed NOSPACE. It is no field of `Result`, because older releases
+refuse a state with an unknown field, whereas they skip such a line."""
 _LINE = 3000
 """Characters of JSON in one line; Pulumi's provider hangs at a line of 64 KiB."""
 

@@ -10,6 +10,7 @@ from etcd_component.state import run_results
 
 _Results = Mapping[str, Result]
 """Each instance has its result of one step here, under its name."""
+_NOSPACE_ENDED = "the alarm NOSPACE has ended, and the cluster accepts writes again"
 
 
 def done(
@@ -33,7 +34,9 @@ def done(
         *_restored(plan, ran.restores),
         *_lost(plan, outputs),
         *_joined(plan, ran.joins, ran.rollouts),
+        *_resumed(plan, ran.joins),
         *_restarted(cluster, ran.rollouts),
+        *([_NOSPACE_ENDED] if ran.has_ended_nospace else ()),
         *_removals(plan, is_over=is_over),
     ]
     return f"Done in cluster {cluster.name}: {'; '.join(parts)}." if parts else ""
@@ -116,6 +119,23 @@ def _joined(plan: ClusterPlan, members: _Results, rollouts: _Results) -> Iterato
         yield f"{join_words(founded)} formed a new cluster"
     if joined:
         yield f"{join_words(joined)} joined"
+
+
+def _resumed(plan: ClusterPlan, joins: _Results) -> Iterator[str]:
+    """Name the role of each member that was added before, and has now finished joining."""
+    if plan.mode is Mode.ADOPT or plan.unfinished_destroy or not plan.previous.is_formed:
+        return  # `_joined` reports these members.
+    for name, result in joins.items():
+        if result.member != "running":
+            continue
+        role = "learner" if result.learner else "voter"
+        if name in names_of(plan.joining):
+            yield f"{name} finished joining as a {role}"
+        elif plan.previous.of(name).is_learner and not result.learner:
+            yield f"{name} became a voter"
+        elif name in names_of(plan.rejoining):
+            # The member may have rejoined in an interrupted update, or have kept sound data.
+            yield f"{name} runs as a {role}"
 
 
 def _restarted(cluster: Cluster, rollouts: _Results) -> Iterator[str]:

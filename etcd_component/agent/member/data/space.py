@@ -11,9 +11,10 @@ from etcd_component.agent.etcd import observe
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.members import NOSPACE
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import doing, refuse, say, warn
+from etcd_component.shared.io.output import doing, note_event, refuse, say, warn
 from etcd_component.shared.members.configuration import quota_in
 from etcd_component.shared.observation.member import ObservedMember
+from etcd_component.shared.protocol.result import NOSPACE_ENDED
 from etcd_component.shared.restore import database_file
 from etcd_component.shared.space import defrag, quota
 
@@ -81,6 +82,7 @@ def disarm(session: Session, look: Callable[[], Sequence[ObservedMember]]) -> st
         session.settle("maintenance/alarm", body)
     for member in (each for each in members if not each.takes_part):
         warn(f"{member.name} is down, and raises NOSPACE again if it returns with a full database")
+    note_event(NOSPACE_ENDED)
     say("the alarm NOSPACE is disarmed: the cluster accepts writes again")
     return ""
 

@@ -5,7 +5,8 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.model import Restore
-from etcd_component.shared.protocol.result import Result
+from etcd_component.shared.protocol.result import NOSPACE_ENDED, Result
+from etcd_component.state import results
 from etcd_component.state.last_update import LastUpdate, RecordedCommand
 from etcd_component.status.output.update_summary import done
 from tests.unit.helpers.model.models import with_instance
@@ -64,6 +65,49 @@ def test_joins_and_pending_removals_are_reported():
     assert summary(ran("member", 4, member="joined"), model=model) == (
         "etcd-4 joined; etcd-1 leaves at the end."
     )
+
+
+def test_a_resumed_join_is_reported_with_the_role():
+    assert summary(ran("member", 4, member="running"), model=cluster(4)) == (
+        "etcd-4 finished joining as a voter."
+    )
+    model = with_instance(cluster(4), 4, learner=True)
+    assert summary(ran("member", 4, member="running", learner=True), model=model) == (
+        "etcd-4 finished joining as a learner."
+    )
+    assert summary({}, model=cluster(4)) == ""
+
+
+def test_a_resumed_rejoin_is_reported_but_not_a_member_that_only_runs():
+    running = ran("member", 1, 2, member="running", run="a")
+    assert summary(running, model=with_instance(cluster(3), 2, rejoin=1)) == (
+        "etcd-2 runs as a voter."
+    )
+    assert summary(running) == ""
+
+
+def test_the_promotion_of_a_declared_learner_is_reported():
+    plan = plan_of(state_after(recorded(with_instance(cluster(4), 4, learner=True))), cluster(4))
+    assert done(plan, ran("member", 4, member="running", run="a")) == (
+        "Done in cluster etcd: etcd-4 became a voter."
+    )
+
+
+def ending_nospace(outputs):
+    return {name: f"{NOSPACE_ENDED}\n{output}" for name, output in outputs.items()}
+
+
+@pytest.mark.parametrize("step", ["rollout", "member", "restore-switch"])
+def test_the_end_of_nospace_is_reported_by_its_own_update_only(step):
+    outputs = ending_nospace(ran(step, 3, run="a"))
+    assert summary(outputs) == "the alarm NOSPACE has ended, and the cluster accepts writes again."
+    assert summary(outputs, outputs) == ""
+
+
+def test_the_end_of_nospace_leaves_the_result_as_older_releases_read_it():
+    (output,) = ending_nospace(ran("rollout", 3, restarted=True)).values()
+    assert results.decode(output) == Result(restarted=True)
+    assert results.messages(output) == []
 
 
 def test_a_new_cluster_is_reported():

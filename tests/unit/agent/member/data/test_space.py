@@ -5,6 +5,8 @@ from unittest import mock
 import pytest
 
 from etcd_component.agent.member.data import space
+from etcd_component.shared.io import output
+from etcd_component.shared.protocol.result import NOSPACE_ENDED
 from tests.unit.agent.fake_cluster import QUOTA
 from tests.unit.agent.fake_etcd import FakeClient, instance, session
 from tests.unit.helpers.etcd.observed import answering
@@ -17,6 +19,16 @@ def test_the_alarm_stays_and_no_member_restarts_while_one_is_full(etcd):
     etcd.metrics.clear()
     etcd.run("rollout")
     assert etcd.changes == ["disarm 3", "restart"]
+
+
+@pytest.mark.parametrize("alarms", [[], [(3, "NOSPACE")]])
+@pytest.mark.parametrize("is_step", [False, True])
+def test_a_step_of_an_update_notes_that_it_has_ended_the_alarm(etcd, capsys, alarms, is_step):
+    etcd.alarms = [*alarms]
+    output.use_annotations(enabled=is_step)
+    etcd.run("rollout")
+    is_noted = NOSPACE_ENDED in capsys.readouterr().out.splitlines()
+    assert is_noted is (is_step and bool(alarms))
 
 
 def test_an_alarm_that_is_not_raised_is_not_reported_as_disarmed(capsys):
