@@ -6,6 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.etcd_api import hidden_urls
 from etcd_component.shared.adoption.found import Port, certificates_in
 from etcd_component.shared.io import files
 from etcd_component.shared.pki import certificates
@@ -21,8 +22,9 @@ def urls(settings: Mapping[str, str]) -> tuple[Port, Port]:
         text = settings.get(name, f"http://localhost:{port}")
         return tuple(url.strip() for url in text.split(",") if url.strip())
 
+    advertised = tuple(map(hidden_urls.reveal, listed("advertise-client-urls", 2379)))
     return (
-        Port(listed("advertise-client-urls", 2379), listed("listen-client-urls", 2379)),
+        Port(advertised, listed("listen-client-urls", 2379)),
         Port(listed("initial-advertise-peer-urls", 2380), listed("listen-peer-urls", 2380)),
     )
 

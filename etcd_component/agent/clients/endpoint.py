@@ -26,7 +26,8 @@ _ELECTION_SECONDS = 4.0
 def run(run: Run) -> None:
     """Print an `Endpoint`. Raises Refusal."""
     instance, client = Instance.load(run.paths), EtcdClient(run.paths.pki)
-    members = [each for each in client.members_or_none(instance.peer_url) or () if each.started]
+    listed = client.members_or_none(instance.peer_url) or ()
+    members = [each for each in listed if each.started and not each.is_hidden]
     healthy = for_each(lambda member: _serves(client, member.client_url), members)
     serving = tuple(each.name for each, serves in zip(members, healthy) if serves)
     state = node_state.read(run.paths)
@@ -37,7 +38,7 @@ def run(run: Run) -> None:
 
 def age(state: NodeState, now: float) -> int:
     """Return the seconds for which the member has served at its client URL; 0 if unknown."""
-    if not (state.has_joined and state.joined_at):
+    if state.hides_client_url or not (state.has_joined and state.joined_at):
         return 0
     since = max(state.joined_at, state.endpoint_changed_at)
     if state.is_changing_endpoint:

@@ -151,6 +151,14 @@ class NodeState:
     former_peer_url: str = ""
     """The peer URL in the member list, while a change of the peer port is in progress."""
 
+    # ---- a learner's client URL
+    has_hiding_marker: bool = False
+    """Whether a marker hides the client URL, even if it is suspended until the next boot."""
+    hides_client_url: bool = False
+    """Whether etcd is to start with a hidden client URL, whatever its settings have."""
+    awaits_promotion: bool = False
+    """Whether a join has hidden the URL, and has not seen the promotion yet."""
+
     # ---- rejoins
     rejoin_done: int = 0
     """The value of `etcd_rejoin` at the last completed rejoin."""

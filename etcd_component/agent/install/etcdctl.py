@@ -15,7 +15,7 @@ from etcd_component.agent.member.units import unit_names
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import complain, refuse, warn
 from etcd_component.shared.machine.paths import ETCDCTL, PROGRAM, Paths, clusters
-from etcd_component.shared.values.parsing import value_in
+from etcd_component.shared.members.configuration import client_url_in
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -105,7 +105,7 @@ def environment(paths: Paths, argv: Sequence[str], inherited: Mapping[str, str])
 
 
 def _endpoint(configuration: str) -> str:
-    advertised = value_in(configuration, "advertise-client-urls")
+    advertised = client_url_in(configuration)
     url = urlsplit(advertised)
     local = own_address.instead(configuration, url.hostname, url.port)
     return f"https://{own_address.LOOPBACK}:{url.port}" if local else advertised

@@ -16,6 +16,7 @@ from etcd_component.agent.etcd import membership
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.lifecycle import bootstrap, learner, rejoin
 from etcd_component.agent.member.data import data_directory
+from etcd_component.agent.member.installation import client_url
 from etcd_component.agent.member.process import readiness
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
@@ -74,12 +75,14 @@ def add(
         _remove_abandoned_learners(run, instance, session, members)
         _add_learner(run, instance, session)
     listed = admission.initial_cluster(session.members(), instance.name, instance.peer_urls)
+    learner.hide_until_promotion(run, instance)
     bootstrap.prepare(run, instance, EXISTING, listed)
     # The member first receives all data from the others.
     watch = learner.LearnerWatcher(instance, client, session).check
     readiness.start_member(run, instance, client, run.waits.join, watch)
     if learner.must_be_promoted(run, instance, client):
-        learner.promote(instance, session)
+        instance = learner.promote(run, instance, session)
+    client_url.end_hiding(instance.paths)
     run.result.member = "joined"
     say(f"{instance.name}: joined the cluster; runs, {bootstrap.role(instance, client)}")
 

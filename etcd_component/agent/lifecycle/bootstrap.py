@@ -9,7 +9,7 @@ from etcd_component.agent.decide.joining import founders_to_come
 from etcd_component.agent.decide.node_state import NEW
 from etcd_component.agent.etcd import peers, wal
 from etcd_component.agent.member.data import data_directory
-from etcd_component.agent.member.installation import config_file, software
+from etcd_component.agent.member.installation import client_url, config_file, software
 from etcd_component.agent.member.process import readiness
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.shared.io.output import doing, say
@@ -65,6 +65,8 @@ def _founder_watch(
 def bootstrap(run: Run[JoinOptions], instance: Instance, client: EtcdClient) -> None:
     """Start this founder, and wait for the others that have started. Raises Refusal."""
     founders = run.options.founders
+    # An earlier attempt may have tried to join as a learner.
+    client_url.end_hiding(instance.paths)
     markers.permit_bootstrap(instance.paths)
     prepare(run, instance, NEW, founders)
     if await_others(run, instance, client, founders):

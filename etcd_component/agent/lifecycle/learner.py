@@ -9,21 +9,25 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import admission
 from etcd_component.agent.etcd import membership
-from etcd_component.agent.lifecycle import bootstrap
+from etcd_component.agent.lifecycle import bootstrap, peer_port
+from etcd_component.agent.member.installation import client_url
+from etcd_component.agent.member.process import readiness
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, NotALearner
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import doing, progress, refuse, refusing
+from etcd_component.shared.io.output import Refusal, complain, doing, progress, refuse, refusing
 from etcd_component.shared.operations.verdict import Refuse
 from etcd_component.shared.values.sizes import MIB
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import JoinOptions
+    from etcd_component.etcd_api.members import Member
 
 _INTERVAL = 3.0
 """Seconds between two progress messages."""
@@ -33,6 +37,8 @@ _ANNOUNCED = 0.1
 """The same, once it has applied the snapshot and lists itself as started."""
 _READY = 0.9
 """The share of the leader's log that a learner needs before etcd promotes it."""
+_VISIBLE = 30.0
+"""Seconds for which etcd may reject the promotion of a learner that Patroni can see."""
 _PAUSE = 0.05
 _APPLIED = "etcd_server_proposals_applied_total"
 
@@ -98,43 +104,113 @@ def must_be_promoted(run: Run[JoinOptions], instance: Instance, client: EtcdClie
     return decision is admission.RoleChange.PROMOTE
 
 
-def promote(instance: Instance, session: Session) -> None:
-    """Wait until a learner has caught up, and promote it. Only the leader can do it.
+def hide_until_promotion(run: Run[JoinOptions], instance: Instance) -> None:
+    """Hide a joining member from Patroni. For a declared learner, its settings decide that."""
+    if not run.options.learner:
+        client_url.hide(instance.paths)
 
-    The session must be open at a voter. Raises Refusal.
+
+def end_hiding_before_rollout(instance: Instance, state: NodeState, client: EtcdClient) -> None:
+    """Let the rollout load the client URL of the settings, unless a promotion is still due."""
+    if not state.awaits_promotion or bootstrap.role(instance, client) == admission.VOTER:
+        client_url.end_hiding(instance.paths)
+
+
+def promote(run: Run[JoinOptions], instance: Instance, session: Session) -> Instance:
+    """Wait until a learner has caught up, restart it with its real client URL, and promote it.
+
+    The restart comes first, because after the promotion it would stop a voter. If anything fails,
+    the learner is hidden again. The session must be open at a voter.
+
+    Returns the instance, whose peer port the restart may have changed. Raises Refusal.
     """
-    members = session.members()
+    client, members = session.client, session.members()
     own = instance.own_among(members)
     if own is None:
         refuse(f"{session.endpoint} does not list {instance.name} as a member")
-    session.switch_to_leader(members)
-    doing(f"waiting to be promoted to a voter by {session.endpoint}")
-    _await_entries(instance, session)
+    if own.is_voter:
+        return instance
+    try:
+        session.switch_to_leader(members)
+        doing(f"waiting to be promoted to a voter by {session.endpoint}")
+        _await_entries(instance, session, own.client_url or instance.client_url)
+        client_url.reveal_until_boot(instance.paths)
+        seen = _find_own_entry(instance, client) or own
+        # Somebody may have promoted it during the wait, and a voter restarts only behind the gate.
+        if seen.is_learner and (seen.is_hidden or not seen.started):
+            peer_port.announce(instance, session)
+            readiness.restart_member(run, instance, client)
+            instance = peer_port.finish_change(instance, session)
+        _request_promotion(instance, session, own.id)
+    except BaseException:
+        # This includes the time limit of the run, and the signal that ends it.
+        _hide_again(instance, client)
+        raise
+    _await_own_view(instance, session)
+    return instance
+
+
+def _find_own_entry(instance: Instance, client: EtcdClient) -> Member | None:
+    """Return the member's entry in its own member list; None if it does not answer."""
+    return instance.own_among(client.members_or_none(instance.peer_url) or ())
+
+
+def _request_promotion(instance: Instance, session: Session, member_id: int) -> None:
+    doing(f"being promoted to a voter by {session.endpoint}")
+    seconds = min(session.waits.promote, _VISIBLE)
     problem = f"{instance.name} joined as a learner, but its promotion failed"
     with refusing(ApiError, problem), contextlib.suppress(NotALearner):
-        membership.change(session, instance, session.waits.promote, "promote", {"ID": str(own.id)})
-    _await_own_view(instance, session)
+        membership.change(session, instance, seconds, "promote", {"ID": str(member_id)})
+
+
+def _hide_again(instance: Instance, client: EtcdClient) -> None:
+    """Hide a learner whose promotion has failed, and restart it if Patroni could pick it.
+
+    The promotion may have succeeded although its answer was lost. A member that knows itself as a
+    voter is therefore left running, and keeps its real URL.
+    """
+    paths, seen = instance.paths, _find_own_entry(instance, client)
+    try:
+        if seen and seen.is_voter:
+            client_url.end_hiding(paths)
+            return
+        client_url.hide(paths)
+        unit = systemd.show(paths.unit)
+        # A process that is still starting may yet announce the real URL.
+        if unit.is_starting or (unit.is_active and not (seen and seen.is_hidden)):
+            systemd.restart_without_waiting(paths.unit)
+    except (Refusal, OSError) as error:
+        # The error of the promotion matters more, so this one must not replace it.
+        complain(f"{instance.name} could not be hidden from Patroni again: {error}")
 
 
 def _await_own_view(instance: Instance, session: Session) -> None:
     """Wait until the member itself knows that it is a voter, a moment after the leader."""
     for _ in attempts(session.waits.members, _PAUSE):
-        own = instance.own_among(session.client.members_or_none(instance.peer_url) or ())
+        own = _find_own_entry(instance, session.client)
         if own is not None and own.is_voter:
             return
 
 
-def _await_entries(instance: Instance, session: Session) -> None:
-    """Wait until the learner has caught up; if its progress is unknown, etcd decides."""
+def _await_entries(instance: Instance, session: Session, url: str) -> None:
+    """Wait until the learner that serves at `url` has caught up. Raises Refusal if it does not.
+
+    If its progress is unknown, etcd decides.
+    """
     shown = time.monotonic()
     for more in attempts(session.waits.promote):
-        applied = session.client.metric(instance.client_url, _APPLIED)
+        applied = session.client.metric(url, _APPLIED)
         try:
             behind = entries_behind(session.status().index, applied)
         except ApiError:
             return
-        if not behind or not more:
+        if not behind:
             return
+        if not more:
+            refuse(
+                f"{instance.name} joined as a learner, but is still {behind} entries behind the"
+                " leader; run `pulumi up` again, which promotes it once it has caught up"
+            )
         if time.monotonic() - shown >= _INTERVAL:
             shown = time.monotonic()
             progress(f"{instance.name}: {behind} entries behind the leader")

@@ -8,7 +8,7 @@ from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.lifecycle import bootstrap, learner
 from etcd_component.agent.member.checks import split_brain
 from etcd_component.agent.member.data import data_directory
-from etcd_component.agent.member.installation import config_file, software
+from etcd_component.agent.member.installation import client_url, config_file, software
 from etcd_component.agent.member.process import readiness
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
@@ -44,10 +44,15 @@ def resume(run: Run[JoinOptions], instance: Instance, state: NodeState, session:
         # The last run may have been interrupted while it was joining.
         watcher = learner.LearnerWatcher(instance, session.client, None)
         watch = None if state.has_joined else watcher.check
+        if state.was_joining:
+            # Releases up to 0.9 began a join with the real URL.
+            learner.hide_until_promotion(run, instance)
         readiness.start_member(run, instance, session.client, run.waits.start, watch)
     if learner.must_be_promoted(run, instance, session.client):
         members = session.client.members_or_none(instance.peer_url, 10) or ()
         session.choose(voter_urls(members, instance.peer_urls))
-        learner.promote(instance, session)
+        instance = learner.promote(run, instance, session)
+    # A member that became a voter while it was hidden is restarted by its rollout, behind the gate.
+    client_url.end_hiding(instance.paths)
     run.result.member = "running"
     say(f"{instance.name}: runs, {bootstrap.role(instance, session.client)}")

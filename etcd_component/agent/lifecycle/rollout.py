@@ -8,16 +8,15 @@ to it again. Pulumi starts the next member's rollout only after that.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_component.advice import remedy
 from etcd_component.advice.remedy import UP, Edit, Remedy
 from etcd_component.advice.text import Text
-from etcd_component.agent.etcd import membership
 from etcd_component.agent.etcd.leadership import transfer_if_leader
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.etcd.survey import await_survey
+from etcd_component.agent.lifecycle import learner, peer_port
 from etcd_component.agent.member.checks import split_brain
 from etcd_component.agent.member.data import space
 from etcd_component.agent.member.installation import drift, software
@@ -40,9 +39,8 @@ from etcd_component.agent.upgrade import (
     version_change,
     version_switch,
 )
-from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.io import write_errors
-from etcd_component.shared.io.output import doing, refuse, refusing, say, warn
+from etcd_component.shared.io.output import refuse, say, warn
 from etcd_component.shared.machine.paths import RUN
 from etcd_component.shared.members.version import VersionChange, is_change
 
@@ -95,7 +93,6 @@ class Rollout:
         self.paths = instance.paths
         self.version = run.options.version or software.linked_version(self.paths) or "none"
         self._session = session
-        self._desired_peer_url = instance.new_peer_url
         self._new_leader = ""
         self._turn = Turn(instance, run.waits.busy)
 
@@ -110,6 +107,7 @@ class Rollout:
         name, paths = self.instance.name, self.paths
         self._compare_files(state)
         require_peer_names(paths, state)
+        learner.end_hiding_before_rollout(self.instance, state, self.client)
         if self.run.options.repair:
             # All files have been restored by now.
             markers.note_repair_done(paths, self.run.options.repair)
@@ -118,7 +116,7 @@ class Rollout:
         state = node_state.read(paths)
         if software.is_linked(paths, self.version) and start.is_up_to_date(paths, state):
             readiness.await_member(self.run, self.instance, self.client, self.run.waits.start)
-            self._use_new_peer_url()
+            self.instance = peer_port.finish_change(self.instance, self._session)
             # A boot or an interrupted run may have restarted it.
             readiness.record_joined(self.instance, self.client)
             say(f"{name}: up to date; no restart")
@@ -207,7 +205,7 @@ class Rollout:
             # yet.
             passed = self._prepare(own_version)
         if passed is not None and self._is_active():
-            self._announce_peer_url()
+            peer_port.announce(self.instance, self._session)
             self._transfer_leadership(passed)
         self._turn.confirm()
         if own_version == self.version:
@@ -219,7 +217,7 @@ class Rollout:
             version_switch.switch(
                 self.run, self.instance, state, self.client, own_version, self.version
             )
-        self._use_new_peer_url()
+        self.instance = peer_port.finish_change(self.instance, self._session)
         own = gate.await_reconnection(self.run, self.instance, self.client)
         if not node_state.started_with(paths):
             refuse(
@@ -273,39 +271,6 @@ class Rollout:
             name = self.instance.name
             successor = transfer_if_leader(self.session(), name, passed, self._pass_gate)
             self._new_leader = successor or self._new_leader
-
-    # ---- a change of the peer port
-
-    def _announce_peer_url(self) -> None:
-        """Announce the new peer URL to the cluster before the member listens there.
-
-        A member that is down does not know its ID; its URL is announced once it runs.
-        """
-        if not node_state.former_peer_url(self.paths):
-            return
-        name, url = self.instance.name, self._desired_peer_url
-        doing(f"announcing the peer URL {url}")
-        own = self.instance.own_among(self.session().members())
-        if own is None:
-            refuse(f"{name} is not in the member list, so its peer URL {url} cannot be announced")
-        if own.peer_url == url:
-            return
-        moved = replace(own, peer_urls=(url,))
-        problem = f"updating the peer URL of {name} to {url} failed"
-        with refusing(ApiError, problem, "It was not restarted; run `pulumi up` again"):
-            membership.update(self.session(), self.instance, moved, self.run.waits.announce)
-        say(f"{name}: the cluster knows it at {url}")
-
-    def _use_new_peer_url(self) -> None:
-        """Complete a change of the peer URL, once the process listens there."""
-        if not node_state.former_peer_url(self.paths):
-            return
-        # The member answers at the new URL, but the cluster may still list the former one.
-        now, former = self._desired_peer_url, self.instance.peer_url
-        self.instance = replace(self.instance, peer_url=now, new_peer_url=former)
-        self._announce_peer_url()
-        markers.end_port_change(self.paths)
-        self.instance = Instance.load(self.paths)
 
     # ---- after the last member
 

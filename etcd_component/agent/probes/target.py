@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.runtime import node_state
 from etcd_component.shared.io import files
+from etcd_component.shared.members.configuration import client_url_in
 from etcd_component.shared.members.peer import parse_peers
 from etcd_component.shared.values.parsing import value_in
 
@@ -44,6 +45,6 @@ class ProbeTarget:
             name,
             Path(value_in(text, "data-dir")),
             node_state.former_peer_url(paths) or value_in(text, "initial-advertise-peer-urls"),
-            value_in(text, "advertise-client-urls"),
+            client_url_in(text),
             tuple(peer for peer in others if peer.name != name),
         )

@@ -44,6 +44,7 @@ from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, print_json, rendered
 from etcd_component.shared.machine.paths import PROGRAM, Paths
+from etcd_component.shared.members.configuration import hides_client_url, with_client_url
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, SCHEMA, Facts, FormerMember
 
 if TYPE_CHECKING:
@@ -119,6 +120,10 @@ def collect(paths: Paths, data: str, *, is_brief: bool = False) -> dict[str, Any
 
 
 def _with_files(facts: Facts, paths: Paths, state: NodeState) -> Facts:
+    configuration, settings = files.read_text(paths.configuration), files.read_text(paths.settings)
+    if state.hides_client_url:
+        # The status compares this text with the stack, and the hidden URL is no edit by hand.
+        configuration = with_client_url(configuration, hidden=hides_client_url(settings))
     return replace(
         facts,
         version=software.linked_version(paths) or "none",
@@ -129,8 +134,8 @@ def _with_files(facts: Facts, paths: Paths, state: NodeState) -> Facts:
         restored=state.restore_done,
         is_stopped_for_restore=state.is_stopped_for_restore,
         adoption=state.adoption.stage if state.adoption else "",
-        configuration=without_membership(files.read_text(paths.configuration)),
-        settings=files.read_text(paths.settings),
+        configuration=without_membership(configuration),
+        settings=settings,
         hold=hold_file.read(paths),
         ssh_limit=ufw.ssh_limit(),
         unit_file=files.read_text(paths.unit_file),

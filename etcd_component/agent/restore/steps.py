@@ -15,7 +15,7 @@ from etcd_component.agent.decide.peer_reports import UNREACHABLE
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member.data import data_directory
-from etcd_component.agent.member.installation import config_file
+from etcd_component.agent.member.installation import client_url, config_file
 from etcd_component.agent.member.process import readiness, shutdown
 from etcd_component.agent.member.process.scratch_etcd import NotRestorable
 from etcd_component.agent.restore import alarms, patroni
@@ -93,6 +93,8 @@ def switch(run: Run[SwitchOptions]) -> None:
         where = ""  # A run before this one has switched already.
     restore_progress.discard_scratch(instance)
     markers.forget_cluster(paths)
+    # It may have been a learner, and is the only voter of the restored cluster.
+    client_url.end_hiding(paths)
     config_file.write_joined(instance, state)
     data_directory.prepare(instance)
     try:

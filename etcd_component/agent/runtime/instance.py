@@ -11,6 +11,7 @@ from etcd_component.agent.runtime import node_state
 from etcd_component.etcd_api.members import at_peer_url
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
+from etcd_component.shared.members.configuration import client_url_in
 from etcd_component.shared.members.peer import Peer, parse_peers
 from etcd_component.shared.values.parsing import value_in
 
@@ -34,6 +35,7 @@ class Instance:
     new_peer_url: str
     """The configured peer URL; it differs while a change of the peer port is in progress."""
     client_url: str
+    """Where it serves clients, even if it hides that URL."""
 
     @classmethod
     def load(cls, paths: Paths) -> Instance:
@@ -53,7 +55,7 @@ class Instance:
             Path(os.path.realpath(data)),
             node_state.former_peer_url(paths) or new,
             new,
-            value_in(text, "advertise-client-urls"),
+            client_url_in(text),
         )
 
     @classmethod

@@ -26,6 +26,7 @@ ADOPTION_FORMAT = 1
 SAFEGUARD_OFF = "safeguard=false\n"
 VERSION_HEADING = "# Of etcd "
 """The first line of the saved configuration during a version change, followed by the version."""
+UNTIL_PROMOTION = "until its promotion\n"
 
 
 # ---- membership
@@ -93,6 +94,26 @@ def _lines(peers: Iterable[Peer]) -> str:
     return "".join(f"{peer.name}={peer.url}\n" for peer in peers)
 
 
+# ---- a learner's client URL
+
+
+def begin_hiding(paths: Paths, *, awaits_promotion: bool) -> None:
+    """Hide the client URL until the member's promotion, or else until its next rollout."""
+    files.atomic_write(paths.hidden, UNTIL_PROMOTION if awaits_promotion else "")
+    files.remove(paths.revealed)
+
+
+def reveal_until_boot(paths: Paths) -> None:
+    """Suspend `begin_hiding` until the machine boots again."""
+    paths.revealed.parent.mkdir(parents=True, exist_ok=True)
+    files.atomic_write(paths.revealed, "")
+
+
+def end_hiding(paths: Paths) -> None:
+    """Undo `begin_hiding`."""
+    files.remove(paths.hidden, paths.revealed)
+
+
 # ---- the stack
 
 
@@ -158,7 +179,7 @@ def note_leader(paths: Paths, seen: str) -> None:
 def forget_since_boot(paths: Paths) -> None:
     """Delete the markers below /run."""
     files.remove(paths.started, paths.leader_seen, paths.clock_seen, paths.bootstrapping)
-    files.remove(paths.last_refusal)
+    files.remove(paths.last_refusal, paths.revealed)
 
 
 # ---- new addresses and ports

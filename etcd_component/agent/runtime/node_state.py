@@ -21,7 +21,12 @@ from etcd_component.agent.decide.node_state import (
     RestoreRequest,
     Seen,
 )
-from etcd_component.agent.runtime.markers import ADOPTION_FORMAT, SAFEGUARD_OFF, VERSION_HEADING
+from etcd_component.agent.runtime.markers import (
+    ADOPTION_FORMAT,
+    SAFEGUARD_OFF,
+    UNTIL_PROMOTION,
+    VERSION_HEADING,
+)
 from etcd_component.agent.system import systemd
 from etcd_component.shared.adoption.adoption_record import NodeAdoption
 from etcd_component.shared.io import files
@@ -49,6 +54,7 @@ def read(paths: Paths) -> NodeState:
         is_stopped = not _has_outlived_restore(paths, membership)
     former_stack = _decoded(paths.former_stack, dict)
     is_adopted, adoption = paths.adoption.exists(), _decoded(paths.adoption, _adoption)
+    has_hiding_marker = paths.hidden.exists()
     return NodeState(
         has_membership=files.has_content(paths.membership),
         membership=membership,
@@ -62,6 +68,9 @@ def read(paths: Paths) -> NodeState:
         has_left=has_left(paths),
         peers_when_left=_peers(paths.left),
         bootstrap_permit=_bootstrap_permit(paths),
+        has_hiding_marker=has_hiding_marker,
+        hides_client_url=has_hiding_marker and not paths.revealed.exists(),
+        awaits_promotion=files.read_text(paths.hidden) == UNTIL_PROMOTION,
         is_in_use=is_in_use,
         has_safeguard=is_in_use and files.read_text(paths.guard) != SAFEGUARD_OFF,
         repair_done=_number(paths.repaired),

@@ -143,6 +143,8 @@ class Paths:
     """The IDs of the stacks that the member was adopted from."""
     any_peer_name = _OfMember("any-peer-name")
     """Exists from an adoption until the rollout: other members may have former certificates."""
+    hidden = _OfMember("hidden")
+    """Exists while a learner hides its client URL from Patroni, although its settings do not."""
     former_peer_url = _OfMember("former-peer-url")
     """The previous peer URL, while a change of the peer port is in progress."""
     new_endpoint = _OfMember("new-endpoint")
@@ -182,6 +184,8 @@ class Paths:
     """What the running process was started with."""
     bootstrapping = _UntilBoot("founding")
     """The process ID of the run that may bootstrap the cluster."""
+    revealed = _UntilBoot("revealed")
+    """Suspends `hidden`, because the learner has caught up and is about to be promoted."""
     leader_seen = _UntilBoot("leader")
     """The leader when this member last checked, for the snapshot before an upgrade."""
     metrics = _UntilBoot("prom")

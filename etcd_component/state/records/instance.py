@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from etcd_component import render
 from etcd_component.model import Login
 from etcd_component.shared.machine.node_services import EXPORTER, PIGSTY_PATHS
+from etcd_component.shared.members.configuration import client_url_in
 from etcd_component.shared.pki import cert_logins
 from etcd_component.shared.protocol.result import Result
 from etcd_component.shared.values.parsing import value_in
@@ -232,8 +233,8 @@ class InstanceRecord(MachineRecord):
 
     @property
     def client_url(self) -> str:
-        """The URL that its installed configuration advertises to clients; empty without one."""
-        return value_in(self.etcd_config, "advertise-client-urls")
+        """The URL at which its installed configuration serves clients; empty without one."""
+        return client_url_in(self.etcd_config)
 
     @property
     def peer_url(self) -> str:

@@ -21,7 +21,7 @@ from etcd_component.agent.commands import NODE
 from etcd_component.agent.decide.turn import VALIDITY
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.install import etcdctl
-from etcd_component.agent.member.installation import config_file, software
+from etcd_component.agent.member.installation import client_url, config_file, software
 from etcd_component.agent.member.process import private_start, start
 from etcd_component.agent.member.turns.restart_lock import Turn
 from etcd_component.agent.runtime import markers, node_state
@@ -38,6 +38,7 @@ from etcd_component.etcd_api.versions import minor_of
 from etcd_component.shared.io import files, output
 from etcd_component.shared.machine import paths
 from etcd_component.shared.members.peer import parse_peers
+from etcd_component.shared.values.parsing import value_in
 from tests.unit.agent.fake_etcd import ROOT
 from tests.unit.agent.wal_files import STATE, metadata
 from tests.unit.helpers.codes import refused_as
@@ -201,12 +202,16 @@ class Cluster:
         return True
 
     def _start(self):
-        markers.note_start(self.paths, start.start_inputs(self.paths))
+        if self.state.hides_client_url:
+            client_url.update_configuration(self.paths)
+        advertised = value_in(self.paths.configuration.read_text(), "advertise-client-urls")
+        edited = "\nwith another etcd.yaml" if self.state.hides_client_url else ""
+        markers.note_start(self.paths, start.start_inputs(self.paths) + edited)
         self.versions[1] = software.linked_version(self.paths)
         if not self.instance.holds_member:
             self.write_data()
         if 1 in self.members:
-            self.members[1] = {**listed(1), **self.members[1]}
+            self.members[1] = {**listed(1), **self.members[1], "clientURLs": [advertised]}
 
     # ---- the members
 

@@ -15,6 +15,7 @@ from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
+from etcd_component.shared.members.configuration import with_client_url
 from etcd_component.shared.values.parsing import value_in
 
 if TYPE_CHECKING:
@@ -33,6 +34,8 @@ def composition(paths: Paths, state: NodeState, membership: str = "") -> str:
     settings = files.read_text(paths.settings)
     if state.accepts_any_peer_name:
         settings = _PEER_NAMES.sub("", settings)
+    if state.hides_client_url:
+        settings = with_client_url(settings, hidden=True)
     membership = membership or state.membership
     if membership:
         return settings + membership
@@ -81,14 +84,15 @@ def is_composed(paths: Paths, state: NodeState) -> bool:
 
 
 def is_final(paths: Paths, state: NodeState) -> bool:
-    """Whether it is as composed, and has the declared check of the peers' certificate names."""
+    """Whether it is as composed, and no marker makes it differ from the settings."""
     return would_be_final(files.read_text(paths.configuration), paths, state)
 
 
 def would_be_final(text: str, paths: Paths, state: NodeState) -> bool:
     """Return `is_final` for a configuration that is not written yet."""
-    is_open = state.accepts_any_peer_name and _PEER_NAMES.search(files.read_text(paths.settings))
-    return text.rstrip("\n") == composition(paths, state).rstrip("\n") and not is_open
+    composed = composition(paths, state)
+    final = composition(paths, replace(state, accepts_any_peer_name=False, hides_client_url=False))
+    return text.rstrip("\n") == composed.rstrip("\n") and composed == final
 
 
 def require_peer_names(paths: Paths, state: NodeState) -> None:

@@ -12,6 +12,7 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import wal
+from etcd_component.agent.member.installation import client_url
 from etcd_component.agent.member.installation.config_file import compose, is_final
 from etcd_component.agent.member.units import user_namespaces
 from etcd_component.agent.runtime import markers, node_state, required_disks
@@ -85,6 +86,9 @@ def stamp(run: Run) -> None:
         # Remove the record of the last start, in case the new one cannot be written.
         markers.forget_start(paths)
     try:
+        if node_state.read(paths).hides_client_url:
+            # The machine may have gone down just before the promotion, with the real URL in place.
+            client_url.update_configuration(paths)
         user_namespaces.adapt_unit(paths)
         # What an interrupted defragmentation has left is as large as the database, and etcd 3.7.3
         # no longer deletes it: https://github.com/etcd-io/etcd/pull/22341

@@ -120,7 +120,7 @@ def test_a_learner_whose_answer_was_lost_counts_as_added() -> None:
 
 # ---- the whole command
 
-JOINS = ["add 1", "start", "promote 1"]
+JOINS = ["add 1", "start", "restart", "promote 1"]
 
 
 @pytest.fixture
@@ -205,7 +205,7 @@ def test_a_rejoin_waits_only_for_a_learner_that_the_update_may_promote(beside_le
     with pytest.raises(Refusal, match="cannot rejoin beside"):
         beside_learner.run("join", rejoin=1, peers=PEERS)
     beside_learner.run("join", rejoin=1, peers=WITH_LEARNER)
-    assert beside_learner.changes[-4:] == ["remove 1", *JOINS]
+    assert beside_learner.changes[-5:] == ["remove 1", *JOINS]
 
 
 def test_the_quorum_is_checked_again_after_that_wait(beside_learner):
@@ -221,19 +221,19 @@ def test_a_rejoin_needs_no_promotion_if_etcd_allows_two_learners(beside_learner)
     settings.write_text(settings.read_text() + "max-learners: 2\n")
     config_file.compose(beside_learner.paths)
     beside_learner.run("join", rejoin=1, peers=WITH_LEARNER)
-    assert beside_learner.changes[-4:] == ["remove 1", *JOINS]
+    assert beside_learner.changes[-5:] == ["remove 1", *JOINS]
 
 
 def test_a_learner_does_not_block_its_own_rejoin(beside_learner):
     beside_learner.members[26]["isLearner"], beside_learner.members[1]["isLearner"] = False, True
     beside_learner.run("join", rejoin=1, peers=WITH_LEARNER)
-    assert beside_learner.changes[-4:] == ["remove 1", *JOINS]
+    assert beside_learner.changes[-5:] == ["remove 1", *JOINS]
 
 
 def test_a_rejoin_removes_an_unmanaged_learner_that_never_started(beside_learner, capsys):
     beside_learner.members[26] = fake_cluster.listed(26, learner=True, started=False)
     beside_learner.run("join", rejoin=1, peers=PEERS)
-    assert beside_learner.changes[-3:] == JOINS
+    assert beside_learner.changes[-4:] == JOINS
     assert "the member 1a at" in capsys.readouterr().out
 
 
@@ -257,7 +257,7 @@ def test_an_instance_with_another_minor_version_is_not_added(new):
         ("maintenance/alarm", "the alarms cannot be read", []),
         ("cluster/member/add", "member add etcd-1 failed", []),
         ("maintenance/status", "does not return its status", JOINS[:2]),
-        ("cluster/member/promote", "its promotion failed", JOINS[:2]),
+        ("cluster/member/promote", "its promotion failed", [*JOINS[:3], "restart"]),
     ],
 )
 def test_a_join_ends_at_the_request_that_fails(new, request_, message, after):
@@ -348,7 +348,7 @@ def test_a_learner_is_promoted_only_after_it_has_caught_up(new):
 
     new.at(0.5, catch_up)
     new.run("join", peers=PEERS)
-    assert new.changes[-2:] == ["caught up", "promote 1"]
+    assert new.changes[-3:] == ["caught up", "restart", "promote 1"]
 
 
 def test_an_instance_without_a_program_is_not_started(new):

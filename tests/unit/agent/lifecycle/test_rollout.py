@@ -389,6 +389,7 @@ def test_new_peer_url_is_announced_before_the_restart(
 
     monkeypatch.setattr("etcd_component.agent.etcd.membership.change", change)
     monkeypatch.setattr(FakeSession, "members", FakeSession.list_members, raising=False)
+    monkeypatch.setattr(FakeSession, "waits", Waits(), raising=False)
     steps.session.member_list = (OWN, SUCCESSOR)
     steps.do(of=moving)
     assert steps.performed == ["gate", f"update 1 {new_url}", *RESTART]
