@@ -5,6 +5,7 @@
 
 from dataclasses import dataclass, field
 
+from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.terms import Terms
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.model import deprecated
@@ -185,6 +186,10 @@ class Cluster:
             "exporter": instance.exporter_port or instance.textfile_dir,
         }
         return [name for name, is_wanted in wanted.items() if is_wanted]
+
+    def hides(self, instance: Instance) -> bool:
+        """Return whether the instance is a learner that hides its client URL from Patroni."""
+        return instance.learner and any(each.kind == PATRONI for each in self.settings.clients)
 
     def peers_of(self, instance: Instance) -> str:
         """The other instances, without lost ones, as `name=peer-url,...`."""

@@ -3,6 +3,7 @@
 Planning never refuses an update. `plan.checks` does that, from the finished plan.
 """
 
+from collections.abc import Collection
 from dataclasses import replace
 
 from etcd_component.inventory import Configuration
@@ -13,7 +14,7 @@ from etcd_component.plan.access.types import AccessPlan
 from etcd_component.plan.adoption import adopted_cluster
 from etcd_component.plan.delivery import rotations
 from etcd_component.plan.destroy import unfinished_destroy
-from etcd_component.plan.members import bootstrap, membership
+from etcd_component.plan.members import bootstrap, hidden_learners, membership
 from etcd_component.plan.patroni import departures
 from etcd_component.plan.pki import (
     ca_renewal,
@@ -50,6 +51,15 @@ def replan(plan: StackPlan, configuration: Configuration) -> StackPlan:
 
 def plan_cluster(previous: ClusterRecord, cluster: Cluster, now: float) -> ClusterPlan:
     """Decide what the update does to get from the recorded cluster to the declared one."""
+    plan = _plan_cluster(previous, cluster, now, postponed=())
+    if postponed := hidden_learners.find_postponed(plan):
+        plan = _plan_cluster(previous, cluster, now, postponed)
+    return replace(plan, hides_learners_first=hidden_learners.may_go_first(plan))
+
+
+def _plan_cluster(
+    previous: ClusterRecord, cluster: Cluster, now: float, postponed: Collection[str]
+) -> ClusterPlan:
     destroy = unfinished_destroy.planned(previous, cluster)
     adopted = adopted_cluster.planned(previous, cluster, destroy)
     restoring = progress.planned(previous, cluster)
@@ -57,7 +67,9 @@ def plan_cluster(previous: ClusterRecord, cluster: Cluster, now: float) -> Clust
     mode = _mode(previous, adopted)
     founding = bootstrap.planned(previous, cluster, adopted, restore_number, destroy)
     pki, access = _credentials(previous, cluster, now)
-    declared = membership.planned(previous, cluster, mode, pki, restoring, restore_number, destroy)
+    declared = membership.planned(
+        previous, cluster, mode, pki, restoring, restore_number, destroy, postponed
+    )
     plan = ClusterPlan(
         cluster=cluster,
         previous=previous,

@@ -47,6 +47,9 @@ def only_removes_clients(plan: ClusterPlan) -> bool:
     if not ending or any(each.name in ending for each in cluster.settings.clients):
         return False
     operations = {each.operation for each in plan.operations}.difference(DETAILS)
+    if all(each.changes_only_scheme for each in plan.restarting):
+        # An update that leaves out a machine postpones these restarts of learners.
+        operations.discard(Operation.RESTART)
     return not (previous.under_way or operations)
 
 

@@ -19,6 +19,7 @@ from etcd_component.plan.pki.types import PkiPlan, TrustChange
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.run_context import RunContext
 from etcd_component.plan.settings.types import BackupFirstPlan, SettingsPlan, TimersPlan, ZonesPlan
+from etcd_component.shared.members.configuration import hides_client_url
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.left_behind import LeftBehind
@@ -105,6 +106,10 @@ class MemberPlan:
     resumes_bootstrap: bool
     """The instance was waiting for other founders when the last update ended."""
     is_promoted: bool
+    was_hidden: bool
+    """Before the update, it is a declared learner that hides its client URL from Patroni."""
+    changes_only_scheme: bool
+    """Its files differ from those of its last rollout only in whether they hide its client URL."""
     starts_early: bool
     """If its etcd is stopped, it starts before any member joins, restarts or leaves."""
     restarts: bool
@@ -129,6 +134,11 @@ class MemberPlan:
     def name(self) -> str:
         """Return the name of the instance."""
         return self.instance.name
+
+    @property
+    def is_hidden(self) -> bool:
+        """Tell whether its configuration hides its client URL from Patroni."""
+        return hides_client_url(self.files.config)
 
     @property
     def begins_move(self) -> bool:
@@ -304,6 +314,8 @@ class ClusterPlan:
     departures: tuple[Departure, ...] = ()
     reads_clock: bool = False
     """A step needs the present time of the machine that runs Pulumi."""
+    hides_learners_first: bool = False
+    """Hidden learners restart before the voters. In a recovery they restart after them."""
     deferral: Deferral | None = None
     """An update sets this after it has tried Patroni's logins. A preview shows all steps."""
 
@@ -337,9 +349,18 @@ class ClusterPlan:
         return self.members_to(MemberAction.KEEP, MemberAction.SKIP)
 
     @property
+    def restart_order(self) -> list[MemberPlan]:
+        """Return all instances in the order of their rollouts."""
+        hidden = [each for each in self.members.values() if each.is_hidden]
+        others = [each for each in self.members.values() if not each.is_hidden]
+        # An update with a deferral only repairs the cluster.
+        is_first = self.hides_learners_first and not self.deferral
+        return [*hidden, *others] if is_first else [*others, *hidden]
+
+    @property
     def restarting(self) -> list[MemberPlan]:
         """Return the members that restart, in the order of their restarts."""
-        return [each for each in self.members.values() if each.restarts]
+        return [each for each in self.restart_order if each.restarts]
 
     @property
     def rejoining(self) -> list[MemberPlan]:

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from etcd_component.etcd_api import minors
+from etcd_component.etcd_api import hidden_urls, minors
 from etcd_component.model import Cluster, Instance, Settings
 from etcd_component.model.etcd_keys import entries, key_of
 from etcd_component.render import yaml_text
@@ -18,7 +18,7 @@ def etcd_config(cluster: Cluster, instance: Instance) -> str:
     etcd silently ignores unknown keys, so the file holds only keys of the declared version.
     Source: `server/embed/config.go` of each etcd release.
     """
-    options = cluster.settings.options
+    options, url = cluster.settings.options, instance.client_url
     return yaml_text.dump(
         {
             "name": instance.name,
@@ -28,7 +28,7 @@ def etcd_config(cluster: Cluster, instance: Instance) -> str:
                 f"https://{host}:{instance.client_port}" for host in instance.client_listen_hosts
             ),
             "initial-advertise-peer-urls": instance.peer_url,
-            "advertise-client-urls": instance.client_url,
+            "advertise-client-urls": hidden_urls.hide(url) if cluster.hides(instance) else url,
             **_settings(cluster.settings),
             **_transport(cluster),
             **_token(cluster),

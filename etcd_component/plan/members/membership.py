@@ -1,6 +1,6 @@
 """The plan of which members join, restart, rejoin, move and leave."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from types import MappingProxyType
 
 from etcd_component import render
@@ -18,7 +18,7 @@ from etcd_component.plan.types import (
     UndeclaredMember,
     UnfinishedDestroy,
 )
-from etcd_component.shared.members.configuration import quota_in
+from etcd_component.shared.members.configuration import hides_client_url, quota_in, with_client_url
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord, RolloutRecord
 
@@ -31,8 +31,9 @@ def planned(
     restore: RestorePlan | None,
     restore_number: int,
     destroy: UnfinishedDestroy | None,
+    postponed: Collection[str],
 ) -> Mapping[str, MemberPlan]:
-    """Plan each declared instance."""
+    """Plan each declared instance. The `postponed` learners keep the scheme of their client URL."""
     version, arrival = cluster.settings.version, _arrival(previous, cluster, mode)
     trusted = pki.trust.bundle, pki.token_key.public_key
     declared = {instance.name for instance in cluster.instances}
@@ -42,6 +43,15 @@ def planned(
     def member(instance: Instance) -> MemberPlan:
         applied = previous.of(instance.name)
         files = MemberFiles(render.etcd_config(cluster, instance), render.unit(cluster, instance))
+        if instance.name in postponed:
+            files = _with_other_scheme(files)
+        is_promoted = applied.is_learner and not instance.learner
+        is_outdated = _is_outdated(applied.rollout, version, files, *trusted)
+        changes_only_scheme = (
+            is_outdated
+            and applied.is_learner
+            and not _is_outdated(applied.rollout, version, _with_other_scheme(files), *trusted)
+        )
         repairs = nodes.begins_repair(applied, instance)
         is_reached = not (instance.lost or instance.is_absent)
         return MemberPlan(
@@ -51,9 +61,13 @@ def planned(
             files=files,
             peers=",".join(filter(None, [cluster.peers_of(instance), *former])),
             resumes_bootstrap=applied.bootstrapping and nodes.is_correctable(previous, instance),
-            is_promoted=applied.is_learner and not instance.learner,
+            is_promoted=is_promoted,
+            changes_only_scheme=changes_only_scheme,
+            was_hidden=hides_client_url(applied.etcd_config)
+            or (is_promoted and changes_only_scheme),
             starts_early=repairs or _gets_new_files(applied, cluster, files),
-            restarts=is_reached and _is_outdated(applied.rollout, version, files, *trusted),
+            # The promotion restarts a hidden learner, so its rollout finds nothing to do.
+            restarts=is_reached and is_outdated and not (is_promoted and changes_only_scheme),
             raises_quota=0 < quota_in(applied.etcd_config) < cluster.settings.quota_bytes,
             repeats_rollout=applied.has_other_files,
             rejoins=instance.rejoin > applied.reports.join.rejoin,
@@ -109,6 +123,12 @@ def _action(applied: InstanceRecord, instance: Instance, arrival: MemberAction) 
     if not applied.is_member:
         return arrival
     return MemberAction.SKIP if instance.is_absent else MemberAction.KEEP
+
+
+def _with_other_scheme(files: MemberFiles) -> MemberFiles:
+    """Return the files with a hidden client URL in place of a real one, or the reverse."""
+    hidden = not hides_client_url(files.config)
+    return files._replace(config=with_client_url(files.config, hidden=hidden))
 
 
 def _gets_new_files(applied: InstanceRecord, cluster: Cluster, files: MemberFiles) -> bool:

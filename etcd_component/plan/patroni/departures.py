@@ -15,7 +15,8 @@ def planned(plan: ClusterPlan) -> Iterator[Departure]:
     after = {each.name: each.node for each in plan.cluster.voters if not each.is_absent}
     voted = {each.name for each in plan.staying if not each.is_promoted}
     before = leaving | {name: node for name, node in after.items() if name in voted}
-    arriving = frozenset({*readdressed, *names_of([*plan.joining, *plan.rejoining])})
+    revealed = [each for each in plan.staying if each.is_promoted and each.was_hidden]
+    arriving = frozenset({*readdressed, *names_of([*plan.joining, *plan.rejoining, *revealed])})
 
     def departure(
         change: DepartureKind, going: Collection[str], voters: Mapping[str, Node | None]

@@ -98,7 +98,11 @@ def _changes(
 ) -> Iterator[_Change]:
     previous, cluster, instance = plan.previous, plan.cluster, member.instance
     if member.is_promoted:
+        if member.was_hidden:
+            yield _Change("restart<s|> with <its|their> real client URL")
         yield _Change("<is|are> promoted from learner to voter")
+    elif member.is_hidden != cluster.hides(instance):
+        yield _Change("keep<s|> <its|their> client URL until the next update")
     if member.is_rejoin_raised:
         yield _Change(
             "rejoin<s|> with the data of the other members if <its|their> own is lost or corrupt",
@@ -160,6 +164,10 @@ def _restart(plan: ClusterPlan, member: MemberPlan, *, has_begun: bool) -> Itera
                 Text(" ({differing})", differing=join_words(differing)),
             )
         )
+    if member.is_hidden and (member.changes_only_scheme or not member.was_hidden):
+        reasons.append(_Change("hide<s|> <its|their> client URL from Patroni"))
+    elif instance.learner and member.was_hidden and not member.is_hidden:
+        reasons.append(_Change("advertise<s|> <its|their> real client URL again"))
     if (applied.config or {}).get(cluster.unit) != files.unit:
         reasons.append(_Change("get<s|> a new systemd unit"))
     if trust := changed_trust(plan.pki):

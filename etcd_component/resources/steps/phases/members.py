@@ -6,6 +6,7 @@ from dataclasses import dataclass
 import pulumi
 
 from etcd_component.plan.patroni.types import DepartureKind
+from etcd_component.plan.types import names_of
 from etcd_component.resources.engine import ordering
 from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.guards import deferral
@@ -83,7 +84,7 @@ def _join_and_roll_out(
     """Return the joins and the rollouts of `instances`, each by instance name."""
     earlier = [*nodes.removals, *restored, *after]
     if context.plan.adopting:
-        joins = _adopt(nodes, instances, earlier)
+        joins = _adopt(context, nodes, instances, earlier)
     else:
         joins = _join(context, instances, nodes.bootstrap, earlier)
     joined = [*nodes.removals, *after, *joins.values()]
@@ -109,12 +110,23 @@ def _join(
 
 
 def _adopt(
-    nodes: PreparedNodes, instances: Mapping[str, Instance], after: Sequence[pulumi.Resource]
+    context: ClusterContext,
+    nodes: PreparedNodes,
+    instances: Mapping[str, Instance],
+    after: Sequence[pulumi.Resource],
 ) -> dict[str, StepCommand]:
-    """Adopt one running member after another, voters first, once all nodes are prepared."""
+    """Adopt one running member after another, once all nodes are prepared.
+
+    A learner that hides from Patroni comes before the voters, and any other learner after them.
+    """
+
+    def rank(name: str) -> tuple[bool, bool]:
+        model = instances[name].steps.model
+        return not context.cluster.hides(model), model.learner
+
     prepared = [step for each in nodes.instances.values() for step in (each.guard, *each.installed)]
     joins: dict[str, StepCommand] = {}
-    for name in sorted(instances, key=lambda name: instances[name].steps.model.learner):
+    for name in sorted(instances, key=rank):
         earlier = [*after, *prepared, *joins.values()]
         joins[name] = member.join(instances[name], nodes.bootstrap, earlier)
     return joins
@@ -134,13 +146,13 @@ def _roll_out(
     rollouts: dict[str, StepCommand] = {}
     trust = TrustGuard(context, restarts=True)
     patroni_wait = wait_before(plan, context.patroni, DepartureKind.RESTART, joined)
-    for name, instance in instances.items():
+    for name in filter(instances.__contains__, names_of(plan.restart_order)):
         previous = [] if plan.bootstrap.is_first_attempt else list(rollouts.values())
         order = ordering.after([*restored, *previous])
         # Both guards protect Patroni's connection to a serving voter, and a deferral restarts none.
         if not plan.deferral:
             order = order.merge(trust.before(name, [*joined, *previous])).merge(patroni_wait)
-        rollouts[name] = member.roll_out(instance, joined, order)
+        rollouts[name] = member.roll_out(instances[name], joined, order)
     return rollouts
 
 

@@ -1,0 +1,55 @@
+"""When an update restarts a declared learner that hides from Patroni.
+
+Such a learner normally restarts first, so that it is hidden before any voter stops. But its restart
+needs a healthy cluster and a working learner, and a recovery must depend on neither. In a recovery
+the learner therefore restarts last, and not at all if only its client URL would change.
+"""
+
+from etcd_component.plan.types import ClusterPlan, MemberAction
+from etcd_component.shared.operations.operations import Operation
+
+_RECOVERIES = frozenset(
+    {
+        Operation.RESTORE,
+        Operation.REMOVE_LOST,
+        Operation.REJOIN,
+        Operation.REPAIR,
+        Operation.RAISE_QUOTA,
+    }
+)
+
+
+def may_go_first(plan: ClusterPlan) -> bool:
+    """Return whether the voters' restarts may wait for those of the hidden learners.
+
+    The state does not show what an interrupted rolling restart was for. It may raise the quota.
+    """
+    return not (_is_recovery(plan) or plan.previous.under_way)
+
+
+def find_postponed(plan: ClusterPlan) -> frozenset[str]:
+    """Return the learners that keep the scheme of their client URL until the next update."""
+    # The half-done rolling restart may be the one that hides the learner, which has to go on.
+    continues_operation = bool(plan.previous.under_way - {Operation.RESTART})
+    if plan.restore or not (_is_recovery(plan) or continues_operation):
+        return frozenset()
+    return frozenset(
+        each.name
+        for each in plan.members_to(MemberAction.KEEP)
+        if each.instance.learner
+        and each.changes_only_scheme
+        and not (each.rejoins or each.is_repair_raised or each.is_moving)
+    )
+
+
+def _is_recovery(plan: ClusterPlan) -> bool:
+    """Return whether the update may be needed to bring back a member, writes or the quorum."""
+    defrag = plan.timers.defrag
+    return bool(
+        _RECOVERIES.intersection(each.operation for each in plan.operations)
+        or plan.pki.expired_ca
+        or plan.members_to(MemberAction.SKIP)
+        # The timers of the defragmentation end NOSPACE.
+        or defrag.switch
+        or defrag.settings
+    )
