@@ -88,8 +88,8 @@ def test_configuration_and_unit_are_the_same_so_that_no_voter_restarts(model, pr
 
 
 @pytest.mark.parametrize("stored", ["0.9"], indirect=True)
-def test_a_learner_without_a_client_of_patroni_does_not_restart(model, previous):
-    assert [each.name for each in model.instances if each.learner] == ["etcd-4"]
+def test_a_learner_restarts_only_beside_a_client_of_patroni(model, previous):
+    assert reconfigured_members(model, previous) == ["etcd-4"]
     clients = tuple(replace(each, kind="generic") for each in model.settings.clients)
     model = replace(model, settings=replace(model.settings, clients=clients))
     assert reconfigured_members(model, previous) == []

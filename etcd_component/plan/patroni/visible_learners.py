@@ -84,27 +84,26 @@ def _find_voters_stopping_beside(
 ) -> list[str]:
     """Return the voters that stop before the update hides, promotes or removes a learner.
 
-    An update first removes the instances that never joined. Moves, adoptions and replacements
-    follow. It then removes lost members and promotes learners, and its rolling restart begins with
-    the learners that it hides. Undeclared members leave last, in any order.
+    An update first removes the instances that never joined. Moves and replacements follow. It then
+    removes lost members, joins and promotes, and does its rolling restart. Undeclared members leave
+    last, in any order.
     """
     voters = _find_stopping_voters(stack, plan)
     assert learner.listed
     if learner.listed.is_at(each.peer_url for each in plan.unjoined_removals):
         return []
     member = _find_declared(plan, learner)
-    if member is None or not _ends_danger(stack, plan, member):
+    if member is None or member.action is MemberAction.SKIP:
         return voters
-    adopted = plan.members_to(MemberAction.ADOPT)
-    early = {*names_of(plan.moving), *names_of(adopted), *replaced_members(stack)}
+    if not stack.run.may_update(member.name):
+        return voters
+    if member.instance.learner and not member.instance.lost:
+        if not member.is_hidden:
+            return voters
+        if member.action is not MemberAction.ADOPT and not plan.hides_learners_first:
+            return [name for name in voters if name not in names_of(plan.leaving)]
+    early = {*names_of(plan.moving), *replaced_members(stack)}
     return [name for name in voters if name in early]
-
-
-def _ends_danger(stack: StackPlan, plan: ClusterPlan, member: MemberPlan) -> bool:
-    """Return whether the update hides or promotes a declared learner, or removes it as lost."""
-    if member.action is MemberAction.SKIP or not stack.run.may_update(member.name):
-        return False
-    return not _stays_visible(plan, member)
 
 
 def _find_declared(plan: ClusterPlan, learner: ObservedMember) -> MemberPlan | None:
@@ -129,14 +128,14 @@ def _advise_if_lasting(plan: ClusterPlan, learner: ObservedMember) -> Remedy | N
 
 def _advise_on_order(plan: ClusterPlan, learner: ObservedMember) -> str:
     """Return the advice for a learner that the update hides, promotes or removes too late."""
-    if plan.adopting:
-        return f"pause Patroni until the adoption has reached {learner.name}"
     if learner.name in names_of(plan.leaving):
         return f"first remove {learner.name} in an update of its own"
+    if not plan.hides_learners_first:
+        return "this update must not wait for the learner, so pause Patroni if etcd takes writes"
     return Text("first run {pulumi:up} without options, and without the edit that stops a voter")
 
 
 def _stays_visible(plan: ClusterPlan, member: MemberPlan) -> bool:
     """Return whether an instance is declared as a learner that is not hidden."""
-    is_hidden = any(each.kind == "patroni" for each in plan.cluster.settings.clients)
-    return member.instance.learner and not (member.instance.lost or is_hidden)
+    instance = member.instance
+    return instance.learner and not (instance.lost or plan.cluster.hides(instance))

@@ -150,6 +150,22 @@ def test_an_update_that_leaves_the_learner_out_does_not_deal_with_it(ending):
     assert warnings(skipping, DECLARED) == warning_of(ALL_VOTERS)
 
 
+def test_a_recovery_hides_the_learner_only_after_the_restarts():
+    stack = update(with_learner(), with_learner(**PATRONI, quota_bytes=2**34))
+    found = warnings(stack, DECLARED)
+    assert found == warning_of(ALL_VOTERS)
+    assert "pause Patroni" in str(*found)
+
+
+def test_a_voter_leaves_after_the_hiding_unless_a_recovery_postpones_that():
+    after = replace(with_learner(**PATRONI), instances=with_learner().instances[1:])
+    stack = update(with_learner(), after)
+    assert warnings(stack, DECLARED) == []
+    assert warnings(with_plan(stack, hides_learners_first=False), DECLARED) == []
+    repairing = update(with_learner(), with_instance(after, 2, repair=1))
+    assert warnings(repairing, DECLARED) == warning_of("etcd-1")
+
+
 def test_a_learner_leaves_only_after_the_restarts():
     found = warnings(update(with_learner(**PATRONI), cluster(3, **PATRONI, **RESTART)), DECLARED)
     assert found == warning_of(ALL_VOTERS)
@@ -195,14 +211,16 @@ def test_an_update_without_a_change_asks_only_if_a_node_shows_a_restart(monkeypa
     assert warnings(observation.patroni_logins(stack)) == warning_of("etcd-1", "by-hand")
 
 
-@pytest.mark.parametrize(("version", "count"), [("3.6.16", 1), ("3.5.35", 0)])
-def test_an_adoption_finds_the_learner_on_its_node(monkeypatch, version, count):
+@pytest.mark.parametrize(
+    ("version", "clients", "count"), [("3.6.16", {}, 1), ("3.5.35", {}, 0), ("3.6.16", PATRONI, 0)]
+)
+def test_an_adoption_finds_the_learner_on_its_node(monkeypatch, version, clients, count):
     found = Found(
         700, version=version, member_id=4, members=(DECLARED.listed,), access=Access(is_listed=True)
     )
     answer = machine(replace(store({}), scopes=KEYS.scopes))
     monkeypatch.setattr(patroni.patroni_scopes, "read", lambda *_: [answer])
-    stack = update(with_learner(), with_learner())
+    stack = update(with_learner(), with_learner(**clients))
     for name in stack.clusters[0].members:
         stack = with_member(stack, name, action=MemberAction.ADOPT)
     seen = patroni.before_adoption(with_learner(), {"etcd-4": found})
