@@ -54,10 +54,10 @@ class Visit:
 
     def run(self) -> DeliveryReport:
         """Do what the request's mode allows. Raises Refusal, OSError."""
-        # The probe comes first, so that the logins begin with a member that answers.
-        probes = probing.probe(self._request, self._survey, self._targets[0].changes.place)
         if self._request.mode != LOOK:
             self._deliver()
+        # The probe precedes the report, so that its logins begin with a member that answers.
+        probes = probing.probe(self._request, self._survey, self._targets[0].changes.place)
         return replace(self._report(), probes=probes)
 
     def _deliver(self) -> None:

@@ -13,7 +13,7 @@ from typing import Final
 from etcd_component.plan import conflicts
 from etcd_component.plan.access import cert_logins, former_files, generations, root_password
 from etcd_component.plan.adoption import adopted_settings, adoption_refusals
-from etcd_component.plan.delivery import early_edits, lockouts, stored_logins
+from etcd_component.plan.delivery import early_edits, lockouts, reachability_problems, stored_logins
 from etcd_component.plan.destroy import erased_members
 from etcd_component.plan.engine import (
     from_0_1,
@@ -67,7 +67,7 @@ class CheckStage(Enum):
     PREDICTION = auto()
     """The nodes would refuse. They may know more than the state, so an update skips this stage."""
     STORED_LOGINS = auto()
-    """The logins of the Patronis in `hosts` were tried, if the update ends their tokens."""
+    """The Patronis in `hosts` have tried their logins and the voters, if their tokens will end."""
     CORRECTED_LOGINS = auto()
     """An update has corrected those logins. That changes servers, so other refusals come first."""
     ADVICE = auto()
@@ -157,7 +157,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(versions.unsupported_change),
         _each_cluster(lost_voters.no_quorum_to_remove),
     ],
-    CheckStage.STORED_LOGINS: [stored_logins.refusals],
+    CheckStage.STORED_LOGINS: [stored_logins.refusals, reachability_problems.refusals],
     CheckStage.CORRECTED_LOGINS: [stored_logins.refusals, deletions.last_sound_data],
     CheckStage.ADVICE: [
         _each_cluster(adopted_settings.authentication_is_off),
@@ -178,6 +178,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         lockouts.warnings,
         stored_logins.warnings,
         known_members.announced,
+        reachability_problems.warnings,
         former_files.about_to_fail,
     ],
     CheckStage.UNDECLARED: [removals.unsafe],

@@ -30,7 +30,7 @@ def for_preview(
                 for name, node in each.others.items()
                 if name not in each.arriving
             }
-            found[plan.cluster.name] = _ask(plan, present)
+            found[plan.cluster.name] = ask_members(plan, present)
     return found
 
 
@@ -44,10 +44,12 @@ def wait_now(
     if not (exposed := known_members.exposed(plan, reading)):
         return None
     others = {name: node for each in departures for name, node in each.others.items()}
-    return known_members.longest_wait(departures, exposed, _ask(plan, others))
+    return known_members.longest_wait(departures, exposed, ask_members(plan, others))
 
 
-def _ask(plan: ClusterPlan, members: Mapping[str, Node | None]) -> dict[str, Endpoint]:
+def ask_members(plan: ClusterPlan, members: Mapping[str, Node | None]) -> dict[str, Endpoint]:
+    """Return the answers of these members' nodes by name, without those that do not answer."""
+
     def answer(name: str) -> Endpoint | None:
         if (node := members[name]) is None:
             return None

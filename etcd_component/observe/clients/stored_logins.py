@@ -12,7 +12,7 @@ from etcd_component.model import Client, Login
 from etcd_component.model.errors import ReportedError
 from etcd_component.observe.clients import client_servers, scopes
 from etcd_component.observe.nodes.unreachable import listed_members
-from etcd_component.plan.delivery import login_verdicts, tokens
+from etcd_component.plan.delivery import login_verdicts, reachability, tokens
 from etcd_component.plan.members.up_to_date import is_up_to_date
 from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, Mode, StackPlan
@@ -111,6 +111,11 @@ def _request(plan: ClusterPlan, seen: LoginsView, client: Client, address: str) 
         tries_login=False,
         members=tuple(members),
         local_members=tuple(key for key, (_, each) in members.items() if address in each.hosts),
+        probed_endpoints=tuple(
+            endpoint
+            for name, endpoint in reachability.endpoints_before(plan).items()
+            if name not in seen.down
+        ),
     )
 
 

@@ -20,6 +20,8 @@ from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text, render
 from etcd_component.model import Delivery
+from etcd_component.plan.delivery.reachability import endpoints_of_new_voters
+from etcd_component.plan.delivery.reachability_problems import warn_of_new_voters
 from etcd_component.plan.delivery.types import CredentialRotations
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.resources import sdk
@@ -139,7 +141,8 @@ class Deliveries:
                 return reader.read(hints)
 
         access = HeldAccess(context.plan, owner, logins)
-        goal = Goal(plan, bundles, passwords, context.cluster.settings.accept_demotion)
+        new = tuple(endpoints_of_new_voters(context.plan).values())
+        goal = Goal(plan, bundles, passwords, context.cluster.settings.accept_demotion, new)
         return goal, Site(access, visit.visit, read_scopes, display.progress)
 
     async def _carry_out(self, goal: Goal, site: Site) -> CredentialRotations:
@@ -187,7 +190,8 @@ class Deliveries:
             if name in first.goal.passwords and (held := first.left.of(name)) and held.passwords
         }
         plan = replace(first.goal.plan, rotations=CredentialRotations())
-        goal = Goal(plan, {**first.goal.bundles, **bundles}, {})
+        bundles = {**first.goal.bundles, **bundles}
+        goal = Goal(plan, bundles, {}, new_endpoints=first.goal.new_endpoints)
         second = Procedure(_with_servers(goal, late), first.site)
         second.deployer.reports |= first.deployer.reports
         await asyncio.wrap_future(self._start(second))
@@ -214,7 +218,9 @@ class Deliveries:
             for task in closing_lines.next_steps(procedure, self._context.plan):
                 display.show(task)
         with self._warning_of_crash():
-            for warning in closing_lines.warnings(procedure):
+            unreached = warn_of_new_voters(self._context.plan, procedure.deployer.probe_failures)
+            warnings = [*closing_lines.warnings(procedure), *(e.as_message() for e in unreached)]
+            for warning in warnings:
                 display.show(warning.rendered(partial(render, terms=self._context.cluster.terms)))
 
     @contextmanager

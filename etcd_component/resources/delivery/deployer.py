@@ -23,6 +23,7 @@ from etcd_component.shared.protocol.delivery import (
     DeliveryReport,
     DeliveryRequest,
     Mode,
+    ProbeFailure,
 )
 from etcd_component.ssh.settings import route
 from etcd_component.status.collect.visit import Visit
@@ -41,6 +42,8 @@ class Payload:
     former_names: tuple[str, ...]
     proves: verification.Successor
     """What a rotation needs to see in use there."""
+    probed_endpoints: tuple[str, ...] = ()
+    """The new voters, which each server tries after it has got its files."""
 
 
 class ClientOnServer(NamedTuple):
@@ -83,6 +86,8 @@ class Deployer:
         self.reloaded: set[ClientOnServer] = set()
         self.spared: set[ClientOnServer] = set()
         """The primaries that were not reloaded, because that failed on a replica."""
+        self.probe_failures: dict[str, set[ProbeFailure]] = defaultdict(set)
+        """The probed endpoints that a server cannot use, by its address."""
         self.has_acted = False
         """Whether a visit may have changed its server."""
 
@@ -209,6 +214,8 @@ class Deployer:
         self.reports[target.place] = report
         if not report.has_answered:
             self._silent[target.server.login] = report.error
+        for probe in report.probes:
+            self.probe_failures[target.server.address].update(probe.failures)
         if report.written:
             self.written.add(target.place)
         if any(each.was_reloaded for each in report.programs):
@@ -226,7 +233,7 @@ def _targets(payloads: Iterable[Payload]) -> list[_Target]:
 
 def _request(payload: Payload, mode: Mode) -> DeliveryRequest:
     assert payload.client.delivery
-    return request(
+    asked = request(
         payload.bundle,
         payload.client.delivery,
         mode,
@@ -234,6 +241,7 @@ def _request(payload: Payload, mode: Mode) -> DeliveryRequest:
         former_names=payload.former_names,
         tries_login=mode == RELOAD or (mode == WRITE and bool(payload.proves)),
     )
+    return replace(asked, probed_endpoints=payload.probed_endpoints if mode == WRITE else ())
 
 
 def _leader_key(target: _Target) -> str:

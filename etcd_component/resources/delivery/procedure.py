@@ -61,6 +61,8 @@ class Goal:
     passwords: Mapping[str, str] = field(repr=False)
     """Those of the held users that stay."""
     accept_demotion: Sequence[str] = ()
+    new_endpoints: tuple[str, ...] = ()
+    """The endpoints of the voters that this update has added."""
 
 
 class Procedure:
@@ -246,9 +248,8 @@ class Procedure:
             bundle = replace(bundle, password=password)
         awaiting = self.goal.plan.rotations.to(client.name)
         former_names = tuple(each.client for each in awaiting if each.client != client.name)
-        return Payload(
-            client, bundle, former_names, verification.needed_by(self.goal.plan, *awaiting)
-        )
+        proves = verification.needed_by(self.goal.plan, *awaiting)
+        return Payload(client, bundle, former_names, proves, self.goal.new_endpoints)
 
     def _declared(self, users: Iterable[str]) -> dict[str, str]:
         return {user: self.goal.passwords[user] for user in users}

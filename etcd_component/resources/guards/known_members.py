@@ -35,13 +35,14 @@ def wait_before(
         # A new step that `--target` leaves out is unfinished too, but it stops no deletion.
         has_stopped = await unfinished.future() and failed
         if not has_stopped and (wait := await asyncio.to_thread(patroni.required_wait, departures)):
-            await _sit_out(plan, wait)
+            await sit_out(plan, wait)
         return []
 
     return pulumi.ResourceOptions(depends_on=pulumi.Output.from_input(waited()))
 
 
-async def _sit_out(plan: ClusterPlan, wait: Wait) -> None:
+async def sit_out(plan: ClusterPlan, wait: Wait) -> None:
+    """Announce a wait, and show its progress until it is over."""
     text = f"{plan.place}: {wait.text}.\n  " + wait.advice + "."
     # A wait ends the danger. Without one, Patroni may be left with no member that it knows.
     display.show(Message(text, rank=Rank.MINOR if wait.seconds else Rank.URGENT))

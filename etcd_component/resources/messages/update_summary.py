@@ -1,6 +1,7 @@
 """The summary of an update for each cluster."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import Any
 
 import pulumi
@@ -11,6 +12,32 @@ from etcd_component.resources.engine import run
 from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.messages import display
 from etcd_component.status.output.update_summary import done
+
+
+class HeldSummaries:
+    """The summaries that announce a deletion, while a guard may still prevent all deletions."""
+
+    def __init__(self) -> None:
+        """Hold nothing back, until a guard asks for that."""
+        self._waiting: list[Callable[[bool], None]] = []
+        self._deletes: bool | None = True
+
+    def hold(self) -> None:
+        """Hold back the summaries that are added from now on."""
+        self._deletes = None
+
+    def add(self, show: Callable[[bool], None]) -> None:
+        """Call `show` as soon as it is known whether the update goes on to its deletions."""
+        if self._deletes is None:
+            self._waiting.append(show)
+        else:
+            show(self._deletes)
+
+    def release(self, *, deletes: bool) -> None:
+        """Show the summaries, with or without their deletions."""
+        self._deletes = deletes
+        while self._waiting:
+            self._waiting.pop(0)(deletes)
 
 
 def report(
@@ -34,11 +61,20 @@ def report(
     finished = [rollout.urn for rollout in rollouts.values()]
 
     def summarise(known: Sequence[Any]) -> None:
-        is_whole = run.current().invoked.line.is_whole_update
-        if text := done(plan, known[0], is_whole=is_whole):
-            # With `--target`, even an update that succeeds may skip the deletions.
-            over = done(plan, known[0], is_over=is_whole, is_whole=is_whole)
-            display.summary(render(text, cluster.terms), on_success=render(over, cluster.terms))
+        current = run.current()
+        is_whole = current.invoked.line.is_whole_update
+        describe = partial(done, plan, known[0], is_whole=is_whole)
+
+        def show(deletes: bool) -> None:
+            if text := describe(deletes=deletes):
+                # With `--target`, even an update that succeeds may skip the deletions.
+                over = describe(deletes=deletes, is_over=is_whole)
+                display.summary(render(text, cluster.terms), on_success=render(over, cluster.terms))
+
+        if describe(deletes=False) == describe():
+            show(deletes=True)
+        else:
+            current.state(HeldSummaries).add(show)
 
     async def warn_of_unfinished(_: object) -> Any:
         unfinished = [

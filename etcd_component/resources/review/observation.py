@@ -2,9 +2,10 @@
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
+from functools import partial
 
 from etcd_component.model import Cluster, releases
-from etcd_component.observe.clients import patroni, stored_logins
+from etcd_component.observe.clients import patroni, reachability, stored_logins
 from etcd_component.observe.connections import outdated_logins, uploads
 from etcd_component.observe.connections.ssh_banner import silent_ports
 from etcd_component.observe.existing_etcd import running_etcd
@@ -15,9 +16,11 @@ from etcd_component.observe.restore.restore_progress import with_progress
 from etcd_component.observe.restore.restore_scopes import with_scopes
 from etcd_component.observe.restore.restore_source import FoundBackup, locate
 from etcd_component.plan.build import replan
-from etcd_component.plan.types import StackPlan
+from etcd_component.plan.delivery.reachability import find_guarded_removal
+from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview import dependent_units
 from etcd_component.resources.engine.run import EngineRun
+from etcd_component.resources.review.result import GuardedRemoval
 
 _Warn = Callable[[str], None]
 
@@ -114,6 +117,13 @@ def patroni_logins(stack: StackPlan) -> StackPlan:
         # Only now is it known that a voter stops, so the learners may not have been queried yet.
         stack = replace(stack, observed=replace(stack.observed, patroni=patroni.observed(stack)))
     return replace(stack, observed=replace(stack.observed, logins=stored_logins.observed(stack)))
+
+
+def prepare_removal_check(stack: StackPlan, plan: ClusterPlan) -> GuardedRemoval | None:
+    """Return the one question that cannot be asked now, because it must follow the joins."""
+    if departure := find_guarded_removal(stack, plan):
+        return GuardedRemoval(departure, partial(reachability.check_removal, plan, departure))
+    return None
 
 
 def deletions(plan: StackPlan) -> StackPlan:

@@ -189,6 +189,7 @@ class UpdateReview:
             reading,
             required_wait=partial(known_members.wait_now, plan, reading),
             ready_for_tls_change=Evidence(self._plan, plan).proven_scopes(),
+            guarded_removal=observation.prepare_removal_check(self._plan, plan),
         )
 
     def _describe(self, plan: StackPlan) -> None:

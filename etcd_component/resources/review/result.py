@@ -1,12 +1,23 @@
 """The result of a review, from which `EtcdCluster` registers its children."""
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Future
 from dataclasses import dataclass
 
+from etcd_component.model import Delivery
+from etcd_component.plan.delivery.reachability import RemovalCheck
 from etcd_component.plan.patroni.types import Departure, Wait
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.patroni.scope import ScopesReading
+
+
+@dataclass(frozen=True, slots=True, repr=False)
+class GuardedRemoval:
+    """Voters that leave only after a look at the servers of Patroni's clients."""
+
+    departure: Departure
+    check: Callable[[Mapping[str, Delivery], Callable[[], ScopesReading]], RemovalCheck]
+    """Takes that look, given the servers by client and a function that reads Patroni's keys."""
 
 
 @dataclass(frozen=True, slots=True, repr=False)
@@ -19,6 +30,8 @@ class PatroniBaseline:
     """Asks the nodes how long to wait until Patroni knows a member that stays."""
     ready_for_tls_change: frozenset[str] = frozenset()
     """The prefixes of the scopes whose servers are known to accept this update's TLS change."""
+    guarded_removal: GuardedRemoval | None = None
+    """None if no voter leaves, or if no client of Patroni has `hosts`."""
 
 
 @dataclass(frozen=True, slots=True, repr=False)

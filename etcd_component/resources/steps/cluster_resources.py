@@ -10,11 +10,16 @@ from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.render.desired_state import cluster_document
+from etcd_component.resources.guards.reachability import guard_removal
 from etcd_component.resources.review.result import PatroniBaseline
 from etcd_component.resources.steps import access, fenced_machines, restore
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.instance import Sources
-from etcd_component.resources.steps.phases.client_files import client_bundles, deliver_to_clients
+from etcd_component.resources.steps.phases.client_files import (
+    admin_credentials,
+    client_bundles,
+    deliver_to_clients,
+)
 from etcd_component.resources.steps.phases.completion import (
     finish_operations,
     place_leader,
@@ -78,7 +83,9 @@ class ClusterResources:
         finished = finish_operations(context, nodes, after=changes)
         steps = [*changes, *finished, certificates.admin.resource, certificates.monitoring.resource]
         placed = place_leader(context, restored, after=steps)
-        self.settled = wait_before_deletions(context, placed, after=steps)
+        waited = wait_before_deletions(context, placed, after=steps)
+        credentials = admin_credentials(context, certificates)
+        self.settled = guard_removal(context, servers, credentials, waited)
         self.deliveries = deliver_to_clients(context, servers, certificates, granted, placed, steps)
 
         self.plan, self.model, self.servers, self.steps = plan, plan.cluster, servers, steps

@@ -19,12 +19,14 @@ def done(
     *,
     is_over: bool = False,
     is_whole: bool = True,
+    deletes: bool = True,
 ) -> str:
     """Return one paragraph about a cluster; empty if no member changes and nothing is removed.
 
     `outputs` are those of its Commands after the update, by logical name. Pulumi deletes after
     the program has ended, and `is_over` chooses the words for the time after that. An update that
-    is not whole, as with `--target`, may have skipped the certificates.
+    is not whole, as with `--target`, may have skipped the certificates. `deletes` is false if a
+    guard has prevented the deletions.
     """
     previous, cluster = plan.previous, plan.cluster
     ran = run_results.read(previous, cluster, outputs)
@@ -37,7 +39,7 @@ def done(
         *_resumed(plan, ran.joins),
         *_restarted(cluster, ran.rollouts),
         *([_NOSPACE_ENDED] if ran.has_ended_nospace else ()),
-        *_removals(plan, is_over=is_over),
+        *(_removals(plan, is_over=is_over) if deletes else ()),
     ]
     return f"Done in cluster {cluster.name}: {'; '.join(parts)}." if parts else ""
 

@@ -25,13 +25,21 @@ def deliver_to_clients(
     after: Sequence[pulumi.Resource],
 ) -> Deliveries:
     """Deliver the clients' files, and then report the state of PostgreSQL's primaries."""
-    passwords, admin = granted.declared.passwords, certificates.admin
+    passwords = granted.declared.passwords
     bundles = partial(client_bundles, context.cluster, certificates, granted, passwords)
-    credentials = certificates.ca_cert, admin.certificate, admin.key, context.root.password
+    credentials = admin_credentials(context, certificates)
     deliveries = Deliveries(context, after, servers.resolved, bundles, passwords, credentials)
     finished = pulumi.Output.all(deliveries.done, leader_placed)
     primaries.report(context.plan, context.patroni, after, finished, *credentials)
     return deliveries
+
+
+def admin_credentials(
+    context: ClusterContext, certificates: IssuedCertificates
+) -> tuple[pulumi.Output[str], ...]:
+    """Return the CAs, a certificate, its key and root's password, as they are after the steps."""
+    admin = certificates.admin
+    return certificates.ca_cert, admin.certificate, admin.key, context.root.password
 
 
 def client_bundles(

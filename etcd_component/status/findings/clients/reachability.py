@@ -3,8 +3,9 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from etcd_component.advice.remedy import Action, Remedy, by_hand
-from etcd_component.model.words import agreeing, join_words
+from etcd_component.advice.remedy import Remedy
+from etcd_component.model.words import join_words
+from etcd_component.plan.delivery.reachability_problems import advise_on_failures, describe_failures
 from etcd_component.plan.delivery.verification import ServerObstacle
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Urgency
 from etcd_component.shared.protocol.delivery import Probe, ProbeFailure
@@ -91,12 +92,7 @@ def _judge_probe(probe: Probe, serving_voters: Mapping[str, str]) -> _Reach:
 
 
 def _describe(row: ServerRow, reach: _Reach) -> Finding:
-    names_by_error: dict[str, list[str]] = {}
-    for name, failure in reach.failures.items():
-        names_by_error.setdefault(failure.error, []).append(name)
-    missed = " or ".join(
-        f"{join_words(names)} ({error})" for error, names in names_by_error.items()
-    )
+    missed = describe_failures(reach.failures)
     is_note = len(reach.reached) >= _ENOUGH
     if is_note:
         consequence = f"but reaches {join_words(reach.reached)}"
@@ -104,7 +100,9 @@ def _describe(row: ServerRow, reach: _Reach) -> Finding:
         consequence = f"so it loses etcd if {reach.reached[0]} stops"
     else:
         consequence = "so it is cut off from etcd"
-    remedy = _advise(row.address, reach)
+    remedy = advise_on_failures(
+        row.address, reach.failures.values(), are_proxies=reach.uses_proxies
+    )
     return Finding(
         UNREACHABLE if reach.reached else CUT_OFF,
         f"{row.address} cannot reach {missed}, {consequence}",
@@ -112,18 +110,3 @@ def _describe(row: ServerRow, reach: _Reach) -> Finding:
         row.client,
         note=is_note,
     )
-
-
-def _advise(server: str, reach: _Reach) -> Remedy:
-    failures = reach.failures.values()
-    if unresolved := [each.endpoint.rpartition(":")[0] for each in failures if each.is_unresolved]:
-        return by_hand(Action.OTHER, f"make {join_words(unresolved)} resolvable on {server}")
-    closed = [each.endpoint for each in failures if not each.is_connected]
-    if not closed:
-        words = "the port is open, so check the server's certificate and CAs, and the path's MTU"
-        return by_hand(Action.LOOK, words)
-    words = f"open {join_words(closed)} for {server} in each firewall between them"
-    if reach.uses_proxies:
-        # Only the server has tried the proxies, so nothing shows that they are up.
-        words = agreeing("make sure that the <proxy runs|proxies run>, and ", closed) + words
-    return by_hand(Action.OPEN_PORT, words)

@@ -73,6 +73,9 @@ class Engine:
             has_operation=self.has_operation,
             deletes_instances=self.deletes_instances,
             place="cluster etcd",
+            adopting=None,
+            joining=(),
+            staying=(),
         )
         context = SimpleNamespace(
             plan=plan,

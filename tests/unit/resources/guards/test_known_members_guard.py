@@ -49,7 +49,7 @@ def update(monkeypatch):
             current.failed.extend(failed)
 
         monkeypatch.setattr(primaries, "report", Mock())  # It would connect to the members.
-        monkeypatch.setattr(known_members, "_sit_out", sit_out)
+        monkeypatch.setattr(known_members, "sit_out", sit_out)
         answer_calls(monkeypatch, agent)
         record(model, before=before, recording=recording, program=program)
         return registered[0] if registered else None, agent.call_count

@@ -1,0 +1,49 @@
+"""The last look before voters leave: which voters the database servers reach, and who leads."""
+
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+
+from etcd_component.model import Delivery
+from etcd_component.observe.clients import client_servers, known_members
+from etcd_component.plan.delivery import login_verdicts, reachability
+from etcd_component.plan.delivery.reachability import RemovalCheck
+from etcd_component.plan.patroni.types import Departure
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.render.delivery import request
+from etcd_component.shared.patroni.scope import ScopesReading
+from etcd_component.shared.protocol.delivery import LOOK
+from etcd_component.status.collect import servers
+
+
+def check_removal(
+    plan: ClusterPlan,
+    removal: Departure,
+    deliveries: Mapping[str, Delivery],
+    read_scopes: Callable[[], ScopesReading],
+) -> RemovalCheck:
+    """Have the servers of Patroni's clients try the voters. `deliveries` are by client."""
+    voters = reachability.endpoints_before_removal(plan, removal)
+    reports = _probe(plan, deliveries, tuple(voters.values()))
+    # The keys are read last, because the primary may change while a silent server is tried.
+    reading = read_scopes()
+    seen = reachability.judge(plan, reading, reports, voters)
+    doubt = reading.doubt if reading.error or reading.is_stale else ""
+    if not any(each.failures for each in seen.reaches):
+        return RemovalCheck(seen, {}, doubt)
+    leaving = {each.name: each.node for each in plan.leaving if each.name in removal.going}
+    endpoints = known_members.ask_members(plan, {**removal.others, **leaving})
+    serving = {name for each in endpoints.values() for name in each.serving}
+    down = voters.keys() - serving if endpoints else set()
+    return RemovalCheck(seen.without(down), endpoints, doubt)
+
+
+def _probe(
+    plan: ClusterPlan, deliveries: Mapping[str, Delivery], endpoints: tuple[str, ...]
+) -> reachability.Reports:
+    hosted = []
+    for client in login_verdicts.patroni_clients(plan):
+        bundle, delivery = client_servers.recorded_bundle(plan, client), deliveries[client.name]
+        former_names = plan.delivery.former_names(client.name)
+        asked = request(bundle, delivery, LOOK, name=client.name, former_names=former_names)
+        hosted.append(servers.HostedClient(replace(client, delivery=delivery), asked))
+    return servers.look(hosted, tries_login=False, voters=endpoints)

@@ -1,0 +1,169 @@
+"""Decides from the probes of database servers which voters each Patroni depends on.
+
+`reachability_problems` puts these decisions into words.
+"""
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from etcd_component.plan.delivery import login_verdicts, tokens
+from etcd_component.plan.patroni import known_members
+from etcd_component.plan.patroni.types import Departure, DepartureKind, Wait
+from etcd_component.plan.types import ClusterPlan, StackPlan, names_of
+from etcd_component.shared.patroni.acceptance import is_accepted
+from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
+from etcd_component.shared.protocol.delivery import DeliveryReport, Probe, ProbeFailure
+from etcd_component.shared.protocol.endpoint import Endpoint
+
+Reports = Mapping[str, Mapping[str, DeliveryReport]]
+"""The reports of servers, by client and address."""
+
+
+@dataclass(frozen=True, slots=True)
+class Reach:
+    """The voters that one Patroni can use from its server, and those that it cannot."""
+
+    scope: Scope
+    is_primary: bool
+    address: str
+    reached: tuple[str, ...]
+    failures: Mapping[str, ProbeFailure]
+    """Why it cannot use each of the other voters, by name."""
+
+    def depends_on(self, voters: Collection[str]) -> bool:
+        """Tell whether it reaches some of these voters, and has tried all others in vain."""
+        has_tried_others = any(name not in voters for name in self.failures)
+        return bool(self.reached) and {*self.reached} <= {*voters} and has_tried_others
+
+
+@dataclass(frozen=True, slots=True)
+class Reachability:
+    """What the servers in `hosts` have shown, except in the scopes of `etcd_accept_demotion`."""
+
+    reaches: Sequence[Reach] = ()
+    unchecked: Sequence[Scope] = ()
+    """The scopes whose primary has no probe, because its server is silent or not in `hosts`."""
+    errors: Sequence[tuple[str, str]] = ()
+    """The address of each server that could not probe, with the reason."""
+
+    def depending_on(self, voters: Collection[str]) -> list[Reach]:
+        """Return the Patronis that lose etcd without these voters."""
+        return [each for each in self.reaches if each.depends_on(voters)]
+
+    def without(self, down: Collection[str]) -> "Reachability":
+        """Leave out voters that do not serve. They are of no use, and show no firewall."""
+        reaches = [
+            replace(
+                each,
+                reached=tuple(name for name in each.reached if name not in down),
+                failures={name: why for name, why in each.failures.items() if name not in down},
+            )
+            for each in self.reaches
+        ]
+        return replace(self, reaches=reaches)
+
+
+@dataclass(frozen=True, slots=True)
+class RemovalCheck:
+    """What was seen just before voters leave."""
+
+    seen: Reachability
+    endpoints: Mapping[str, Endpoint]
+    """The answers of the members' nodes. They are asked only if a Patroni is at risk."""
+    doubt: str = ""
+    """Why the current primaries are not known; empty if they are."""
+
+
+def find_guarded_removal(stack: StackPlan, plan: ClusterPlan) -> Departure | None:
+    """Return the removal that the servers in `hosts` must be asked about, if there is one."""
+    if tokens.recovers_cluster(plan) or not login_verdicts.patroni_clients(plan):
+        return None
+    removals = (each for each in plan.departures if each.change is DepartureKind.REMOVAL)
+    return next((each for each in removals if any(map(stack.run.may_update, each.going))), None)
+
+
+def endpoints_before(plan: ClusterPlan) -> dict[str, str]:
+    """Return the endpoint of each voter before the update, by name."""
+    records = map(plan.previous.of, (*names_of(plan.staying), *names_of(plan.leaving)))
+    return {
+        each.name: each.client_url.partition("://")[2]
+        for each in records
+        if each.client_url and not each.is_learner
+    }
+
+
+def endpoints_before_removal(plan: ClusterPlan, removal: Departure) -> dict[str, str]:
+    """Return the endpoint of each voter after the update's steps, including those that leave."""
+    staying = {each.name: each.endpoint for each in plan.cluster.voters}
+    leaving = {name: each for name, each in endpoints_before(plan).items() if name in removal.going}
+    return staying | leaving
+
+
+def endpoints_of_new_voters(plan: ClusterPlan) -> dict[str, str]:
+    """Return the endpoints of the voters that join or are promoted. Adopted ones are not new."""
+    if plan.adopting:
+        return {}
+    new = (*plan.joining, *(each for each in plan.staying if each.is_promoted))
+    return {each.name: each.instance.endpoint for each in new if not each.instance.learner}
+
+
+def judge(
+    plan: ClusterPlan, reading: ScopesReading, reports: Reports, voters: Mapping[str, str]
+) -> Reachability:
+    """Match the probes of the `voters`, which are endpoints by name, with Patroni's members."""
+    prefixes = [each.permission.key for each in login_verdicts.patroni_clients(plan)]
+    reaches, unchecked = [], []
+    for key, (scope, member) in login_verdicts.members_below(reading, *prefixes).items():
+        if is_accepted(scope.prefix, plan.cluster.settings.accept_demotion):
+            continue
+        is_primary = member.name == scope.leader
+        address, probe = next(_find_probes(key, member, reports), ("", None))
+        if probe is None:
+            if is_primary:
+                unchecked.append(scope)
+        # Which members stand behind a proxy cannot be seen from the server.
+        elif {*probe.reached} <= {*voters.values()}:
+            failed = {each.endpoint: each for each in probe.failures}
+            reached = tuple(name for name, each in voters.items() if each in probe.reached)
+            failures = {name: failed[each] for name, each in voters.items() if each in failed}
+            reaches.append(Reach(scope, is_primary, address, reached, failures))
+    errors = {
+        address: report.error
+        for address, report in _by_address(reports)
+        if report.error and not report.probes
+    }
+    return Reachability(reaches, unchecked, [*errors.items()])
+
+
+def wait_for_reached_voter(removal: Departure, check: RemovalCheck) -> Wait | None:
+    """Return the time until each Patroni knows one of the remaining voters that it can reach.
+
+    The usual wait ends once Patroni knows any voter that stays, even one behind a firewall.
+    """
+    waits = []
+    for reach in check.seen.reaches:
+        usable = {name: node for name, node in removal.others.items() if name in reach.reached}
+        if usable and reach.failures and not {*removal.going}.isdisjoint(reach.reached):
+            narrowed = replace(removal, others=usable)
+            waits.append(known_members.wait_before(narrowed, [reach.scope], check.endpoints))
+    needed = (each for each in waits if each and each.seconds)
+    return max(needed, key=lambda each: each.seconds, default=None)
+
+
+def _find_probes(key: str, member: Server, reports: Reports) -> Iterator[tuple[str, Probe]]:
+    """Yield the probes that speak for a Patroni, each with its server's address, the best first."""
+    servers = _by_address(reports)
+    running = {
+        address
+        for address, report in servers
+        if any(each.is_running and each.member_key == key for each in report.programs)
+    }
+    # A Patroni in a container is not seen as a program, but it advertises its server's address.
+    own = running or {*member.hosts}
+    probes = [(address, each) for address, r in servers if address in own for each in r.probes]
+    yield from ((address, each) for address, each in probes if each.member == key)
+    yield from ((address, each) for address, each in probes if not each.uses_proxies)
+
+
+def _by_address(reports: Reports) -> list[tuple[str, DeliveryReport]]:
+    return [pair for of_client in reports.values() for pair in of_client.items()]

@@ -1,0 +1,236 @@
+"""The refusals and warnings about voters that a database server cannot reach."""
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+
+from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Rank
+from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
+from etcd_component.advice.text import Text, join
+from etcd_component.model.words import agreeing, join_words, sentence
+from etcd_component.plan.delivery import reachability, tokens
+from etcd_component.plan.delivery.reachability import Reach, Reachability, RemovalCheck
+from etcd_component.plan.engine.replace_option import replaced_members
+from etcd_component.plan.patroni.instructions import accepting
+from etcd_component.plan.patroni.types import Departure
+from etcd_component.plan.problem import Problem
+from etcd_component.plan.types import ClusterPlan, StackPlan, names_of
+from etcd_component.shared.protocol.delivery import ProbeFailure
+
+
+def refusals(stack: StackPlan) -> Iterator[Problem]:
+    """Refuse `--replace` for the only voter that a primary reaches.
+
+    That member leaves among the steps, so the check before the deletions would come too late.
+    """
+    replaced = replaced_members(stack)
+    for plan, seen in _observed(stack):
+        if primaries := _primaries(seen.depending_on(replaced)):
+            text = Coded(
+                "replacement-cuts-off-primary",
+                "{name} cannot leave and join again, because {causes}",
+                name=primaries[0].reached[0],
+                causes=_describe_all(primaries),
+            )
+            yield Problem(plan.place, text, _advise_after_refusal(plan, primaries))
+
+
+def warnings(stack: StackPlan) -> Iterator[Problem]:
+    """Warn of the removals, restarts and new addresses that may cut off a primary."""
+    for plan, seen in _observed(stack):
+        removal = reachability.find_guarded_removal(stack, plan)
+        # An update has its own check of a removal, which comes after the joins.
+        if removal and stack.run.is_preview:
+            yield from _warn_of_removal(plan, removal, seen)
+            yield from _warn_of_unchecked(plan, removal.going, seen)
+        if replaced := sorted(replaced_members(stack) & {*plan.members}):
+            yield from _warn_of_unchecked(plan, replaced, seen)
+        yield from _warn_of_interruptions(stack, plan, seen)
+
+
+def refuse_removal(plan: ClusterPlan, removal: Departure, check: RemovalCheck) -> Problem | None:
+    """Return why the voters must not leave now, or None if they may."""
+    if not (primaries := _primaries(check.seen.depending_on(removal.going))):
+        return None
+    text = Coded(
+        "removal-cuts-off-primary",
+        "{kept}, and nothing was deleted, because {causes}",
+        kept=sentence(removal.going, "<was|were> not removed"),
+        causes=_describe_all(primaries),
+    )
+    return Problem(plan.place, text, _advise_after_refusal(plan, primaries))
+
+
+def warn_before_removal(
+    plan: ClusterPlan, removal: Departure, check: RemovalCheck
+) -> Iterator[Problem]:
+    """Yield what the reader must know of a removal that goes ahead."""
+    yield from _warn_of_unchecked(plan, removal.going, check.seen, check.doubt)
+    if replicas := check.seen.depending_on(removal.going):
+        text = Coded(
+            "removal-cuts-off-replica",
+            "a replica loses etcd and can no longer take over, because {causes}",
+            causes=_describe_all(replicas),
+        )
+        yield Problem(plan.place, text, _advise_all(replicas), is_warning=True)
+
+
+def warn_of_new_voters(
+    plan: ClusterPlan, failures: Mapping[str, Collection[ProbeFailure]]
+) -> Iterator[Problem]:
+    """Name each server that cannot reach a voter that has just joined. The key is its address."""
+    for address, own in failures.items():
+        missed = {
+            name: each
+            for name, endpoint in reachability.endpoints_of_new_voters(plan).items()
+            for each in own
+            if each.endpoint == endpoint
+        }
+        if missed:
+            text = Coded(
+                "new-voter-unreachable",
+                "{address} cannot reach {missed}, which {has} just joined",
+                address=address,
+                missed=describe_failures(missed),
+                has=agreeing("<has|have>", missed),
+            )
+            advice = advise_on_failures(address, [*missed.values()])
+            remedy = Remedy("unless that is on purpose, {advice}", advice=advice)
+            yield Problem(plan.place, text, remedy, is_warning=True)
+
+
+def describe_failures(failures: Mapping[str, ProbeFailure]) -> str:
+    """Return the names of the voters, with each error once."""
+    names_by_error: dict[str, list[str]] = {}
+    for name, failure in failures.items():
+        names_by_error.setdefault(failure.error, []).append(name)
+    return " or ".join(f"{join_words(names)} ({error})" for error, names in names_by_error.items())
+
+
+def advise_on_failures(
+    server: str, failures: Collection[ProbeFailure], *, are_proxies: bool = False
+) -> Remedy:
+    """Return what lets a server use these endpoints."""
+    if unresolved := [each.endpoint.rpartition(":")[0] for each in failures if each.is_unresolved]:
+        return by_hand(Action.OTHER, f"make {join_words(unresolved)} resolvable on {server}")
+    closed = [each.endpoint for each in failures if not each.is_connected]
+    if not closed:
+        words = "the port is open, so check the server's certificate and CAs, and the path's MTU"
+        return by_hand(Action.LOOK, words)
+    words = f"open {join_words(closed)} for {server} in each firewall between them"
+    if are_proxies:
+        # Only the server has tried the proxies, so nothing shows that they are up.
+        words = agreeing("make sure that the <proxy runs|proxies run>, and ", closed) + words
+    return by_hand(Action.OPEN_PORT, words)
+
+
+def _observed(stack: StackPlan) -> Iterator[tuple[ClusterPlan, Reachability]]:
+    """Judge the probes that the review has made together with its trial of the logins."""
+    for name, view in stack.observed.logins.items():
+        plan = stack.cluster(name)
+        voters = reachability.endpoints_before(plan)
+        seen = reachability.judge(plan, view.reading, view.reports, voters)
+        yield plan, seen.without(view.down)
+
+
+def _warn_of_removal(
+    plan: ClusterPlan, removal: Departure, seen: Reachability
+) -> Iterator[Problem]:
+    if primaries := _primaries(seen.depending_on(removal.going)):
+        new = reachability.endpoints_of_new_voters(plan)
+        text = Coded(
+            "removal-may-cut-off-primary",
+            "the update will fail before it removes {going}{unless}, because {causes}",
+            going=join_words(removal.going),
+            unless=f", unless the primary can reach {' or '.join(new)} by then" if new else "",
+            causes=_describe_all(primaries),
+        )
+        remedy = _advise_all(primaries)
+        yield Problem(plan.place, text, remedy, is_warning=True, rank=Rank.URGENT, afterwards="")
+
+
+def _warn_of_interruptions(
+    stack: StackPlan, plan: ClusterPlan, seen: Reachability
+) -> Iterator[Problem]:
+    """Members restart one at a time, but all that get a new address restart together."""
+    stopping = {*tokens.stopping(stack, plan, ())} - {*names_of(plan.leaving)}
+    stopping -= replaced_members(stack)
+    before = reachability.endpoints_before(plan)
+    moving = {
+        each.name
+        for each in plan.staying
+        if each.name in stopping and before.get(each.name) != each.instance.endpoint
+    }
+    for reach in _primaries(seen.reaches):
+        if reach.depends_on(moving):
+            change = "new address"
+        # A paused Patroni keeps its primary, and finds the member again after the restart.
+        elif any(reach.depends_on([name]) for name in stopping) and not reach.scope.stays_paused:
+            change = "restart"
+        else:
+            continue
+        text = Coded(
+            "only-reached-voter-stops",
+            "Patroni may demote a primary at the {change} of {names}, because {cause}",
+            change=change,
+            names=join_words(reach.reached),
+            cause=_describe(reach),
+        )
+        remedy = Remedy("first {advice}", advice=_advise_all([reach]))
+        yield Problem(plan.place, text, remedy, is_warning=True, rank=Rank.URGENT, afterwards="")
+
+
+def _warn_of_unchecked(
+    plan: ClusterPlan, going: Sequence[str], seen: Reachability, doubt: str = ""
+) -> Iterator[Problem]:
+    if doubt:
+        primary, reasons = "each primary", [f"Patroni's keys could not be read ({doubt})"]
+    elif seen.unchecked:
+        primary = f"the primary of {join_words(each.name for each in seen.unchecked)}"
+        reasons = [
+            Text("{address} could not be asked ({error})", address=address, error=error)
+            for address, error in seen.errors
+        ]
+    else:
+        return
+    text = Coded(
+        "reachability-unchecked",
+        "it was not checked that {primary} reaches a member other than {going}: {reasons}",
+        primary=primary,
+        going=join_words(going),
+        reasons=join("; ", reasons) or Text("its server is not in the client's `hosts`"),
+    )
+    advice = Text("Run the check in {etcd-cluster:help members} on that server")
+    yield Problem(plan.place, text, by_hand(Action.LOOK, advice), is_warning=True, separator=". ")
+
+
+def _primaries(reaches: Sequence[Reach]) -> list[Reach]:
+    return [each for each in reaches if each.is_primary]
+
+
+def _describe(reach: Reach) -> str:
+    role = "the primary" if reach.is_primary else "the replica"
+    return (
+        f"{role} of {reach.scope.name} on {reach.address} reaches only"
+        f" {join_words(reach.reached)}, and not {describe_failures(reach.failures)}"
+    )
+
+
+def _describe_all(reaches: Sequence[Reach]) -> str:
+    return ", and ".join(map(_describe, reaches))
+
+
+def _advise_all(reaches: Sequence[Reach]) -> Remedy:
+    """Advise once for each server, which may run several Patronis."""
+    first, *others = {
+        each.address: advise_on_failures(each.address, each.failures.values()) for each in reaches
+    }.values()
+    for other in others:
+        first = Remedy("{first}; {other}", first=first, other=other)
+    return first
+
+
+def _advise_after_refusal(plan: ClusterPlan, primaries: Sequence[Reach]) -> Remedy:
+    scopes = sorted({each.scope.name for each in primaries})
+    remedy = Remedy("{advice}, and run {up} again", advice=_advise_all(primaries), up=UP)
+    accept = accepting(scopes, plan.cluster.settings.accept_demotion)
+    return remedy.otherwise("to accept that Patroni demotes the primary instead, set " + accept)

@@ -1,0 +1,160 @@
+"""The guard that removes a voter only if each primary can reach a voter that stays.
+
+The review comes before the joins, and a delivery runs beside the deletions, so neither can guard a
+replacement. This check is the last thing before the deletions, and a refusal fails the program.
+The engine then deletes nothing, also with `--continue-on-error`, and the next update checks again.
+"""
+
+import asyncio
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Any
+
+import pulumi
+
+from etcd_component.advice.text import join, render
+from etcd_component.model import Delivery
+from etcd_component.plan.delivery import reachability_problems
+from etcd_component.plan.delivery.reachability import RemovalCheck, wait_for_reached_voter
+from etcd_component.plan.patroni.types import Departure
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.resources import sdk
+from etcd_component.resources.engine import interceptor, run
+from etcd_component.resources.guards import known_members
+from etcd_component.resources.messages import display, primaries
+from etcd_component.resources.messages.update_summary import HeldSummaries
+from etcd_component.resources.steps.context import ClusterContext
+from etcd_component.resources.steps.servers import Servers
+from etcd_component.shared.patroni.scope import ScopesReading
+from etcd_component.status.collect import scopes
+
+_OUTPUTS_SECONDS = 5
+"""The check waits so long for the Outputs in `hosts`, which may in turn wait for the cluster."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Removal:
+    """The voters that leave one cluster, and the function that looks at its database servers."""
+
+    plan: ClusterPlan
+    departure: Departure
+    check: Callable[[], RemovalCheck]
+
+
+class _Removals(list[_Removal]):
+    """The removals of all clusters of a program. The engine makes all of them, or none."""
+
+    is_guarded = False
+
+
+def guard_removal(
+    context: ClusterContext,
+    servers: Servers,
+    credentials: Sequence[pulumi.Output[str]],
+    settled: Any,
+) -> Any:
+    """Check the cluster's removal once `settled` has resolved, and return it as a `depends_on`.
+
+    `credentials` are those of `primaries.report`. An update that removes no voter is left as it is.
+    """
+    guarded = context.patroni.guarded_removal if context.patroni else None
+    if guarded is None:
+        return settled
+    current = run.current()
+    current.state(HeldSummaries).hold()
+    # A package for another language does not learn when the deletions begin.
+    is_package = pulumi.runtime.get_root_resource() is None
+    removals = current.state(_Removals)
+    if not (is_package or removals.is_guarded):
+        removals.is_guarded = True
+        interceptor.around_deletions(partial(_checking_first, removals))
+
+    async def prepare() -> Sequence[pulumi.Resource]:
+        await pulumi.Output.from_input(settled).future()
+        known = await pulumi.Output.all(*credentials).future()
+        deliveries = await _resolve_servers(context.plan, servers)
+        read = partial(_read_scopes, context, known)
+        check = partial(guarded.check, deliveries, read)
+        removal = _Removal(context.plan, guarded.departure, check)
+        if is_package:
+            sdk.show_errors_once()
+            await _admit_or_refuse([removal])
+        else:
+            removals.append(removal)
+        return []
+
+    # The recorded dependencies stay those of the preview, so that a saved plan holds.
+    prepared = pulumi.ResourceOptions(depends_on=pulumi.Output.from_input(prepare()))
+    return pulumi.ResourceOptions(depends_on=settled).merge(prepared).depends_on
+
+
+async def _resolve_servers(plan: ClusterPlan, servers: Servers) -> Mapping[str, Delivery]:
+    """Return the servers by client. Those of the last update stand for ones that are not known."""
+    declared = plan.cluster.settings.deliveries
+    resolved = asyncio.ensure_future(servers.resolved())
+    is_complete = all(each.is_complete for each in declared.values())
+    await asyncio.wait([resolved], timeout=None if is_complete else _OUTPUTS_SECONDS)
+    known = resolved.result() if resolved.done() else declared
+    return {name: each.assuming(plan.previous.deliveries.get(name)) for name, each in known.items()}
+
+
+def _read_scopes(context: ClusterContext, credentials: Sequence[Any] | None) -> ScopesReading:
+    """Read Patroni's keys again, because the steps and the wait may have taken many minutes.
+
+    If that fails, the primaries from the start of the update are still protected.
+    """
+    assert context.patroni
+    reading = ScopesReading(error="this update has left out the cluster's credentials")
+    if credentials and None not in credentials:
+        with scopes.ScopeReader(primaries.as_updated(context.cluster, *credentials), {}) as reader:
+            reading = reader.read([each.permission.key for each in context.plan.delivery.clients])
+    if reading.error:
+        return replace(context.patroni.reading.result(), error=reading.error)
+    return reading
+
+
+@contextmanager
+def _checking_first(removals: Sequence[_Removal]) -> Iterator[None]:
+    asyncio.run(_admit_or_refuse(removals))
+    yield
+
+
+async def _admit_or_refuse(removals: Sequence[_Removal]) -> None:
+    """Return once the voters may leave. Raises RunError if that would cut off a primary."""
+    current = run.current()
+    if current.failed:  # The guard `failed_steps` prevents the deletions.
+        current.state(HeldSummaries).release(deletes=False)
+        return
+    checks = await _check_all(removals)
+    if not _find_refusals(checks):
+        waits = [
+            known_members.sit_out(each.plan, wait)
+            for each, check in checks
+            if (wait := wait_for_reached_voter(each.departure, check))
+        ]
+        if waits:
+            await asyncio.gather(*waits)
+            checks = await _check_all(removals)
+    refusals = _find_refusals(checks)
+    current.state(HeldSummaries).release(deletes=not refusals)
+    if refusals:
+        raise display.run_error(join("\n", refusals))
+    for each, check in checks:
+        for warning in reachability_problems.warn_before_removal(each.plan, each.departure, check):
+            in_terms = partial(render, terms=each.plan.cluster.terms)
+            display.show(warning.as_message().rendered(in_terms))
+
+
+async def _check_all(removals: Sequence[_Removal]) -> list[tuple[_Removal, RemovalCheck]]:
+    checks = await asyncio.gather(*(asyncio.to_thread(each.check) for each in removals))
+    return [*zip(removals, checks, strict=True)]
+
+
+def _find_refusals(checks: Sequence[tuple[_Removal, RemovalCheck]]) -> list[str]:
+    return [
+        render(str(problem), each.plan.cluster.terms)
+        for each, check in checks
+        if (problem := reachability_problems.refuse_removal(each.plan, each.departure, check))
+    ]

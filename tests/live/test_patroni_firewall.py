@@ -1,0 +1,155 @@
+"""A real Patroni keeps its primary when a firewall hides the members that stay."""
+
+import re
+import subprocess
+from contextlib import ExitStack
+
+import pytest
+import yaml
+
+from dev.clients.patroni import SHORT_TIMES
+from dev.clients.patroni_layouts import DIRECTORY
+from dev.driver.stack import CHECKOUT, COMMITTED_SUBNET
+from dev.nodes import network_faults
+from dev.nodes.inspection import FIRST, process
+from tests.live import checks
+from tests.live.examples import ExampleStack, example
+from tests.live.hosts import write_hosts
+from tests.live.patroni_pair import (
+    client_with_hosts,
+    leader_and_replica,
+    pair,
+    same_primary,
+    start_with_hosts,
+)
+from tests.live.runs import words
+
+__all__ = ["pair"]
+
+pytestmark = pytest.mark.feature("patroni")
+
+KEPT = "etcd-1 was not removed, and nothing was deleted, because the primary of main on"
+
+
+def close_ports(pair, server, *members):
+    """Reset what a server sends to these members' client ports, until the result is closed."""
+    lab, rules = pair.lab, ExitStack()
+    lines = (
+        f"OUTPUT -d {lab.address(seq - 1)} -p tcp --dport 2379 -j {network_faults.RESET}"
+        for seq in members
+    )
+    rules.enter_context(network_faults.rules(lab, lab.naming.number(server), *lines))
+    return rules
+
+
+def declare(stack, pair, *members, **variables):
+    hosts, clients = {seq: {} for seq in members}, {"pg-main": client_with_hosts(pair)}
+    write_hosts(stack, pair.lab, hosts, etcd_clients=clients, **variables)
+
+
+def on_server(pair, name):
+    """Return a function that runs the manual's commands on a database server."""
+    subnet = f"{pair.lab.naming.subnet}."
+
+    def run(commands):
+        printed = pair.run_on(name, commands.replace(COMMITTED_SUBNET, subnet))
+        return printed.replace(subnet, COMMITTED_SUBNET)
+
+    return run
+
+
+def test_a_replacement_keeps_the_only_member_that_the_primary_reaches(pair, nodes, project):
+    stack = start_with_hosts(project, pair)
+    primary, _ = leader_and_replica(pair)
+    address, old = nodes.naming.address(nodes.naming.number(primary)), process(nodes, FIRST, "etcd")
+
+    with same_primary(pair), close_ports(pair, primary, 2, 3, 4) as firewall:
+        declare(stack, pair, 2, 3, 4)
+        failed = stack.up(check=False)
+        print(failed.text)
+        assert failed.status
+        assert f"{KEPT} {address} reaches only etcd-1, and not etcd-2, etcd-3 and" in words(failed)
+        assert f"{address} cannot reach etcd-4 (connection refused), which has" in words(failed)
+        assert "Done in cluster etcd: etcd-4 joined." in words(failed)
+        assert "Traceback" not in failed.text
+        assert process(nodes, FIRST, "etcd") == old
+
+        with checks.proves("reached-members", on_server(pair, primary)):
+            firewall.close()
+        assert "etcd-1 leaves at the end" in words(stack.up())
+        assert nodes.exec(FIRST, "systemctl", "is-active", "etcd", check=False).returncode
+
+
+@pytest.mark.slow
+def test_no_option_takes_that_member_away_except_an_accepted_demotion(pair, nodes, project):
+    stack = start_with_hosts(project, pair)
+    primary, _ = leader_and_replica(pair)
+    old, up = process(nodes, FIRST, "etcd"), ("up", "--yes", "--skip-preview")
+
+    with close_ports(pair, primary, 2, 3):
+        with same_primary(pair):
+            replaced = stack.pulumi(*up, "--replace", "**etcd-1-member", check=False)
+            assert "etcd-1 cannot leave and join again, because the primary" in words(replaced)
+
+            declare(stack, pair, 1, 2, 3, etcd_snapshot_count=20000)
+            assert "may demote a primary at the restart of etcd-1" in words(stack.preview())
+
+            declare(stack, pair, 2, 3)
+            assert "the update will fail before it removes etcd-1," in words(stack.preview())
+            assert KEPT in words(stack.pulumi(*up, "--continue-on-error", check=False))
+            printed = stack.action("up", "--yes", check=False)
+            print(printed)
+            assert KEPT in " ".join(printed.split())
+            assert not re.search("at the end|etcd-1 left", printed)
+            assert process(nodes, FIRST, "etcd") == old
+
+        declare(stack, pair, 2, 3, etcd_accept_demotion=["main"])
+        assert "etcd-1 leaves at the end" in words(stack.up())
+
+
+@pytest.mark.slow
+def test_a_replacement_waits_until_patroni_knows_the_member_that_it_reaches(pair, nodes, project):
+    stack = start_with_hosts(project, pair)
+    primary, _ = leader_and_replica(pair)
+
+    with close_ports(pair, primary, 2, 3), same_primary(pair):
+        declare(stack, pair, 2, 3, 4)
+        stack.save_plan()
+        done = words(stack.up(seconds=600))
+        assert re.search(r"the removal of etcd-1 waits \d+ s, .* may not know etcd-4 yet", done)
+        assert "etcd-4 joined; etcd-1 leaves at the end" in done
+
+
+@pytest.mark.slow
+def test_a_yaml_program_keeps_that_member_too(pair, nodes, project, tmp_path):
+    subprocess.run([CHECKOUT / "dev" / "engine" / "get", "yaml"], check=True)
+    stack = ExampleStack(example("examples/yaml", project, tmp_path), "firewall")
+    file = stack.project.program / "Pulumi.yaml"
+
+    def declare_nodes(*members):
+        program = yaml.safe_load(file.read_text())
+        program["resources"]["etcd"]["properties"] = {
+            "nodes": [{"seq": seq, "address": nodes.address(seq - 1)} for seq in members],
+            "clients": {"pg-main": client_with_hosts(pair)},
+        }
+        file.write_text(yaml.safe_dump(program | {"config": {}}))
+
+    declare_nodes(1, 2, 3)
+    subprocess.run(["pulumi", "install"], cwd=file.parent, env=project.environment, check=True)
+    stack.pulumi("stack", "init", stack.name)
+    pair.configure((DIRECTORY, DIRECTORY), **SHORT_TIMES)
+    stack.up()
+    pair.start_patroni()
+    (primary, _), old = leader_and_replica(pair), process(nodes, FIRST, "etcd")
+
+    with same_primary(pair), close_ports(pair, primary, 2, 3) as firewall:
+        declare_nodes(2, 3)
+        for options in ((), ("--continue-on-error",)):
+            failed = stack.pulumi("up", "--yes", "--skip-preview", *options, check=False)
+            print(failed.text)
+            assert failed.status
+            assert KEPT in words(failed)
+            assert "at the end" not in words(failed)
+            assert process(nodes, FIRST, "etcd") == old
+        firewall.close()
+        assert "etcd-1 leaves at the end" in words(stack.up())
