@@ -31,7 +31,7 @@ TRY_LOGIN = "timeout 30 runuser -u postgres patronictl list"
 """A command that fails for a wrong password or a key that only root reads, as no reload does."""
 BEFORE_RESTART = (
     "Patroni exits if it starts with a wrong file, so `timeout 30 runuser -u postgres --"
-    f" patronictl list` must first show the members there ({WITH_CONFIGURATION})"
+    f" patronictl list` must first print its table there ({WITH_CONFIGURATION})"
 )
 """Advice to restart Patroni has this if it does not know the path for `PatroniCommands`."""
 SHOW_ADDRESS = "ip -o address show to VIRTUAL_IP"
@@ -74,7 +74,7 @@ class PatroniCommands(NamedTuple):
 
     @property
     def trial(self) -> str:
-        """The command that shows the members only if Patroni's files work for its user."""
+        """The command that prints its table only if Patroni's files work for its user."""
         return f"timeout 30 runuser -u {shlex.quote(self.user)} -- {self._patronictl} list"
 
     @property
@@ -89,13 +89,21 @@ class PatroniCommands(NamedTuple):
     @property
     def checked_restart(self) -> str:
         """The same steps after the trial, because Patroni exits if it starts with a wrong file."""
-        return f"only if `{self.trial}` shows the members there, {self.restart_in_pause}"
+        return f"only if `{self.trial}` prints its table there, {self.restart_in_pause}"
 
     @property
     def _patronictl(self) -> str:
         environment = ["env", *self.variables] if self.variables else []
         option = ["-c", self.config] if self.config else []
         return shlex.join([*environment, "patronictl", *option])
+
+
+def advise_activation(action: str) -> str:
+    """Return the step that tries Patroni's files, and only then reloads or restarts it."""
+    return (
+        f"only when `{TRY_LOGIN}` prints its table on each server, run"
+        f" `systemctl {action} patroni` there"
+    )
 
 
 def show(key: str) -> str:

@@ -54,7 +54,7 @@ def _list_steps(found: ProgramConfiguration, overrides: Sequence[str]) -> list[s
         return [correct, f"then {delete}", f"then restart it, but {AFTER_LEADER}"]
     commands = _build_commands(found, config)
     correct = (
-        f"first correct `etcd3` in {config} until `{commands.trial}` shows the members, because"
+        f"first correct `etcd3` in {config} until `{commands.trial}` prints its table, because"
         f" Patroni exits if it starts with a wrong file (take {_WORKING_VALUES})"
     )
     return [correct, f"then {delete}", f"then {commands.restart_in_pause}"]

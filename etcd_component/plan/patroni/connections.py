@@ -94,7 +94,8 @@ def _of_endpoints(
         yield Certain(
             Coded("all-endpoints-replaced", "none of the endpoints stays"),
             Text(
-                "{install}, and run `systemctl restart patroni` there, on the primary first",
+                "{install}; {restart}, on the primary first",
+                restart=database_servers.advise_activation("restart"),
                 install=install,
             ),
             has_begun=not replaces_installed or wanted == {*cluster.client_urls},

@@ -15,6 +15,7 @@ from functools import cached_property
 from etcd_component.advice import database_servers
 from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.database_servers import advise_activation
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END, prefix_end
 from etcd_component.model import ROOT, User, backup, defrag
@@ -397,7 +398,7 @@ class Logins:
                 f" {_check_user(staying)}. Run `systemctl reload patroni` there, and then this"
                 " update."
             )
-            restart = _activate("restart")
+            restart = advise_activation("restart")
             if coverage.delivering(self._plan, scope.prefix):
                 before, restart = "", _after_delivery("restart")
             return Possible(
@@ -421,7 +422,7 @@ class Logins:
         if others:
             condition = Coded("root-login-may-end", "it logs in as root, whose password changes")
             return self._unless_it_uses(others, scope, condition)
-        repair = f"give each Patroni the new password; {_activate('reload')}"
+        repair = f"give each Patroni the new password; {advise_activation('reload')}"
         return Certain(
             Coded(
                 "only-root-login-ends",
@@ -471,7 +472,8 @@ class Logins:
         if clients := sorted(able & {each.name for each in self._settings.clients}):
             return self._install_and_activate(clients[0], action)
         if able:
-            return f"give each Patroni the login of {_any_of(sorted(able))}; {_activate(action)}"
+            users = _any_of(sorted(able))
+            return f"give each Patroni the login of {users}; {advise_activation(action)}"
         return self._declare(scope, "a client", action)
 
     def _declare(self, scope: Scope, client: str, action: str = "reload") -> str:
@@ -495,7 +497,7 @@ class Logins:
         )
 
     def _install_and_activate(self, client: str, action: str) -> str:
-        return self._commands.install([client]) + "; " + _activate(action)
+        return self._commands.install([client]) + "; " + advise_activation(action)
 
     def _prefix(self, scope: Scope) -> str:
         return printable(client_prefix(scope.prefix, self._prefixes)[:_LONGEST_PREFIX])
@@ -534,13 +536,6 @@ def _can_read(rights: Collection[RangePermission], prefix: str) -> bool:
     return covers(rights, "read", first, prefix_end(first))
 
 
-def _activate(action: str) -> str:
-    return (
-        f"only when `{database_servers.TRY_LOGIN}` prints its table on each server, run"
-        f" `systemctl {action} patroni` there"
-    )
-
-
 def _after_delivery(action: str) -> str:
     restart = "; then run `systemctl restart patroni` there" if action == "restart" else ""
     return database_servers.ASK_STATUS + restart
@@ -551,7 +546,8 @@ def _check_user(users: Iterable[str]) -> str:
 
 
 def _check_login(users: Iterable[str]) -> str:
-    return f"{_check_user(users)}. Even correct files may not be loaded yet: {_activate('reload')}"
+    reload = advise_activation("reload")
+    return f"{_check_user(users)}. Even correct files may not be loaded yet: {reload}"
 
 
 def _causes(lost: Mapping[str, _Loss]) -> str:

@@ -17,8 +17,8 @@ from etcd_component.shared.patroni.scope import Scope
 from etcd_component.shared.values.parsing import value_in
 
 _UPDATE = (
-    f"update Patroni to {FIXED_PATRONI} on each database server, and run `systemctl restart"
-    " patroni` there"
+    f"update Patroni to {FIXED_PATRONI} on each database server;"
+    f" {database_servers.advise_activation('restart')}"
 )
 _SPARE_VOTER: Final = 3
 """With fewer voters, etcd has no quorum while one of them restarts."""

@@ -209,6 +209,8 @@ def test_an_adoption_is_refused_only_if_its_upgrade_outdates_patroni(expected, f
         ("removal", "After the update, declare a client"),
         ("certificate in use", "Revoke the former certificate in the next update"),
         ("upgrade, old Patroni", "first run `patronictl pause --wait`, update Patroni to 4.1.3"),
+        ("upgrade, old Patroni", "prints its table on each server, run `systemctl restart"),
+        ("port", "prints its table on each server, run `systemctl restart"),
         ("port", "`systemctl restart patroni` there, on the primary first"),
         ("TLS", "must show TLSv1.3."),
         ("one of two clients", "must show pg2"),
