@@ -54,7 +54,9 @@ def _with_current_keys(row: ScopeRow, view: PostgresView) -> ScopeRow:
     outage = next((each for each in found if Trait.OUTAGE in each.type.traits), None)
     causes = [each for each in found if each.type.urgency is Urgency.CAUSE]
     is_explained = view.is_full or any(not each.note for each in causes)
-    if outage and is_explained:
+    # Without a client, the advice on the prefix must stay beside that on deleting the keys.
+    needs_prefix = leaders.is_cut_off(scope, view) and leaders.has_no_client(scope, view)
+    if outage and is_explained and not needs_prefix:
         # A scope that still has a login is cut off rather than retired, so its keys must stay.
         retire = NO_REMEDY if view.access.writers(scope.prefix) else outage.alternative
         found[found.index(outage)] = replace(outage, remedy=NO_REMEDY, alternative=retire)

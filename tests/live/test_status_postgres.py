@@ -9,7 +9,13 @@ import pytest
 from dev.clients.gateway import Access
 from dev.clients.patroni import CERTIFICATES, SHORT_TIMES
 from dev.nodes.inspection import shell
-from tests.live.patroni_pair import pair, postgres_processes, start_cluster_and_pair
+from tests.live.patroni_pair import (
+    client_with_hosts,
+    pair,
+    postgres_processes,
+    start_cluster_and_pair,
+    start_with_hosts,
+)
 from tests.live.status import read_status, type_in
 
 __all__ = ["pair"]
@@ -108,3 +114,26 @@ def test_the_status_predicts_what_a_fault_of_etcd_does(
     systemctl(nodes, "start", 1, 2)
     pair.eventually("primary", lambda: pair.leader is not None)
     await_findings(stack, pair)
+
+
+def test_a_scope_without_a_client_comes_back_with_the_advised_prefix(pair, project):
+    stack = start_with_hosts(project, pair)
+    client, primary = client_with_hosts(pair), pair.leader
+    pair.sql_on(pair.lab.naming.number(primary), "create table kept as select 7 as number")
+    renamed = {"pg-main": client | {"prefix": "/pg/main-16/"}}
+    stack.edit(etcd_clients=renamed, etcd_accept_demotion=["main"])
+    assert "`scope` in /etc/patroni/" in " ".join(stack.up(check=False).text.split())
+
+    def read_messages():
+        findings = read_status(stack).cluster["postgres"]["findings"]
+        return [each["message"] for each in findings if each["key"] == "scope-no-members"]
+
+    pair.eventually("a scope without members", read_messages)
+    print(stack.status().text)
+    (message,) = read_messages()
+    assert "start Patroni" not in message
+    prefix = re.search(r"if (\S+) is still in use, correct the `prefix`", message)[1]
+    stack.edit(etcd_clients={"pg-main": client | {"prefix": prefix}}, etcd_accept_demotion=[])
+    stack.up()
+    pair.eventually("a primary and a replica", lambda: pair.is_replicating)
+    assert pair.sql_on(pair.lab.naming.number(pair.leader), "select number from kept") == "7"

@@ -75,7 +75,7 @@ def leader_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
         yield Finding(TWO_PRIMARIES, problem, by_hand(Action.DECIDE, choose), scope.name)
     if outage := _outage(scope, view):
         kind, problem = outage
-        if kind in CUT_OFF and _has_no_client(scope, view):
+        if kind in CUT_OFF and has_no_client(scope, view):
             remedy = _advise_on_prefix(scope, view)
         else:
             remedy = by_hand(Action.LOOK, _where_to_look(kind, scope, view))
@@ -95,7 +95,7 @@ def is_cut_off(scope: Scope, view: PostgresView) -> bool:
     return outage is not None and outage[0] in CUT_OFF
 
 
-def _has_no_client(scope: Scope, view: PostgresView) -> bool:
+def has_no_client(scope: Scope, view: PostgresView) -> bool:
     """Tell from the roles that no client may use the scope, because etcd logs no denied read."""
     return bool(view.observation.status.rbac) and not view.access.writers(scope.prefix)
 
@@ -103,9 +103,8 @@ def _has_no_client(scope: Scope, view: PostgresView) -> bool:
 def _advise_on_prefix(scope: Scope, view: PostgresView) -> Remedy:
     """Advise no start, because a renamed scope leaves the keys of its former cluster behind."""
     words = Text(
-        "if {prefix} is still in use, correct the `prefix` of its client in {etcd_clients}, and run"
-        " {pulumi:up}. If the scope was renamed, as in a major upgrade, leave its former cluster"
-        " stopped",
+        "if {prefix} is still in use, correct the `prefix` of its client and run {pulumi:up}; if it"
+        " was renamed, leave it stopped",
         prefix=printable(view.needed_prefix(scope)),
     )
     return by_hand(Action.DECIDE, words)
@@ -113,7 +112,7 @@ def _advise_on_prefix(scope: Scope, view: PostgresView) -> Remedy:
 
 def _outage(scope: Scope, view: PostgresView) -> tuple[FindingType, str] | None:
     leader = scope.leading
-    is_locked = _has_no_client(scope, view)
+    is_locked = has_no_client(scope, view)
     rights = ", and no client has the right to its keys" if is_locked else ""
     if is_locked and view.unused_prefixes:
         needed, unused = printable(view.needed_prefix(scope)), some_of(view.unused_prefixes)
