@@ -30,10 +30,10 @@ EACH_GROUP = "in each scope and Citus group"
 TRY_LOGIN = "timeout 30 runuser -u postgres patronictl list"
 """A command that fails for a wrong password or a key that only root reads, as no reload does."""
 BEFORE_RESTART = (
-    "Patroni exits if it starts with a wrong file, so `timeout 30 runuser -u postgres --"
-    f" patronictl list` must first print its table there ({WITH_CONFIGURATION})"
+    "With its unit's FILE, `timeout 30 runuser -u postgres -- patronictl -c FILE list` must first"
+    " print its table"
 )
-"""Advice to restart Patroni has this if it does not know the path for `PatroniCommands`."""
+"""Patroni exits if it starts with a wrong file. `PatroniCommands` has this for a known path."""
 SHOW_ADDRESS = "ip -o address show to VIRTUAL_IP"
 AFTER_LEADER = (
     f"only once `patronictl list` shows the Leader; then `{SHOW_ADDRESS}` must print a line on the"

@@ -28,6 +28,20 @@ def describe(found: ProgramConfiguration, keys: str) -> str:
     )
 
 
+def describe_next_start(found: ProgramConfiguration, restarted: ProgramConfiguration) -> str:
+    """Return why a restart would give a running Patroni other keys; empty if it would not."""
+    if not found.is_patroni or restarted.keys == found.keys:
+        return ""
+    names = ("namespace", "scope")
+    changed = [name for name in names if restarted.value_of(name) != found.value_of(name)]
+    causes = " and ".join(_describe_setting(restarted, name) for name in changed)
+    return (
+        f"{found.installation.title} would use {restarted.keys} after a restart, and leave its"
+        f" cluster, because {causes or 'its unit sets another Citus group'}. Fix: unless you intend"
+        " that, delete the variable, and run `systemctl daemon-reload`"
+    )
+
+
 def _find_differing_names(found: ProgramConfiguration, keys: str) -> list[str]:
     """Return the setting whose correction alone would give the client's keys, or else both."""
     namespace, _, scope = keys.strip("/").rpartition("/")

@@ -11,7 +11,7 @@ from pathlib import Path
 from etcd_component.etcd_api import errors
 from etcd_component.guest.files import file_edit, file_set, safe_files
 from etcd_component.guest.patroni import memory, patroni_defects
-from etcd_component.guest.programs import access, configuration, etcd_login
+from etcd_component.guest.programs import access, configuration, etcd_login, other_keys
 from etcd_component.guest.programs.access import ConnectionSettings
 from etcd_component.guest.programs.configuration import ProgramConfiguration
 from etcd_component.guest.programs.installations import Installation
@@ -41,11 +41,13 @@ def of_program(
     """Return the report on a Patroni or vip-manager of the client."""
     installation, process = found.installation, found.installation.process
     result = changes.result or found
-    vip_defect = "" if found.is_patroni else vip_defects.first(_next_start(result), request.keys)
+    restarted = _next_start(result)
+    vip_defect = vip_defects.first(restarted, request.keys)
     program = replace(
         _identified(installation, found),
         problem=patroni_defects.first(result, request.keys)
         or obstacle(request, changes, result)
+        or other_keys.describe_next_start(result, restarted)
         or vip_defect,
         overrides=_overrides(request, changes, result),
         keeps_login=_keeps_login(request, changes, result),

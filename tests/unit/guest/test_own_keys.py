@@ -94,6 +94,17 @@ def test_a_patroni_that_has_run_is_not_advised_to_take_other_keys(server, etcd):
     assert "only if it was changed by mistake" in problem(server, etcd.bundle())
 
 
+def test_a_variable_that_moves_the_keys_at_the_next_start_is_named(server, etcd):
+    file = server.one_file(bundle := etcd.bundle())
+    server.start()
+    server.units[0].environment["PATRONI_SCOPE"] = "main"
+    connected(server.visit(bundle, config=file))
+    server.units[0].environment["PATRONI_NAMESPACE"] = "other"
+    advice = problem(server, bundle, config=file)
+    assert "would use /other/main/ after a restart" in advice
+    assert '`PATRONI_NAMESPACE` in patroni.service is "other"' in advice
+
+
 @pytest.mark.parametrize("missing", [["ip"], ["netmask"], ["interface"], [*ADDRESS]])
 @pytest.mark.parametrize("is_null", [False, True])
 def test_each_missing_setting_of_the_address_is_named(server, vip, missing, is_null):

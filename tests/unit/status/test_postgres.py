@@ -218,6 +218,17 @@ def test_a_scope_without_a_client_is_not_advised_to_start(seen, old):
     assert ("only if the scope is retired for good" in words(result)) == (not old.servers)
 
 
+def test_a_denied_write_leaves_more_advice_than_the_deletion_of_the_keys(seen):
+    old = replace(GONE, prefix="/pg/main-15/", name="main-15")
+    seen = with_facts(seen, 2, rejections=(Rejection(PERMISSION, "pg", "/pg/main-15/leader"),))
+    assert "if /pg/main-15/ is still in use, correct the `prefix`" in words(report(seen, old))
+
+
+def test_patronis_files_are_tried_before_the_restart_for_its_update(seen):
+    advice = words(report(seen, led_by(version="4.1.0")))
+    assert "patronictl -c FILE list` must first print its table" in advice
+
+
 def test_a_scope_that_may_have_been_renamed_is_not_started_blindly(seen):
     without_logins = replace(seen, status=replace(seen.status, rbac=False))
     for each in (seen, without_logins):

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.clients import FIXED_PATRONI
+from etcd_component.advice.database_servers import BEFORE_RESTART
 from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model.words import some_of
@@ -38,8 +39,8 @@ def release_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
     """Report the members whose Patroni fails with any running member of etcd, or in a stall."""
     update = by_hand(
         Action.OTHER,
-        f"on the servers of {scope.name}, install Patroni {FIXED_PATRONI}, and restart it;"
-        " a restart stops PostgreSQL unless the scope is paused",
+        f"on the servers of {scope.name}, install Patroni {FIXED_PATRONI}, and restart it in a"
+        f" pause, or PostgreSQL stops. {BEFORE_RESTART}",
     )
     rbac = view.observation.status.rbac
     for etcd in sorted({row.observed.version for row in view.etcd.rows}):
