@@ -17,6 +17,7 @@ NO_STEPS = {
     "node_warnings": "reports what the nodes print",
     "lost_connections": "asks the peers of a machine whose step has failed",
     "after_steps": "judges the servers of clients, which no plan can know",
+    "last_reached_voter": "judges what those servers reach just before the deletions",
     "reachability": "reports members that do not answer",
     "immutable_fields_guard": "checks an output of the engine",
     "root_password_guard": "checks an output of the engine",

@@ -6,7 +6,7 @@ from dataclasses import replace
 from etcd_component.model import Delivery
 from etcd_component.observe.clients import client_servers, known_members
 from etcd_component.plan.delivery import login_verdicts, reachability
-from etcd_component.plan.delivery.reachability import RemovalCheck
+from etcd_component.plan.delivery.reachability_types import RemovalCheck
 from etcd_component.plan.patroni.types import Departure
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.render.delivery import request

@@ -3,75 +3,20 @@
 `reachability_problems` puts these decisions into words.
 """
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
 
 from etcd_component.plan.delivery import login_verdicts, tokens
+from etcd_component.plan.delivery.reachability_types import Reach, Reachability, RemovalCheck
 from etcd_component.plan.patroni import known_members
 from etcd_component.plan.patroni.types import Departure, DepartureKind, Wait
 from etcd_component.plan.types import ClusterPlan, StackPlan, names_of
 from etcd_component.shared.patroni.acceptance import is_accepted
-from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
-from etcd_component.shared.protocol.delivery import DeliveryReport, Probe, ProbeFailure
-from etcd_component.shared.protocol.endpoint import Endpoint
+from etcd_component.shared.patroni.scope import ScopesReading, Server
+from etcd_component.shared.protocol.delivery import DeliveryReport, Probe
 
 Reports = Mapping[str, Mapping[str, DeliveryReport]]
 """The reports of servers, by client and address."""
-
-
-@dataclass(frozen=True, slots=True)
-class Reach:
-    """The voters that one Patroni can use from its server, and those that it cannot."""
-
-    scope: Scope
-    is_primary: bool
-    address: str
-    reached: tuple[str, ...]
-    failures: Mapping[str, ProbeFailure]
-    """Why it cannot use each of the other voters, by name."""
-
-    def depends_on(self, voters: Collection[str]) -> bool:
-        """Tell whether it reaches some of these voters, and has tried all others in vain."""
-        has_tried_others = any(name not in voters for name in self.failures)
-        return bool(self.reached) and {*self.reached} <= {*voters} and has_tried_others
-
-
-@dataclass(frozen=True, slots=True)
-class Reachability:
-    """What the servers in `hosts` have shown, except in the scopes of `etcd_accept_demotion`."""
-
-    reaches: Sequence[Reach] = ()
-    unchecked: Sequence[Scope] = ()
-    """The scopes whose primary has no probe, because its server is silent or not in `hosts`."""
-    errors: Sequence[tuple[str, str]] = ()
-    """The address of each server that could not probe, with the reason."""
-
-    def depending_on(self, voters: Collection[str]) -> list[Reach]:
-        """Return the Patronis that lose etcd without these voters."""
-        return [each for each in self.reaches if each.depends_on(voters)]
-
-    def without(self, down: Collection[str]) -> "Reachability":
-        """Leave out voters that do not serve. They are of no use, and show no firewall."""
-        reaches = [
-            replace(
-                each,
-                reached=tuple(name for name in each.reached if name not in down),
-                failures={name: why for name, why in each.failures.items() if name not in down},
-            )
-            for each in self.reaches
-        ]
-        return replace(self, reaches=reaches)
-
-
-@dataclass(frozen=True, slots=True)
-class RemovalCheck:
-    """What was seen just before voters leave."""
-
-    seen: Reachability
-    endpoints: Mapping[str, Endpoint]
-    """The answers of the members' nodes. They are asked only if a Patroni is at risk."""
-    doubt: str = ""
-    """Why the current primaries are not known; empty if they are."""
 
 
 def find_guarded_removal(stack: StackPlan, plan: ClusterPlan) -> Departure | None:

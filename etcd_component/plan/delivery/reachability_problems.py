@@ -8,7 +8,7 @@ from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.model.words import agreeing, join_words, sentence
 from etcd_component.plan.delivery import reachability, tokens
-from etcd_component.plan.delivery.reachability import Reach, Reachability, RemovalCheck
+from etcd_component.plan.delivery.reachability_types import Reach, Reachability, RemovalCheck
 from etcd_component.plan.engine.replace_option import replaced_members
 from etcd_component.plan.patroni.instructions import accepting
 from etcd_component.plan.patroni.types import Departure

@@ -5,7 +5,7 @@ from concurrent.futures import Future
 from dataclasses import dataclass
 
 from etcd_component.model import Delivery
-from etcd_component.plan.delivery.reachability import RemovalCheck
+from etcd_component.plan.delivery.reachability_types import RemovalCheck
 from etcd_component.plan.patroni.types import Departure, Wait
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.patroni.scope import ScopesReading

@@ -10,7 +10,7 @@ from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.render.desired_state import cluster_document
-from etcd_component.resources.guards.reachability import guard_removal
+from etcd_component.resources.guards.last_reached_voter import guard_removal
 from etcd_component.resources.review.result import PatroniBaseline
 from etcd_component.resources.steps import access, fenced_machines, restore
 from etcd_component.resources.steps.context import ClusterContext

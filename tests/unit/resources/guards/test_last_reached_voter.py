@@ -14,7 +14,7 @@ from etcd_component.model import Delivery
 from etcd_component.observe.clients import known_members as observer
 from etcd_component.resources.delivery import after_steps
 from etcd_component.resources.engine import interceptor, run
-from etcd_component.resources.guards import known_members, reachability
+from etcd_component.resources.guards import known_members, last_reached_voter
 from etcd_component.resources.messages import display, primaries
 from etcd_component.resources.review.observation import prepare_removal_check
 from etcd_component.resources.review.result import PatroniBaseline, ReviewedClusters, ReviewResult
@@ -260,7 +260,7 @@ def test_a_limited_update_is_checked_only_if_it_may_remove_the_voter(update, tar
 def test_a_package_checks_before_its_last_resource(update, monkeypatch, closed):
     runtime = SimpleNamespace(get_root_resource=lambda: None)
     package = SimpleNamespace(**vars(pulumi) | {"runtime": runtime})
-    monkeypatch.setattr(reachability, "pulumi", package)
+    monkeypatch.setattr(last_reached_voter, "pulumi", package)
     update.closed[PRIMARY] = closed
     assert bool(update.to(members(2, 3))) == bool(closed)
     assert not update.managers

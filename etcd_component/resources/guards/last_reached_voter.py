@@ -17,7 +17,8 @@ import pulumi
 from etcd_component.advice.text import join, render
 from etcd_component.model import Delivery
 from etcd_component.plan.delivery import reachability_problems
-from etcd_component.plan.delivery.reachability import RemovalCheck, wait_for_reached_voter
+from etcd_component.plan.delivery.reachability import wait_for_reached_voter
+from etcd_component.plan.delivery.reachability_types import RemovalCheck
 from etcd_component.plan.patroni.types import Departure
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import sdk

@@ -1,0 +1,63 @@
+"""Which voters each Patroni can use, as the probes of the database servers show it."""
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from etcd_component.shared.patroni.scope import Scope
+from etcd_component.shared.protocol.delivery import ProbeFailure
+from etcd_component.shared.protocol.endpoint import Endpoint
+
+
+@dataclass(frozen=True, slots=True)
+class Reach:
+    """The voters that one Patroni can use from its server, and those that it cannot."""
+
+    scope: Scope
+    is_primary: bool
+    address: str
+    reached: tuple[str, ...]
+    failures: Mapping[str, ProbeFailure]
+    """Why it cannot use each of the other voters, by name."""
+
+    def depends_on(self, voters: Collection[str]) -> bool:
+        """Tell whether it reaches some of these voters, and has tried all others in vain."""
+        has_tried_others = any(name not in voters for name in self.failures)
+        return bool(self.reached) and {*self.reached} <= {*voters} and has_tried_others
+
+
+@dataclass(frozen=True, slots=True)
+class Reachability:
+    """What the servers in `hosts` have shown, except in the scopes of `etcd_accept_demotion`."""
+
+    reaches: Sequence[Reach] = ()
+    unchecked: Sequence[Scope] = ()
+    """The scopes whose primary has no probe, because its server is silent or not in `hosts`."""
+    errors: Sequence[tuple[str, str]] = ()
+    """The address of each server that could not probe, with the reason."""
+
+    def depending_on(self, voters: Collection[str]) -> list[Reach]:
+        """Return the Patronis that lose etcd without these voters."""
+        return [each for each in self.reaches if each.depends_on(voters)]
+
+    def without(self, down: Collection[str]) -> "Reachability":
+        """Leave out voters that do not serve. They are of no use, and show no firewall."""
+        reaches = [
+            replace(
+                each,
+                reached=tuple(name for name in each.reached if name not in down),
+                failures={name: why for name, why in each.failures.items() if name not in down},
+            )
+            for each in self.reaches
+        ]
+        return replace(self, reaches=reaches)
+
+
+@dataclass(frozen=True, slots=True)
+class RemovalCheck:
+    """What was seen just before voters leave."""
+
+    seen: Reachability
+    endpoints: Mapping[str, Endpoint]
+    """The answers of the members' nodes. They are asked only if a Patroni is at risk."""
+    doubt: str = ""
+    """Why the current primaries are not known; empty if they are."""
