@@ -74,6 +74,8 @@ def test_a_replacement_keeps_the_only_member_that_the_primary_reaches(pair, node
         assert "Traceback" not in failed.text
         assert process(nodes, FIRST, "etcd") == old
 
+        # A client without `hosts` has its files where the manual's check expects them.
+        pair.run_on(primary, f"ln -sT /etc/etcd-client/pg-main {DIRECTORY.certificates}")
         with checks.proves("reached-members", on_server(pair, primary)):
             firewall.close()
         assert "etcd-1 leaves at the end" in words(stack.up())
