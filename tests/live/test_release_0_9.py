@@ -76,7 +76,7 @@ def test_only_the_learner_restarts_and_patroni_is_continued(
         assert identity(nodes, stack) == before
         assert process(nodes, LEARNER) != learner
         assert stack.state().outputs.keys() >= outputs.keys()
-        assert stack.output("client_urls") == outputs["client_urls"]
+        assert stack.state().outputs["client_urls"] == outputs["client_urls"]
         assert "unixs" not in str(stack.state().outputs)
         assert {"/before", "/later"} <= {*keys(connect(stack))}
         assert not notes_learner(stack)
