@@ -70,7 +70,7 @@ def certain(stack: StackPlan) -> Iterator[Problem]:
     """Refuse to cut off a live scope, unless its demotion is accepted or a pause suffices."""
     for plan in stack.clusters:
         for risk, scopes in _risks(stack, plan).items():
-            if not (exposed := unprotected(plan, risk, scopes)):
+            if not (exposed := _unprotected(plan, risk, scopes)):
                 continue
             if isinstance(risk, Certain):
                 if not risk.has_begun:
@@ -200,7 +200,7 @@ def _ends_hosted_login(risk: Risk) -> bool:
     return bool(risk.locked_out if isinstance(risk, Certain) else risk.unverified)
 
 
-def unprotected(plan: ClusterPlan, risk: Risk, scopes: Sequence[Scope]) -> list[Scope]:
+def _unprotected(plan: ClusterPlan, risk: Risk, scopes: Sequence[Scope]) -> list[Scope]:
     """Return the scopes for which neither a pause nor `etcd_accept_demotion` waives a refusal."""
     accepted = plan.cluster.settings.accept_demotion
     exposed = (each for each in scopes if _ends_hosted_login(risk) or not each.stays_paused)
@@ -220,7 +220,7 @@ def _refusal(
                 names=some_of(late, _MOST_NAMES),
             )
         )
-    return refused(plan, scopes, _certainly(risk, scopes), lines)
+    return _refused(plan, scopes, _certainly(risk, scopes), lines)
 
 
 def _too_early(plan: ClusterPlan, risk: Possible, scopes: Sequence[Scope]) -> Problem:
@@ -235,10 +235,10 @@ def _too_early(plan: ClusterPlan, risk: Possible, scopes: Sequence[Scope]) -> Pr
         demotes=_demotes(scopes),
         condition=risk.condition,
     )
-    return refused(plan, scopes, text, lines)
+    return _refused(plan, scopes, text, lines)
 
 
-def refused(
+def _refused(
     plan: ClusterPlan, scopes: Sequence[Scope], text: Coded, ways: Sequence[str]
 ) -> Problem:
     """Return a refusal that names `ways` around the demotion, and how to accept it."""
