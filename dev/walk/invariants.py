@@ -16,7 +16,7 @@ from dev.waiting import TimedOut, anything, eventually
 from dev.walk import defragmentations
 from dev.walk.clients import Clients, Report
 from dev.walk.election import Election
-from dev.walk.model import GUEST, Cluster
+from dev.walk.model import GUEST, Cluster, Host
 from dev.walk.postgres.on_call import OnCall
 from dev.walk.site import Site
 
@@ -61,7 +61,7 @@ def members_are(site: Site, cluster: Cluster) -> None:
     expected = {
         cluster.name(seq): (
             host.learner,
-            [f"https://{site.addresses[host.node]}:{port}"],
+            [f"{_scheme(cluster, host)}://{site.addresses[host.node]}:{port}"],
             [f"https://{site.addresses[host.node]}:{peer_port}"],
         )
         for seq, host in cluster.members.items()
@@ -71,6 +71,11 @@ def members_are(site: Site, cluster: Cluster) -> None:
         for name, member in site.etcdctl.members().items()
     }
     require("members", actual, expected)
+
+
+def _scheme(cluster: Cluster, host: Host) -> str:
+    """Return the scheme of a member's client URL. A learner hides from Patroni with `unixs`."""
+    return "unixs" if host.learner and cluster.has_patroni else "https"
 
 
 def is_healthy(site: Site) -> None:

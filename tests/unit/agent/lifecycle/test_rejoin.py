@@ -221,7 +221,15 @@ def test_a_member_that_runs_with_its_data_keeps_it(etcd, alarms):
 def test_a_corrupt_member_is_replaced_although_it_runs(etcd):
     etcd.alarms = [(1, "CORRUPT")]
     etcd.run("join", rejoin=1)
-    assert etcd.changes == ["stop", "remove 1", "disarm 1", "add 1", "start", "promote 1"]
+    assert etcd.changes == [
+        "stop",
+        "remove 1",
+        "disarm 1",
+        "add 1",
+        "start",
+        "restart",
+        "promote 1",
+    ]
 
 
 @pytest.mark.parametrize("method", ["maintenance/alarm", "maintenance/status"])

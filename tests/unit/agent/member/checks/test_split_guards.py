@@ -62,7 +62,7 @@ def test_a_stopped_side_leaves_with_a_warning(etcd, capsys):
 def test_the_smaller_side_rejoins_although_it_runs(etcd, capsys):
     force(etcd, 1)
     etcd.run("join", rejoin=1, peers=PEERS)
-    assert etcd.changes == ["stop", "remove 1", "add 1", "start", "promote 1"]
+    assert etcd.changes == ["stop", "remove 1", "add 1", "start", "restart", "promote 1"]
     assert "THE ONLY COPY" in "".join(capsys.readouterr())
 
 

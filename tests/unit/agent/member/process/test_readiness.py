@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 from dataclasses import replace
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
@@ -474,7 +475,8 @@ def test_promotion_waits_until_member_lists_itself_as_voter(
     promoted: list[Any] = []
     monkeypatch.setattr(learner, "_PAUSE", 0)
     monkeypatch.setattr(membership, "change", lambda *arguments: promoted.append(arguments[3:]))
-    member_lists = iter([None, (replace(MEMBERS[0], is_learner=True),), MEMBERS, ()])
+    as_learner = (replace(MEMBERS[0], is_learner=True),)
+    member_lists = iter([as_learner, None, as_learner, MEMBERS, ()])
     client: Any = SimpleNamespace(
         metric=lambda *_: None, members_or_none=lambda _: next(member_lists)
     )
@@ -482,11 +484,11 @@ def test_promotion_waits_until_member_lists_itself_as_voter(
         client=client,
         waits=Waits(),
         endpoint="https://10.0.0.2:2379",
-        members=lambda: MEMBERS,
+        members=lambda: as_learner,
         switch_to_leader=lambda _: None,
         status=lambda: SimpleNamespace(index=9),
     )
-    learner.promote(instance, session)
+    learner.promote(None, instance, session)
     assert promoted == [("promote", {"ID": "1"})]
     assert next(member_lists) == ()
 
@@ -504,7 +506,9 @@ def test_a_learner_is_awaited_until_it_has_caught_up_or_the_time_is_over(
         waits=Waits(),
         status=lambda: SimpleNamespace(index=1000),
     )
-    learner._await_entries(instance, session)
+    is_late = applied[-1] < 1000
+    with pytest.raises(Refusal, match="still 970 entries") if is_late else contextlib.nullcontext():
+        learner._await_entries(instance, session, instance.client_url)
     assert lines == [f"etcd-1: {each} entries behind the leader" for each in reported]
 
 

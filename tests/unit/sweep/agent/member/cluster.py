@@ -3,6 +3,7 @@
 from urllib.parse import urlsplit
 
 from etcd_component.agent.member.installation import software
+from etcd_component.etcd_api import hidden_urls
 from etcd_component.etcd_api.errors import ConnectionRefused, EtcdError, NoDowngrade
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.shared.io import files
@@ -42,7 +43,11 @@ class MemberCluster(SweptCluster):
         if minor_of(version) < self._minor() or not self._has_or_gets_data(text):
             return False
         client_url = value_in(text, "advertise-client-urls")
-        self.urls = {client_url, value_in(text, "initial-advertise-peer-urls")}
+        if self.members[1]["isLearner"] and not (
+            hidden_urls.is_hidden(client_url) or self.paths.revealed.exists()
+        ):
+            self.harms.append("Patroni can pick etcd-1, which is not about to be promoted")
+        self.urls = {hidden_urls.reveal(client_url), value_in(text, "initial-advertise-peer-urls")}
         self.members[1] |= {"name": "etcd-1", "clientURLs": [client_url]}
         self.versions[1] = version
         if {minor_of(self.versions[each]) for each in self.members} == {self.downgrade}:

@@ -21,7 +21,7 @@ class MemberNode(Node):
     def __init__(self, system, etcd):
         super().__init__(system, etcd)
         self.stops_left = None
-        """How often both runs together may stop the member; None for no limit."""
+        """How often both runs together may stop the member as a voter; None for no limit."""
         self.keeps_keys = False
         """Whether some file must have the member's data at all times."""
         for unit in (UNIT, FORMER):
@@ -94,7 +94,8 @@ class MemberNode(Node):
         return {"program": "theirs"}
 
     def _stop(self, unit):
-        if unit in self.etcd.running and self.stops_left is not None:
+        is_learner = self.etcd.members.get(1, {}).get("isLearner")
+        if unit in self.etcd.running and self.stops_left is not None and not is_learner:
             self.stops_left -= 1
         self.etcd.running.discard(unit)
 

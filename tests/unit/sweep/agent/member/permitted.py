@@ -29,6 +29,12 @@ EARLY_START = Permitted(
     at=r"membership\.yaml",
     when=lambda expected, found: found.content == expected.content + b"with another etcd.yaml\n",
 )
+HIDDEN_VOTER = Permitted(
+    r"etcd member 1|etcd\.service runs with etcd\.yaml|run/etcd\.started|.*/new-endpoint",
+    "The member has started hidden just after its promotion, so its rollout restarts it.",
+    REBOOT,
+    at="^delete .*/hidden",
+)
 SECOND_FINAL_SNAPSHOT = Permitted(
     r"backups/final/etcd-1-TIME2Z-r7\.db",
     "Each run saves the database before it deletes anything, and trusts no earlier copy.",

@@ -8,6 +8,7 @@ from etcd_component.shared.io import files
 from tests.unit.agent.fake_cluster import FOUNDERS, UNIT, listed
 from tests.unit.sweep.agent.member.permitted import (
     EARLY_START,
+    HIDDEN_VOTER,
     OWNER_FILE,
 )
 from tests.unit.sweep.harness import Permitted
@@ -27,9 +28,8 @@ def test_a_cluster_is_bootstrapped(node, installed, sweep):
 @pytest.mark.sweeps("etcd-node join")
 def test_a_new_member_joins_and_is_promoted(node, installed, sweep):
     node.stops_left = 0
-    assert sweep(node, installed.join("--new"), OWNER_FILE, EARLY_START)["etcd member 1"] == listed(
-        1
-    )
+    end = sweep(node, installed.join("--new"), OWNER_FILE, HIDDEN_VOTER)
+    assert end["etcd member 1"] == listed(1)
 
 
 @pytest.mark.slow
@@ -42,7 +42,7 @@ def test_a_corrupt_member_rejoins(node, member, sweep):
         "Its reader ignores the marker of a rejoin that is recorded as done.",
         at="^delete .*rejoin-begun",
     )
-    end = sweep(node, member.join("--rejoin 1"), EARLY_START, marker)
+    end = sweep(node, member.join("--rejoin 1"), HIDDEN_VOTER, marker)
     assert "data/member.before-rejoin-TIME1/snap/db" in end
     assert (end["etcd member 1"], end["etcd alarms"]) == (listed(1), [])
 
@@ -53,7 +53,7 @@ def test_a_member_that_has_left_joins_again(node, member, sweep):
     node.stops_left = 1
     member("leave").run()
     assert "data/member.left-TIME1/snap/db" in sweep(
-        node, member.join("--rejoin 1"), OWNER_FILE, EARLY_START
+        node, member.join("--rejoin 1"), OWNER_FILE, HIDDEN_VOTER
     )
 
 
