@@ -192,7 +192,9 @@ class Site:
         """`pulumi up` during a fault. Cleans up after a killed run, as `make up` does."""
         outcome = self._up_once(fault)
         if self.on_call and self.on_call.resolve_deferral(self.stack, outcome):
-            return self._up_once(None)
+            outcome = self._up_once(None)
+        if self.on_call and self.on_call.resolve_kept_voter(outcome):
+            outcome = self._up_once(None)
         return outcome
 
     def _up_once(self, fault: Fault | None) -> Outcome:

@@ -61,7 +61,8 @@ class Step:
         if fault and random.random() < _AT_SERVERS:
             # Only a fault that outlasts Patroni's `ttl` leads to a failover.
             fault = Fault(random.choice([*acts.DURING]), None, fault.after, 4 * fault.lasting)
-        return replace(step, fault=fault, acts=acts.draw(random))
+        before = acts.draw(random, step.operation, fault.kind if fault else "")
+        return replace(step, fault=fault, acts=before)
 
     @classmethod
     def _draw_edit(cls, cluster: Cluster, random: Random, extras: Random | None) -> Self:

@@ -112,9 +112,11 @@ class Walker:
             return
         self.tally.steps += 1
         advised = self.tally.advised
-        for kind in step.acts:
-            assert self.site.on_call
-            self.site.on_call.act(kind)
+        if on_call := self.site.on_call:
+            voters = sorted(self.cluster.voters.items())
+            on_call.database.voters = [self.site.addresses[host.node] for _, host in voters]
+            for kind in step.acts:
+                on_call.act(kind)
         try:
             self._carry_out(self._prepare(plan), step.fault)
         except Violation as violation:

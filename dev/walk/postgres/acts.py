@@ -1,7 +1,7 @@
 """What people, playbooks and faults do to the database servers.
 
-An act returns whether it has happened, or how it is reverted. A pause and a silence last until
-`OnCall` ends them.
+An act returns whether it has happened, or how it is reverted. A pause, a silence and a firewall
+last until `OnCall` ends them.
 """
 
 from __future__ import annotations
@@ -32,6 +32,14 @@ def _silence(database: Database, role: int) -> bool:
     database.pair.lab.cut(number, host=True)
     database.silent.add(number)
     return True
+
+
+def _close_firewall(database: Database, role: int, admitted: slice) -> bool:
+    """Leave a server only some voters. It still reaches a voter, so this excuses nothing."""
+    voters = database.voters[admitted]
+    if voters:
+        database.firewall.admit_only(database.servers()[role], voters)
+    return bool(voters)
 
 
 def _switch_over(database: Database) -> bool:
@@ -70,6 +78,21 @@ _SILENCES: Mapping[str, Act] = {
     "silent primary": partial(_silence, role=_PRIMARY),
     "silent standby": partial(_silence, role=_STANDBY),
 }
+_OLDEST, _NEWEST, _ALL_BUT_OLDEST = slice(1), slice(-1, None), slice(1, None)
+FIREWALLS: Mapping[str, Act] = {
+    "primary reaches only the oldest voter": partial(
+        _close_firewall, role=_PRIMARY, admitted=_OLDEST
+    ),
+    "primary reaches only the newest voter": partial(
+        _close_firewall, role=_PRIMARY, admitted=_NEWEST
+    ),
+    "primary reaches all voters but the oldest": partial(
+        _close_firewall, role=_PRIMARY, admitted=_ALL_BUT_OLDEST
+    ),
+    "standby reaches only the oldest voter": partial(
+        _close_firewall, role=_STANDBY, admitted=_OLDEST
+    ),
+}
 DURING: Mapping[str, Act] = {
     "switchover": _switch_over,
     "pause": Database.pause,
@@ -79,12 +102,22 @@ DURING: Mapping[str, Act] = {
     "cut primary from all": _isolate_primary,
 }
 """The acts that can be the fault of an update. The manual forbids a playbook at that time."""
-KINDS: Mapping[str, Act] = {**DURING, **_PLAYBOOKS}
+KINDS: Mapping[str, Act] = {**DURING, **_PLAYBOOKS, **FIREWALLS}
 
 _BEFORE = ((["switchover"], 0.15), (["pause"], 0.2), ([*_PLAYBOOKS], 0.4), ([*_SILENCES], 0.2))
 """Each choice with its part of all steps. `patronictl` comes first, as it needs a good file."""
+_FIREWALLED = 0.4
+"""Part of the steps with a firewall, among those that can have one."""
 
 
-def draw(random: Random) -> tuple[str, ...]:
-    """Choose the acts before a step."""
-    return tuple(random.choice(kinds) for kinds, part in _BEFORE if random.random() < part)
+def draw(random: Random, operation: str, fault: str) -> tuple[str, ...]:
+    """Choose the acts before a step with this operation and this kind of fault, if any.
+
+    The product does not promise to notice a firewall in a destroy, or on a server that does not
+    answer. Such steps get no firewall, because nothing would excuse the demotion.
+    """
+    drawn = tuple(random.choice(kinds) for kinds, part in _BEFORE if random.random() < part)
+    is_checked = operation != "destroy-target" and _SILENCES.keys().isdisjoint({*drawn, fault})
+    if is_checked and random.random() < _FIREWALLED:
+        return *drawn, random.choice([*FIREWALLS])
+    return drawn

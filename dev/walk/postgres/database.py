@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import time
+from contextlib import suppress
 
 from dev.clients import patronictl
 from dev.clients.patroni import FAILOVER_SECONDS, Pair
@@ -10,7 +12,9 @@ from dev.clients.patroni_layouts import DEBIAN
 from dev.clients.rows import Rows
 from dev.lab import Lab
 from dev.nodes.inspection import shell
+from dev.waiting import TimedOut
 from dev.walk.machine import KEEP_JOURNAL, SERVER_NUMBERS
+from dev.walk.postgres.firewall import Firewall
 from dev.walk.postgres.history import History, Primary
 
 _RECOVERY = 3 * FAILOVER_SECONDS
@@ -43,6 +47,9 @@ class Database:
         """Whether a playbook has run since the last update."""
         self.silent: set[int] = set()
         """The servers that this machine does not reach."""
+        self.firewall = Firewall(pair.lab)
+        self.voters: list[str] = []
+        """The addresses of etcd's voters at the start of the step, the oldest first."""
         pair.run_on_both("systemctl -q enable patroni")
         self._last_primaries: list[Primary] = []
         self.await_recovery()
@@ -102,6 +109,20 @@ class Database:
         """Let the silent servers answer again."""
         while self.silent:
             self.pair.lab.heal(self.silent.pop())
+
+    def await_contact_or_demotion(self) -> None:
+        """Wait until the primary has read etcd again or is demoted. In a pause, neither is due."""
+        if self.is_paused:
+            return
+        now = time.time()
+
+        def is_decided() -> bool:
+            in_contact = {each.name for each in self.pair.members() if each.last_etcd_contact > now}
+            return all(each.server in in_contact for each in self.primaries())
+
+        # A pause that has timed out may have been stored all the same.
+        with suppress(TimedOut):
+            self.pair.eventually("the primary's contact with etcd", is_decided, FAILOVER_SECONDS)
 
     def await_row(self) -> None:
         """Wait for a commit, because a client that writes nothing cannot lose a row."""

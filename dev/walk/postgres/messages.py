@@ -10,8 +10,11 @@ from dev.walk.advice import UPDATE
 
 UNCHECKED_LOGIN = "it was not checked that each Patroni in `hosts` can log in again"
 _DEMOTION = r"(demotes?|loses?) (its|the) primary"
-_AVERTED = r"if the pause ends too early|waits \d+ s, because"
-"""The walk keeps such a pause and lets the update wait, so these warnings excuse nothing."""
+_AVERTED = r"if the pause ends too early|waits \d+ s, because|reaches only"
+"""The walk keeps such a pause, lets the update wait and opens the firewall, so these warnings
+excuse nothing."""
+_GUARDED = "the update will fail before it removes"
+"""The walk goes on despite this warning, because that is how the update's own guard is tested."""
 
 
 @dataclass(frozen=True)
@@ -31,6 +34,10 @@ class Advice:
     update_again: bool = False
     is_deferred: bool = False
     """The update fails after its repairs, because Patroni may be unable to log in again."""
+    openings: tuple[tuple[str, str], ...] = ()
+    """The ways to open in a firewall, each as the addresses of a server and of a member."""
+    keeps_voter: bool = False
+    """The update fails before a removal, because the primary reaches no voter that stays."""
 
     @classmethod
     def read(cls, output: str) -> Self:
@@ -40,6 +47,11 @@ class Advice:
 
         def says(pattern: str) -> bool:
             return bool(re.search(pattern, " ".join(output.split()), flags=re.IGNORECASE))
+
+        unguarded = " ".join(output.split())
+        for text in texts:
+            if _GUARDED in text:
+                unguarded = unguarded.replace(text, "")
 
         return cls(
             tuple(e for e in texts if re.search(_DEMOTION, e) and not re.search(_AVERTED, e)),
@@ -52,4 +64,15 @@ class Advice:
             deliver_first=says(f"take back this edit.*?{UPDATE}"),
             update_again=says(f"run {UPDATE} (again|until)"),
             is_deferred=says("this update fails after"),
+            openings=_read_openings(unguarded),
+            keeps_voter=says("not removed, and nothing was deleted"),
         )
+
+
+def _read_openings(text: str) -> tuple[tuple[str, str], ...]:
+    advised = re.findall(r"open ((?:[\d.]+:\d+(?:, | and | ))+)for ([\d.]+) in each firewall", text)
+    return tuple(
+        (server, member)
+        for endpoints, server in advised
+        for member in re.findall(r"([\d.]+):\d+", endpoints)
+    )

@@ -12,7 +12,7 @@ from dev.walk.postgres import acts
 from dev.walk.postgres.database import Database
 from dev.walk.postgres.messages import UNCHECKED_LOGIN, Advice
 
-_PREVIEWS = 4
+_PREVIEWS = 5
 """One for each kind of advice, and one that has none."""
 
 
@@ -55,6 +55,8 @@ class OnCall:
     def _follow(self, stack: Stack, advice: Advice, *, is_refused: bool) -> bool:
         """Take one step; False if there is none."""
         database = self.database
+        if self._open_firewall(advice):
+            return True
         lacks_pause = advice.pause and not database.is_paused
         if advice.correct_file:
             self._say("    as advised: correct Patroni's file")
@@ -68,6 +70,13 @@ class OnCall:
         else:
             return False
         return True
+
+    def _open_firewall(self, advice: Advice) -> bool:
+        """Open only the ways that the advice names, and return whether any was closed."""
+        opened = [way for way in advice.openings if self.database.firewall.open(*way)]
+        for server, member in opened:
+            self._say(f"    as advised: let {server} reach {member}")
+        return bool(opened)
 
     def _deliver_without_edit(self, stack: Stack) -> bool:
         if (edited := stack.file.read_text()) == self._applied:
@@ -97,10 +106,22 @@ class OnCall:
             return False
         return self._follow(stack, advice, is_refused=False) or advice.update_again
 
+    def resolve_kept_voter(self, outcome: Outcome) -> bool:
+        """Follow the advice of a refused removal. Return whether another update can finish it."""
+        advice = Advice.read(outcome.text)
+        if not (outcome.status and advice.keeps_voter):
+            return False
+        self._say("    the update has kept the primary's last voter")
+        return self._open_firewall(advice)
+
     def finish(self) -> None:
         """Take the steps that are left. Raises AssertionError unless PostgreSQL then recovers."""
         database = self.database
         database.reconnect()
+        if database.firewall.is_closed:
+            # Opening it at once would rescue a primary that the update has cut off.
+            database.await_contact_or_demotion()
+            database.firewall.open_all()
         if self._is_behind or database.is_overwritten:
             self._say("    as advised: another update")
             self._deliver()

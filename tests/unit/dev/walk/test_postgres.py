@@ -1,5 +1,6 @@
 """A walk with Patroni fails for a lost row, and for each change of the primary without excuse."""
 
+from contextlib import contextmanager
 from dataclasses import replace
 from random import Random
 from subprocess import CompletedProcess
@@ -7,25 +8,33 @@ from types import SimpleNamespace
 from unittest import mock
 
 import pytest
+from etcd_component.plan.delivery.reachability_problems import advise_on_failures
 
 from dev.clients.rows import Rows
 from dev.driver.run import Outcome
+from dev.lab.naming import Naming
+from dev.nodes import network_faults
 from dev.walk import faults
 from dev.walk.faults import Fault
 from dev.walk.invariants import ADVICE, NO_ROW_LOST, SAME_PRIMARY, Violation, keeps_postgres
 from dev.walk.operations import BY_NAME
 from dev.walk.postgres import acts
 from dev.walk.postgres.database import Database
+from dev.walk.postgres.firewall import Firewall
 from dev.walk.postgres.history import History, Primary
 from dev.walk.postgres.messages import UNCHECKED_LOGIN
 from dev.walk.postgres.on_call import OnCall
 from dev.walk.site import Site
 from dev.walk.steps import Walk
+from etcd_component.shared.protocol.delivery import ProbeFailure
 from tests.unit.dev.walk.drawing import ADDRESSES, walked
 
 FIRST, SECOND = Primary("node21", 1, "10:00"), Primary("node22", 2, "10:01")
 AGAIN = replace(FIRST, timeline=2, started="10:05")
 WARNING = "    warning: cluster etcd: Patroni demotes its primary in scope main"
+NAMING = Naming("walk", "10.10.9")
+*VOTERS, SPARE = map(NAMING.address, (10, 11, 12, 13))
+CAUSE = "the primary of main on 10.10.9.21 reaches only etcd-1"
 
 
 class DatabaseInMemory(Database):
@@ -33,6 +42,9 @@ class DatabaseInMemory(Database):
         self.present, self.table = [FIRST], []
         self.pair = mock.Mock(numbers=(21, 22), leader="node21", sql_on=self.sql_on)
         self.is_paused, self.is_overwritten, self.silent = False, False, set()
+        self.pair.lab.naming = NAMING
+        self.pair.lab.nodes.return_value = [SimpleNamespace(number=e) for e in (10, 11, 12, 13, 21)]
+        self.firewall, self.voters = Firewall(self.pair.lab), VOTERS
         self.files = [["old"] * 2, ["new"] * 2]
         self.history, self.rows = History(self.primaries, print), Rows(self.pair)
         self.rows.stop()
@@ -55,7 +67,22 @@ class DatabaseInMemory(Database):
 
 
 @pytest.fixture
-def on_call():
+def rules(monkeypatch):
+    """Return the firewall's rules in force, each as a server's number and a member's address."""
+    in_force = set()
+
+    @contextmanager
+    def add(_lab, number, line):
+        in_force.add(rule := (number, line.split()[2]))
+        yield
+        in_force.remove(rule)
+
+    monkeypatch.setattr(network_faults, "rules", add)
+    return in_force
+
+
+@pytest.fixture
+def on_call(rules):
     return OnCall(DatabaseInMemory(), mock.Mock(), lambda: Outcome(0, ""))
 
 
@@ -230,3 +257,85 @@ def test_a_deferred_update_is_repeated_once_if_its_advice_can_be_followed(on_cal
     assert Site.up(site).status == statuses[-1]
     assert site._up_once.call_count == len(statuses)
     assert on_call.database.write_file.called is ("etcd3" in text)
+
+
+def advice_to_open(*members):
+    """Return the product's own words, so that the walk notices when they change."""
+    failures = [ProbeFailure(f"{each}:2379", "connection refused") for each in members]
+    return advise_on_failures("10.10.9.21", failures)
+
+
+@pytest.mark.parametrize(
+    ("kind", "server", "closed"),
+    [
+        ("primary reaches only the oldest voter", 21, VOTERS[1:]),
+        ("primary reaches only the newest voter", 21, VOTERS[:2]),
+        ("primary reaches all voters but the oldest", 21, VOTERS[:1]),
+        ("standby reaches only the oldest voter", 22, VOTERS[1:]),
+    ],
+)
+def test_a_firewall_also_closes_future_members_for_one_step(on_call, rules, kind, server, closed):
+    on_call.act(kind)
+    assert rules == {(server, each) for each in (*closed, SPARE)}
+    assert violated(on_call, FIRST) is None
+    assert not rules
+
+
+def test_a_firewall_never_closes_the_only_voter(on_call, rules):
+    on_call.database.voters = VOTERS[:1]
+    on_call.act("primary reaches all voters but the oldest")
+    assert not rules
+    assert not on_call.acts
+
+
+def test_a_firewall_stays_until_a_primary_that_is_cut_off_has_been_demoted(on_call, rules):
+    database = on_call.database
+    database.pair.members.return_value = [SimpleNamespace(name="node21", last_etcd_contact=0)]
+
+    def wait(what, observe, *_):
+        if "contact" in what and rules and not observe():
+            database.present = [SECOND]
+
+    database.pair.eventually = wait
+    on_call.act("primary reaches only the oldest voter")
+    assert violated(on_call, FIRST) == SAME_PRIMARY
+
+
+def test_a_warning_of_a_firewall_opens_the_named_ports_and_excuses_nothing(on_call, rules):
+    on_call.act("primary reaches only the oldest voter")
+    warning = f"{WARNING}, because {CAUSE}; first {advice_to_open(*VOTERS[1:])}"
+    preview(on_call, warning, warning)
+    assert rules == {(21, SPARE)}
+    assert violated(on_call, AGAIN) == SAME_PRIMARY
+
+
+def test_the_walk_lets_the_update_refuse_a_removal_that_the_preview_warns_of(on_call, rules):
+    on_call.act("primary reaches only the oldest voter")
+    warning = f"the update will fail before it removes etcd-1, because {CAUSE}"
+    preview(on_call, f"    warning: {warning};\n      {advice_to_open(*VOTERS[1:])}")
+    assert rules == {(21, each) for each in (*VOTERS[1:], SPARE)}
+
+
+@pytest.mark.parametrize(
+    ("named", "statuses"), [([*VOTERS[1:], SPARE], [1, 0]), ([SPARE], [1, 1]), (VOTERS[:1], [1])]
+)
+def test_a_refused_removal_is_repeated_once_if_it_names_a_closed_port(
+    on_call, rules, named, statuses
+):
+    on_call.act("primary reaches only the oldest voter")
+    text = f"etcd-1 was not removed, and nothing was deleted; {advice_to_open(*named)}"
+    site = mock.Mock(on_call=on_call)
+    site._up_once.side_effect = [Outcome(each, text) for each in statuses]
+    assert Site.up(site).status == statuses[-1]
+    assert site._up_once.call_count == len(statuses)
+    assert {member for _, member in rules} == {*VOTERS[1:], SPARE} - {*named}
+
+
+def test_a_firewall_meets_removals_but_no_destroy_and_no_silent_server():
+    steps = [e for seed in range(20) for _, e, _ in walked(seed, 100, patroni=True)]
+    steps = [step for step in steps if acts.FIREWALLS.keys() & step.acts]
+    operations = {step.operation for step in steps}
+    assert operations >= {"shrink", "replace", "change-ports", "lose"}
+    assert "destroy-target" not in operations
+    kinds = {kind for step in steps for kind in (*step.acts, step.fault and step.fault.kind)}
+    assert not kinds & {"silent primary", "silent standby"}
