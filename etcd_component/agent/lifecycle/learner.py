@@ -146,6 +146,7 @@ def promote(run: Run[JoinOptions], instance: Instance, session: Session) -> Inst
         # This includes the time limit of the run, and the signal that ends it.
         _hide_again(instance, client)
         raise
+    client_url.end_hiding(instance.paths)
     _await_own_view(instance, session)
     return instance
 

@@ -39,7 +39,7 @@ def end_hiding(paths: Paths) -> None:
     """Let the member start with the URL of its settings from now on. Raises Refusal."""
     if node_state.read(paths).has_hiding_marker:
         reveal_until_boot(paths)
-        markers.end_hiding(paths)
+    markers.end_hiding(paths)
 
 
 def update_configuration(paths: Paths) -> None:
