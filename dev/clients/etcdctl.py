@@ -9,6 +9,7 @@ import ssl
 import subprocess
 import tarfile
 import time
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -157,9 +158,9 @@ class EtcdctlClient:
         return context
 
 
-def unpack_etcdctl(lab: Lab, directory: Path) -> Path:
-    """Unpack the etcdctl of the default release, or else of another; return its path."""
-    served = (lab.home / "archive" / f"v{version}" for version in VERSIONS)
+def unpack_etcdctl(lab: Lab, directory: Path, versions: Sequence[str] = VERSIONS) -> Path:
+    """Unpack the etcdctl of the first of these releases that the lab serves; return its path."""
+    served = (lab.home / "archive" / f"v{version}" for version in versions)
     (archive,) = next(filter(Path.is_dir, served)).glob("*.tar.gz")
     with tarfile.open(archive) as packed:
         (etcdctl,) = (file for file in packed.getmembers() if Path(file.name).name == "etcdctl")

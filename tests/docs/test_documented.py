@@ -294,3 +294,9 @@ def test_the_commands_for_a_shared_state():
     back = documented.state_commands("back-to-an-earlier-state")
     assert "earlier=" in back
     assert "tail -n 1" in back
+
+
+def test_the_status_of_a_learner():
+    commands = documented.status_of_a_learner(SUBNET)
+    assert f"ETCDCTL_ENDPOINTS=https://{SUBNET}.13:2379 etcdctl endpoint status" in commands
+    assert "--cluster" not in commands

@@ -45,7 +45,8 @@ _IDENTITY: Final = (
     Parameter(
         "etcd_learner",
         types.BOOLEAN,
-        "Keep the member a learner, without a vote. `false` promotes it; a voter cannot become a"
+        "Keep the member a learner, without a vote. `false` promotes it, which restarts a learner"
+        " that hides from Patroni. A voter cannot become a"
         f" learner. etcd {minors.OLDEST.name} to {minors.NEWEST.name} allow one learner, unless an"
         " option raises the limit.",
         example=True,

@@ -64,9 +64,9 @@ class NodeArgs:
     """Number of the instance. Required, and unique in the cluster. Never change it, and never reuse
     it for another machine."""
     learner: bool | None = None
-    """Keep the member a learner, without a vote. false promotes it; a voter cannot become a
-    learner. etcd 3.5 to 3.7 allow one learner, unless an option raises the limit. Default:
-    False."""
+    """Keep the member a learner, without a vote. false promotes it, which restarts a learner that
+    hides from Patroni. A voter cannot become a learner. etcd 3.5 to 3.7 allow one learner, unless
+    an option raises the limit. Default: False."""
     zone: Input[str] | None = None
     """Availability zone, site or rack of the machine. See etcd-cluster help sizing/zones."""
     rejoin: int | None = None
@@ -363,9 +363,9 @@ class EtcdClusterArgs:
     ssh: SshArgs | Mapping[str, Any] | None = field(default=None, repr=False)
     """The SSH login."""
     learner: bool | None = None
-    """Keep the member a learner, without a vote. false promotes it; a voter cannot become a
-    learner. etcd 3.5 to 3.7 allow one learner, unless an option raises the limit. Default:
-    False."""
+    """Keep the member a learner, without a vote. false promotes it, which restarts a learner that
+    hides from Patroni. A voter cannot become a learner. etcd 3.5 to 3.7 allow one learner, unless
+    an option raises the limit. Default: False."""
     zone: Input[str] | None = None
     """Availability zone, site or rack of the machine. See etcd-cluster help sizing/zones."""
     leader_zone: Input[str] | None = None

@@ -173,6 +173,11 @@ def health_from_a_database_server(member: str) -> str:
     return _filled(block, {"10.10.10.10": member})
 
 
+def status_of_a_learner(subnet: str) -> str:
+    commands = _only(_blocks("operations/members.md#learners"))
+    return commands.replace(COMMITTED_SUBNET, f"{subnet}.")
+
+
 def full_disk() -> list[str]:
     """The blocks that find and delete files on the node."""
     return _blocks("emergencies/full-disk.md")[:-1]
