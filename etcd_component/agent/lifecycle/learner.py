@@ -7,6 +7,7 @@ import math
 import time
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide import admission
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.lifecycle import bootstrap, peer_port
@@ -182,7 +183,8 @@ def _hide_again(instance: Instance, client: EtcdClient) -> None:
             systemd.restart_without_waiting(paths.unit)
     except (Refusal, OSError) as error:
         # The error of the promotion matters more, so this one must not replace it.
-        complain(f"{instance.name} could not be hidden from Patroni again: {error}")
+        problem = "{name} could not be hidden from Patroni again: {error}"
+        complain(Text(problem, name=instance.name, error=error))
 
 
 def _await_own_view(instance: Instance, session: Session) -> None:

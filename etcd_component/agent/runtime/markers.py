@@ -26,7 +26,6 @@ ADOPTION_FORMAT = 1
 SAFEGUARD_OFF = "safeguard=false\n"
 VERSION_HEADING = "# Of etcd "
 """The first line of the saved configuration during a version change, followed by the version."""
-UNTIL_PROMOTION = "until its promotion\n"
 
 
 # ---- membership
@@ -99,7 +98,7 @@ def _lines(peers: Iterable[Peer]) -> str:
 
 def begin_hiding(paths: Paths, *, awaits_promotion: bool) -> None:
     """Hide the client URL until the member's promotion, or else until its next rollout."""
-    files.atomic_write(paths.hidden, UNTIL_PROMOTION if awaits_promotion else "")
+    files.atomic_write(paths.hidden, "until its promotion\n" if awaits_promotion else "")
     files.remove(paths.revealed)
 
 

@@ -21,12 +21,7 @@ from etcd_component.agent.decide.node_state import (
     RestoreRequest,
     Seen,
 )
-from etcd_component.agent.runtime.markers import (
-    ADOPTION_FORMAT,
-    SAFEGUARD_OFF,
-    UNTIL_PROMOTION,
-    VERSION_HEADING,
-)
+from etcd_component.agent.runtime.markers import ADOPTION_FORMAT, SAFEGUARD_OFF, VERSION_HEADING
 from etcd_component.agent.system import systemd
 from etcd_component.shared.adoption.adoption_record import NodeAdoption
 from etcd_component.shared.io import files
@@ -70,7 +65,7 @@ def read(paths: Paths) -> NodeState:
         bootstrap_permit=_bootstrap_permit(paths),
         has_hiding_marker=has_hiding_marker,
         hides_client_url=has_hiding_marker and not paths.revealed.exists(),
-        awaits_promotion=files.read_text(paths.hidden) == UNTIL_PROMOTION,
+        awaits_promotion=files.has_content(paths.hidden),
         is_in_use=is_in_use,
         has_safeguard=is_in_use and files.read_text(paths.guard) != SAFEGUARD_OFF,
         repair_done=_number(paths.repaired),

@@ -10,7 +10,7 @@ from etcd_component.agent.report import facts
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.frame import Stopped
 from etcd_component.etcd_api.errors import ConnectTimeout
-from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.io.output import Refusal, refuse
 from etcd_component.shared.members.configuration import hides_client_url, with_client_url
 from etcd_component.shared.protocol.facts import Facts
 from tests.unit.agent.fake_cluster import FOUNDERS, PEERS, UNIT
@@ -129,6 +129,17 @@ def test_a_learner_that_has_failed_is_not_started_by_hiding_it(new):
     new.after("start", lambda: new.crashing.add(UNIT))
     new.refuses("join", "does not become ready", ["add 1", "start", "restart"], peers=PEERS)
     assert starts_hidden(new)
+
+
+def test_a_failure_to_hide_the_learner_does_not_replace_the_error(new, monkeypatch, capsys):
+    def fill_the_disk():
+        new.fail("cluster/member/promote")
+        monkeypatch.setattr(markers, "begin_hiding", lambda *_, **__: refuse("the disk is full"))
+
+    new.after("restart", fill_the_disk)
+    with pytest.raises(Refusal, match="its promotion failed"):
+        new.run("join", peers=PEERS)
+    assert "could not be hidden from Patroni again: the disk is full" in capsys.readouterr().err
 
 
 def test_a_power_cut_before_the_promotion_leaves_the_learner_hidden(unpromoted):
