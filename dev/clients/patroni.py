@@ -18,7 +18,6 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from dev.clients import patronictl
 from dev.clients.patroni_layouts import DIRECTORY, LAYOUTS, Layout
 from dev.lab import Lab
 from dev.lab.errors import LabError
@@ -247,12 +246,7 @@ class Pair:
         """Run patronictl on a running node; return its output. Raises LabError."""
         number = next(number for number in self.numbers if self._query(number))
         script = f'{FIND_CONFIGURATION}; timeout 120 patronictl "$@"'
-        result = patronictl.run(self.lab, number, script, *argv)
-        if result.returncode:
-            output = (result.stderr or result.stdout).strip()
-            message = f"`patronictl {' '.join(argv)}` on node{number} failed: {output}"
-            raise LabError(message)
-        return result.stdout
+        return self.lab.exec(number, "sh", "-c", script, "sh", *argv).stdout
 
     def members_in_etcd(self) -> dict[str, tuple[str, str]]:
         """Names and states by role, which `patronictl list` reads from etcd."""

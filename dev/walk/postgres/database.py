@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import json
+import shlex
 import time
 from contextlib import suppress
 
-from dev.clients import patronictl
 from dev.clients.patroni import FAILOVER_SECONDS, Pair
 from dev.clients.patroni_layouts import DEBIAN
 from dev.clients.rows import Rows
@@ -73,8 +73,8 @@ class Database:
 
     def patronictl(self, *argv: str) -> str:
         """Run it on the primary and return its output, which is empty if it cannot reach etcd."""
-        script = f'timeout 40 patronictl -c {DEBIAN.argument} "$@"'
-        return patronictl.run(self.pair.lab, self.servers()[0], script, *argv).stdout.strip()
+        command = f"timeout 40 patronictl -c {DEBIAN.argument} {shlex.join(argv)}"
+        return shell(self.pair.lab, self.servers()[0], command, check=False)
 
     def roles(self) -> list[str]:
         """Return the roles in `patronictl list`."""

@@ -3,12 +3,10 @@
 from contextlib import contextmanager
 from dataclasses import replace
 from random import Random
-from subprocess import CompletedProcess
 from types import SimpleNamespace
 from unittest import mock
 
 import pytest
-from etcd_component.plan.delivery.reachability_problems import advise_on_failures
 
 from dev.clients.rows import Rows
 from dev.driver.run import Outcome
@@ -26,6 +24,7 @@ from dev.walk.postgres.messages import UNCHECKED_LOGIN
 from dev.walk.postgres.on_call import OnCall
 from dev.walk.site import Site
 from dev.walk.steps import Walk
+from etcd_component.plan.delivery.reachability_problems import advise_on_failures
 from etcd_component.shared.protocol.delivery import ProbeFailure
 from tests.unit.dev.walk.drawing import ADDRESSES, walked
 
@@ -97,19 +96,6 @@ def test_the_last_primary_is_known_if_it_vanishes_during_the_start(monkeypatch):
     monkeypatch.setattr(Database, "await_recovery", await_recovery)
     Database(fake.pair).rows.stop()
     assert orders == [[21, 22], [22, 21], [22, 21]]
-
-
-@pytest.mark.parametrize(
-    ("error", "is_paused"), [("rpc not supported for learner", True), ("permission denied", False)]
-)
-def test_a_pause_is_repeated_only_if_patronictl_has_picked_a_learner(error, is_paused, monkeypatch):
-    monkeypatch.delattr(DatabaseInMemory, "patronictl")
-    database = DatabaseInMemory()
-    database.pair.lab.exec.side_effect = [
-        CompletedProcess([], 1, "", error),
-        CompletedProcess([], 0, "Success", ""),
-    ]
-    assert database.pause() is is_paused
 
 
 def violated(on_call, *primaries):
