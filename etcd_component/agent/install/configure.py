@@ -64,7 +64,7 @@ def run(run: Run[VersionOptions]) -> None:
     trust = Trust(files.read_text(paths.settings), files.read_text(paths.pki / "ca.crt"))
     refuse_unsafe_logins(state, trust, trust._replace(configuration=desired["etcd.yaml"]))
     _note_new_endpoint(paths, desired["etcd.yaml"])
-    _keep_learner_hidden(paths, state, desired["etcd.yaml"])
+    _keep_learner_hidden(paths, desired["etcd.yaml"])
     files.atomic_write(paths.settings, desired["etcd.yaml"])
     # During a version change, the member keeps the configuration of its current version until it
     # switches. A moved member cannot run with its old address, so `binary` switches it at once.
@@ -96,14 +96,14 @@ def _note_new_endpoint(paths: Paths, desired: str) -> None:
         markers.begin_endpoint_change(paths)
 
 
-def _keep_learner_hidden(paths: Paths, state: NodeState, desired: str) -> None:
+def _keep_learner_hidden(paths: Paths, desired: str) -> None:
     """Keep a declared learner hidden, although it gets the settings of a voter.
 
     It may start again before it has caught up. The promotion reveals its URL; if it stays a
     learner, because the cluster no longer has a client of kind `patroni`, the rollout does.
     """
     was_hidden = hides_client_url(files.read_text(paths.settings))
-    if was_hidden and not hides_client_url(desired) and not state.awaits_promotion:
+    if was_hidden and not hides_client_url(desired):
         markers.begin_hiding(paths, awaits_promotion=False)
 
 

@@ -75,7 +75,9 @@ def add(
         _remove_abandoned_learners(run, instance, session, members)
         _add_learner(run, instance, session)
     listed = admission.initial_cluster(session.members(), instance.name, instance.peer_urls)
-    learner.hide_until_promotion(run, instance)
+    # A founder that starts after the others have formed the cluster is a voter from the beginning.
+    if not (former and former.is_voter and decision is admission.Admission.COMPLETE):
+        learner.hide_until_promotion(run, instance)
     bootstrap.prepare(run, instance, EXISTING, listed)
     # The member first receives all data from the others.
     watch = learner.LearnerWatcher(instance, client, session).check

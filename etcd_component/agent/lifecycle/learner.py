@@ -18,10 +18,13 @@ from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, NotALearner
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, complain, doing, progress, refuse, refusing
+from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.operations.verdict import Refuse
 from etcd_component.shared.values.sizes import MIB
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.etcd.session import Session
@@ -145,7 +148,7 @@ def promote(run: Run[JoinOptions], instance: Instance, session: Session) -> Inst
         _request_promotion(instance, session, own.id)
     except BaseException:
         # This includes the time limit of the run, and the signal that ends it.
-        _hide_again(instance, client)
+        _hide_again(instance, client, members)
         raise
     client_url.end_hiding(instance.paths)
     _await_own_view(instance, session)
@@ -165,15 +168,22 @@ def _request_promotion(instance: Instance, session: Session, member_id: int) -> 
         membership.change(session, instance, seconds, "promote", {"ID": str(member_id)})
 
 
-def _hide_again(instance: Instance, client: EtcdClient) -> None:
+def _is_listed_as_voter(instance: Instance, client: EtcdClient, members: Sequence[Member]) -> bool:
+    """Return whether any voter among `members` lists the instance as a voter now."""
+    urls = [each.peer_url for each in members if each.is_voter]
+    entries = (instance.own_among(each or ()) for each in for_each(client.members_or_none, urls))
+    return any(entry and entry.is_voter for entry in entries)
+
+
+def _hide_again(instance: Instance, client: EtcdClient, members: Sequence[Member]) -> None:
     """Hide a learner whose promotion has failed, and restart it if Patroni could pick it.
 
-    The promotion may have succeeded although its answer was lost. A member that knows itself as a
-    voter is therefore left running, and keeps its real URL.
+    The promotion may have succeeded although its answer was lost. A voter is left running, and
+    keeps its real URL. The other voters are asked too, because they may know of it first.
     """
     paths, seen = instance.paths, _find_own_entry(instance, client)
     try:
-        if seen and seen.is_voter:
+        if (seen and seen.is_voter) or _is_listed_as_voter(instance, client, members):
             client_url.end_hiding(paths)
             return
         client_url.hide(paths)

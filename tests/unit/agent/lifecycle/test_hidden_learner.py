@@ -13,7 +13,7 @@ from etcd_component.etcd_api.errors import ConnectTimeout
 from etcd_component.shared.io.output import Refusal, refuse
 from etcd_component.shared.members.configuration import hides_client_url, with_client_url
 from etcd_component.shared.protocol.facts import Facts
-from tests.unit.agent.fake_cluster import FOUNDERS, PEERS, UNIT
+from tests.unit.agent.fake_cluster import FOUNDERS, PEERS, UNIT, listed
 
 REAL, HIDDEN = "https://10.0.0.1:2379", "unixs://10.0.0.1:2379"
 APPLIED = "etcd_server_proposals_applied_total"
@@ -36,7 +36,7 @@ def reboot(etcd):
 def set_settings(etcd, *, hidden):
     """Do what the command `config` does with the settings."""
     desired = with_client_url(etcd.paths.settings.read_text(), hidden=hidden)
-    configure._keep_learner_hidden(etcd.paths, etcd.state, desired)
+    configure._keep_learner_hidden(etcd.paths, desired)
     etcd.paths.settings.write_text(desired)
     config_file.compose(etcd.paths)
 
@@ -290,3 +290,36 @@ def test_a_hidden_url_is_not_reported_as_an_edit_by_hand(unpromoted):
     assert reported.configuration.strip() == paths.settings.read_text().strip()
     assert config_file.is_composed(paths, state)
     assert unpromoted.instance.client_url == REAL
+
+
+def test_a_founder_that_starts_after_the_cluster_has_formed_is_never_hidden(new):
+    new.members[1] = listed(1, started=False)
+    new.run("join", peers=PEERS, founders=FOUNDERS)
+    assert advertised(new) == REAL
+    new.run("rollout")
+    assert new.changes == ["start"]
+
+
+@pytest.mark.parametrize("own_list", [[listed(1, learner=True)], ConnectTimeout("no connection")])
+def test_a_voter_that_does_not_confirm_its_promotion_yet_is_not_restarted(new, own_list):
+    def stop_after_the_promotion():
+        new.answer("/members", own_list, at=1)
+        stop_the_run()
+
+    new.after("promote 1", stop_after_the_promotion)
+    with pytest.raises(Stopped):
+        new.run("join", peers=PEERS)
+    assert new.changes == ["add 1", "start", "restart", "promote 1"]
+    reboot(new)
+    assert advertised(new) == REAL
+
+
+def test_a_promotion_that_was_given_up_does_not_hide_the_learner_for_good(declared):
+    set_settings(declared, hidden=False)
+    declared.fail("cluster/member/promote")
+    with pytest.raises(Refusal, match="its promotion failed"):
+        declared.run("join", peers=PEERS)
+    for hidden, url in ((True, HIDDEN), (False, REAL)):
+        set_settings(declared, hidden=hidden)
+        declared.run("rollout")
+        assert advertised(declared) == url
