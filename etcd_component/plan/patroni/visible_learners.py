@@ -71,7 +71,7 @@ def _list_learners(plan: ClusterPlan, seen: PatroniView) -> list[ObservedMember]
     found = [each for each in seen.learners if not each.error]
     running = {member.name for each in found if (member := _find_declared(plan, each))}
     for member in plan.present:
-        starts = member.action is MemberAction.JOIN or member.restarts
+        starts = member.action in {MemberAction.JOIN, MemberAction.ADOPT} or member.restarts
         if starts and _stays_visible(plan, member) and member.name not in running:
             urls = (member.instance.peer_url,), (member.instance.client_url,)
             entry = ObservedMember.of(Member(0, member.name, *urls, is_learner=True))

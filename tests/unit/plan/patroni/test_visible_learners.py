@@ -225,3 +225,11 @@ def test_an_adoption_finds_the_learner_on_its_node(monkeypatch, version, clients
         stack = with_member(stack, name, action=MemberAction.ADOPT)
     seen = patroni.before_adoption(with_learner(), {"etcd-4": found})
     assert warnings(having_seen(stack, patroni={"etcd": seen})) == warning_of(ALL_VOTERS) * count
+
+
+@pytest.mark.parametrize(("clients", "count"), [({}, 1), (PATRONI, 0)])
+def test_a_takeover_warns_if_it_reveals_a_hidden_learner(clients, count):
+    stack = update(with_learner(**clients), with_learner(**clients))
+    for name in stack.clusters[0].members:
+        stack = with_member(stack, name, action=MemberAction.ADOPT)
+    assert warnings(stack) == warning_of(ALL_VOTERS) * count
