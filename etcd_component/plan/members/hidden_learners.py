@@ -1,7 +1,7 @@
 """When an update restarts a declared learner that hides from Patroni.
 
 Such a learner normally restarts first, so that it is hidden before any voter stops. But its restart
-needs a healthy cluster and a working learner, and a recovery must depend on neither. In a recovery
+fails under an alarm, or if the learner is broken, and no recovery may depend on that. In a recovery
 the learner therefore restarts last, and not at all if only its client URL would change.
 """
 
@@ -15,6 +15,7 @@ _RECOVERIES = frozenset(
         Operation.REJOIN,
         Operation.REPAIR,
         Operation.RAISE_QUOTA,
+        Operation.MOVE,
     }
 )
 

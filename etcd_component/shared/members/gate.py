@@ -2,7 +2,7 @@
 
 A restart needs all other voters. An operation that ends NOSPACE, such as raising the quota, needs
 only a quorum of them. Learners do not count for the quorum, so they never block a restart, which
-may even fix them.
+may even fix them. A learner's own restart costs no vote, so a quorum is enough for it.
 """
 
 from __future__ import annotations
@@ -64,6 +64,11 @@ class View:
         return [each.listed for each in self.members if each.listed]
 
     @property
+    def is_learner(self) -> bool:
+        """Whether the member to restart is known to have no vote."""
+        return self.own is not None and not self.own.is_voter
+
+    @property
     def raises_quota(self) -> bool:
         """Whether any member has yet to get a higher quota.
 
@@ -118,8 +123,10 @@ def refusal(view: View, asked: Operation = Operation.RESTART) -> Refuse | None:
         asked = Operation.RAISE_QUOTA
     voters = [other for other in view.others or () if other.is_voter]
     faults = _faults(voters, view.reference)
-    count = len(voters) + (view.own is None or view.own.is_voter)
+    count = len(voters) + (not view.is_learner)
     troubles = quorum_troubles(count, count - len(faults))
+    if view.is_learner and asked is not Operation.DEFRAG and Trouble.NO_QUORUM not in troubles:
+        troubles = frozenset()
     if (decision := table.in_trouble(asked, troubles)).is_refused:
         return LacksVoter(faults[0], decision)
     if view.own is None:
@@ -157,7 +164,7 @@ def decide(view: View, asked: Operation = Operation.RESTART) -> Pass | Refuse:
         successor=choose_successor(candidates),
         abandoned=tuple(each.listed for each in learners if each.listed and each.never_started),
         unhealthy_learners=_faults(started, view.reference),
-        absent_voters=_faults(voters, view.reference),
+        absent_voters=() if view.is_learner else _faults(voters, view.reference),
         healthy_voters=tuple(healthy),
         candidates=tuple(candidates),
     )

@@ -15,7 +15,7 @@ from etcd_component.preview.changes import instances
 from tests.unit.helpers.model.models import with_instance
 from tests.unit.helpers.plan.demotions import PG
 from tests.unit.helpers.plan.plans import plan_of
-from tests.unit.helpers.program.recording import cluster, record, recorded
+from tests.unit.helpers.program.recording import cluster, node, record, recorded
 from tests.unit.helpers.state.half_done import exported, interrupted
 from tests.unit.helpers.state.states import state
 
@@ -106,14 +106,15 @@ def test_an_interrupted_raise_of_the_quota_does_not_wait_for_the_learner_either(
         lambda model: with_instance(model, 2, repair=1),
         lambda model: with_instance(model, 2, lost=True),
         lambda model: unreachable.without(model, [model.instances[1]]),
+        lambda model: with_instance(model, 2, node=node("10.10.10.77")),
         lambda _: with_learner(defrag=Defrag()),
     ],
-    ids=["rejoin", "repair", "lost", "left out", "defrag"],
+    ids=["rejoin", "repair", "lost", "left out", "move", "defrag"],
 )
 def test_a_recovery_postpones_a_restart_that_only_hides_the_learner(recovery):
     edited = recovery(with_learner())
     plan = plan_of(of_release_0_9(), edited)
-    assert not plan.restarting
+    assert "etcd-4" not in names_of(plan.restarting)
     assert advertised(plan) == REAL
     assert any("etcd-4" in each and "until the next update" in each for each in sentences(plan))
 

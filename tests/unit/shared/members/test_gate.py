@@ -348,9 +348,10 @@ def test_learner_neither_closes_gate_nor_becomes_successor(
     assert gate_pass(cluster_view(third)).successor is None
 
 
-def test_gate_checks_all_voters_before_learner_restarts() -> None:
-    own = member(1, is_learner=True)
+def test_a_learner_restarts_as_long_as_the_voters_have_a_quorum() -> None:
+    own, down = member(1, is_learner=True), observed(member(4), healthy=False)
     assert gate_pass(cluster_view(TWO, THREE, own=own)).own == own
+    assert gate_pass(cluster_view(TWO, THREE, down, own=own)).absent_voters == ()
     assert wait_reason(cluster_view(TWO, observed(member(3), healthy=False), own=own)) == Code(
         "member-not-ready", name="etcd-3"
     )
