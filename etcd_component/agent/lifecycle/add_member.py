@@ -110,7 +110,8 @@ def _disarm_alarms_of_removed(
                     " no member can join. {fix}. No changes were made",
                     fix=Remedy(
                         "`etcdctl endpoint hashkv --cluster` shows which members agree with the"
-                        " majority; raise {rejoin} on the {host} of one that does not",
+                        " majority; raise {rejoin} on the {host} of one that does not. If the"
+                        " cluster has a learner, name the voters in place of `--cluster`",
                         rejoin=Edit("etcd_rejoin", EditKind.RAISE),
                     ),
                 )

@@ -142,7 +142,7 @@ def _make_room(observation: Observation, rows: tuple[Row, ...]) -> Remedy:
 
 _FIND_MAJORITY = Remedy(
     "compare the members with {compare}, and raise {etcd_rejoin} on one that differs from the"
-    " majority",
+    " majority. If the cluster has a learner, name the voters in place of `--cluster`",
     compare=Command("etcdctl endpoint hashkv --cluster"),
     rejoin=Manual(
         Action.DECIDE,
