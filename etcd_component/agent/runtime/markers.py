@@ -104,7 +104,7 @@ def begin_hiding(paths: Paths, *, awaits_promotion: bool) -> None:
 
 def reveal_until_boot(paths: Paths) -> None:
     """Suspend `begin_hiding` until the machine boots again."""
-    paths.revealed.parent.mkdir(parents=True, exist_ok=True)
+    files.make_directory(paths.revealed.parent)
     files.atomic_write(paths.revealed, "")
 
 

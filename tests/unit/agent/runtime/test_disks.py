@@ -85,7 +85,7 @@ def test_a_full_disk_explains_a_crash_whatever_the_log_says(instance, machine, m
     for label in ("attempt", "before-rejoin", "before-restore", "left", "removed"):
         sparse(instance.data / f"member.{label}-1/snap/db", 6)
     monkeypatch.setattr(disks, "FINAL_SNAPSHOTS", Path(machine.root, "final"))
-    monkeypatch.setattr(systemd, "journal", lambda *_, **__: "panic: failed to save snapshot\n")
+    monkeypatch.setattr(systemd, "journal", lambda *_, **__: "panic: wal: crc mismatch\n")
     full = crash.look(instance, machine.unit)
     assert full.kind == crash.MACHINE
     assert str(full).replace(str(machine.root), "") == (
