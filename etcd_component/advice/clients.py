@@ -7,7 +7,12 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from etcd_component.advice.database_servers import AFTER_LEADER, EACH_GROUP, TRY_LOGIN
+from etcd_component.advice.database_servers import (
+    AFTER_LEADER,
+    EACH_GROUP,
+    TRY_LOGIN,
+    advise_activation,
+)
 from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text
 
@@ -98,6 +103,7 @@ _PAUSE = f"run `patronictl pause --wait` {EACH_GROUP}"
 _RESUME = (
     f"wait until `patronictl list` shows the Leader, then run `patronictl resume` {EACH_GROUP}"
 )
+_RESTART_PATRONI = advise_activation("restart")
 _RESTART_VIP_MANAGER = _by_hand(VIP_MANAGER, f"restart it with its new files, but {AFTER_LEADER}")
 _RESTART_API_SERVERS = _by_hand(
     KUBERNETES, "restart one API server after another with the new files"
@@ -162,7 +168,7 @@ AUTHENTICATION = Need(
         ClientStep(PATRONI, _PAUSE, pauses=True),
         _by_hand(ALL, "give them a user and its password, or they are cut off"),
     ),
-    afterwards=(ClientStep(PATRONI, f"restart it on each database server, {_RESUME}"),),
+    afterwards=(ClientStep(PATRONI, f"{_RESTART_PATRONI}, {_RESUME}"),),
     interrupts=True,
 )
 SOME_ENDPOINTS = Need(
@@ -186,7 +192,7 @@ ALL_ENDPOINTS = Need(
         _by_hand(ALL, "give them the new endpoints, without which they cannot reach etcd"),
         ClientStep(
             PATRONI,
-            f"restart it on each database server, the primary first, {_RESUME}",
+            f"{_RESTART_PATRONI}, on the primary first, {_RESUME}",
         ),
         _by_hand(
             VIP_MANAGER,

@@ -56,9 +56,7 @@ class Advice:
         return cls(
             tuple(e for e in texts if re.search(_DEMOTION, e) and not re.search(_AVERTED, e)),
             pause=says("run `patronictl pause --wait`|pause it first"),
-            restart=says(
-                "`systemctl restart patroni`|Patroni: restart it on each|restart it after the"
-            ),
+            restart=says("`systemctl restart patroni`|restart it after the"),
             restart_if_cut_off=says("If Patroni is cut off, restart it"),
             correct_file=says("back into its `etcd3` section"),
             deliver_first=says(f"take back this edit.*?{UPDATE}"),

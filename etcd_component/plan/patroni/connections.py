@@ -103,16 +103,17 @@ def _of_endpoints(
 
 
 def _check_hosts(plan: ClusterPlan, *, is_delivered: bool) -> str:
+    trial = f"only when `{database_servers.TRY_LOGIN}` prints its table"
     if is_delivered:
         return (
             "It takes the endpoints from its files only when it starts. If it was started with none"
             f" that stays, such as {plan.cluster.endpoints[0]}, pause it first, and restart it"
-            " after the update"
+            f" after the update, but {trial}"
         )
     staying = f"only hosts that stay, such as {plan.cluster.endpoints[0]}"
     return (
         f"{must_show(database_servers.SHOW_HOSTS, staying)}. Otherwise, or if they have changed"
-        " since Patroni started, pause it, and restart it with those"
+        f" since Patroni started, pause it, and restart it with those, but {trial}"
     )
 
 

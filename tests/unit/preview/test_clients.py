@@ -247,3 +247,11 @@ def test_kubernetes_is_told_of_new_endpoints_if_it_is_declared(users):
     for client in (k8s, PG):
         (notice,) = found(*(used(size, clients=(client,), users=users) for size in (3, 4)))
         assert ("give each API server the new list" in notice.text) == (client is k8s)
+
+
+def test_no_step_restarts_patroni_without_a_trial_of_its_files():
+    steps = [step for need in table.TABLE for step in (*need.before, *need.afterwards)]
+    texts = [str(each.what) for each in steps if each.who == table.PATRONI]
+    restarts = [each for each in texts if re.search("restart (it|patroni)", each)]
+    assert restarts
+    assert all(table.TRY_LOGIN in each for each in restarts)

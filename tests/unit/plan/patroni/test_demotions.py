@@ -229,6 +229,7 @@ def test_half_a_change_of_the_port_cuts_patroni_off_only_if_it_is_finished():
     assert Code("all-endpoints-replaced") in problems(planned(used(), NEW_PORT, previous=state))
     (reverted,) = problems(planned(used(), used(), previous=state))
     assert reverted == Code("reverted-endpoints-may-be-in-use")
+    assert "patronictl list` prints its table" in str(reverted)
     assert reverted.text == (
         "Patroni demotes its primary in scope main if it has only the endpoints of the half-done"
         " update"
