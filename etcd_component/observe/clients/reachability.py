@@ -28,7 +28,7 @@ def check_removal(
     reading = read_scopes()
     seen = reachability.judge(plan, reading, reports, voters)
     doubt = reading.doubt if reading.error or reading.is_stale else ""
-    if not any(each.failures for each in seen.reaches):
+    if not any(each.failures or each.unlisted for each in seen.reaches):
         return RemovalCheck(seen, {}, doubt)
     leaving = {each.name: each.node for each in plan.leaving if each.name in removal.going}
     endpoints = known_members.ask_members(plan, {**removal.others, **leaving})

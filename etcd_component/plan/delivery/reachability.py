@@ -12,7 +12,7 @@ from etcd_component.plan.patroni import known_members
 from etcd_component.plan.patroni.types import Departure, DepartureKind, Wait
 from etcd_component.plan.types import ClusterPlan, StackPlan, names_of
 from etcd_component.shared.patroni.acceptance import is_accepted
-from etcd_component.shared.patroni.scope import ScopesReading, Server
+from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol.delivery import DeliveryReport, Probe
 
 Reports = Mapping[str, Mapping[str, DeliveryReport]]
@@ -52,11 +52,34 @@ def endpoints_of_new_voters(plan: ClusterPlan) -> dict[str, str]:
     return {each.name: each.instance.endpoint for each in new if not each.instance.learner}
 
 
+def assume_primaries(reading: ScopesReading, earlier: ScopesReading) -> ScopesReading:
+    """Give each scope a leading member, also if the keys of its primary are absent for a moment.
+
+    Both keys expire with one lease, and a primary in a pause or in the failsafe mode outlasts them.
+    """
+    scopes = (_assume_primary(each, earlier.scope(each.prefix)) for each in reading.scopes)
+    return replace(reading, scopes=tuple(scopes))
+
+
+def _assume_primary(scope: Scope, earlier: Scope | None) -> Scope:
+    earlier = earlier or Scope(scope.prefix)
+    name = _find_primary(scope) or _find_primary(earlier)
+    members = {each.name: each for each in scope.servers}
+    if name and name not in members:
+        members[name] = next((each for each in earlier.servers if each.name == name), Server(name))
+    return replace(scope, leader=name, servers=tuple(members.values()))
+
+
+def _find_primary(scope: Scope) -> str:
+    return scope.leader or next((each.name for each in scope.servers if each.is_primary), "")
+
+
 def judge(
     plan: ClusterPlan, reading: ScopesReading, reports: Reports, voters: Mapping[str, str]
 ) -> Reachability:
     """Match the probes of the `voters`, which are endpoints by name, with Patroni's members."""
     prefixes = [each.permission.key for each in login_verdicts.patroni_clients(plan)]
+    reading = assume_primaries(reading, ScopesReading())
     reaches, unchecked = [], []
     for key, (scope, member) in login_verdicts.members_below(reading, *prefixes).items():
         if is_accepted(scope.prefix, plan.cluster.settings.accept_demotion):
@@ -71,7 +94,10 @@ def judge(
             failed = {each.endpoint: each for each in probe.failures}
             reached = tuple(name for name, each in voters.items() if each in probe.reached)
             failures = {name: failed[each] for name, each in voters.items() if each in failed}
-            reaches.append(Reach(scope, is_primary, address, reached, failures))
+            # With `use_proxies`, Patroni has only the voters that its own settings list.
+            untried = (name for name in voters if name not in {*reached, *failures})
+            unlisted = tuple(untried) if probe.uses_proxies and reached else ()
+            reaches.append(Reach(scope, is_primary, address, reached, failures, unlisted))
     errors = {
         address: report.error
         for address, report in _by_address(reports)

@@ -3,6 +3,7 @@
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.database_servers import BEFORE_RESTART
 from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import Text, join
@@ -72,6 +73,17 @@ def warn_before_removal(
             causes=_describe_all(replicas),
         )
         yield Problem(plan.place, text, _advise_all(replicas), is_warning=True)
+    for reach in _primaries(check.seen.reaches):
+        # It may still hold its key over a connection that is older than the firewall's rule.
+        if reach.failures and not reach.reached:
+            text = Coded(
+                "primary-reaches-no-voter",
+                "the primary of {scope} may be demoted, because {address} cannot reach {missed}",
+                scope=reach.scope.name,
+                address=reach.address,
+                missed=describe_failures(reach.failures),
+            )
+            yield Problem(plan.place, text, _advise_all([reach]), is_warning=True, rank=Rank.URGENT)
 
 
 def warn_of_new_voters(
@@ -209,21 +221,32 @@ def _primaries(reaches: Sequence[Reach]) -> list[Reach]:
 
 def _describe(reach: Reach) -> str:
     role = "the primary" if reach.is_primary else "the replica"
-    return (
-        f"{role} of {reach.scope.name} on {reach.address} reaches only"
-        f" {join_words(reach.reached)}, and not {describe_failures(reach.failures)}"
-    )
+    text = f"{role} of {reach.scope.name} on {reach.address} reaches only"
+    text += f" {join_words(reach.reached)}"
+    if reach.failures:
+        text += f", and not {describe_failures(reach.failures)}"
+    if reach.unlisted:
+        text += f", and `use_proxies` hides {join_words(reach.unlisted)} from it"
+    return text
 
 
 def _describe_all(reaches: Sequence[Reach]) -> str:
     return ", and ".join(map(_describe, reaches))
 
 
+def _advise(reach: Reach) -> Remedy:
+    if reach.failures:
+        return advise_on_failures(reach.address, reach.failures.values())
+    words = (
+        f"delete `use_proxies` on {reach.address}, and restart Patroni there in a pause"
+        f" ({BEFORE_RESTART})"
+    )
+    return by_hand(Action.OTHER, words)
+
+
 def _advise_all(reaches: Sequence[Reach]) -> Remedy:
     """Advise once for each server, which may run several Patronis."""
-    first, *others = {
-        each.address: advise_on_failures(each.address, each.failures.values()) for each in reaches
-    }.values()
+    first, *others = {each.address: _advise(each) for each in reaches}.values()
     for other in others:
         first = Remedy("{first}; {other}", first=first, other=other)
     return first

@@ -18,11 +18,13 @@ class Reach:
     reached: tuple[str, ...]
     failures: Mapping[str, ProbeFailure]
     """Why it cannot use each of the other voters, by name."""
+    unlisted: tuple[str, ...] = ()
+    """The voters that a Patroni with `use_proxies` lacks in its settings, and never learns of."""
 
     def depends_on(self, voters: Collection[str]) -> bool:
-        """Tell whether it reaches some of these voters, and has tried all others in vain."""
-        has_tried_others = any(name not in voters for name in self.failures)
-        return bool(self.reached) and {*self.reached} <= {*voters} and has_tried_others
+        """Tell whether it reaches some of these voters, and is known to miss all others."""
+        misses_others = any(name not in voters for name in (*self.failures, *self.unlisted))
+        return bool(self.reached) and {*self.reached} <= {*voters} and misses_others
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,6 +48,7 @@ class Reachability:
                 each,
                 reached=tuple(name for name in each.reached if name not in down),
                 failures={name: why for name, why in each.failures.items() if name not in down},
+                unlisted=tuple(name for name in each.unlisted if name not in down),
             )
             for each in self.reaches
         ]

@@ -17,7 +17,7 @@ import pulumi
 from etcd_component.advice.text import join, render
 from etcd_component.model import Delivery
 from etcd_component.plan.delivery import reachability_problems
-from etcd_component.plan.delivery.reachability import wait_for_reached_voter
+from etcd_component.plan.delivery.reachability import assume_primaries, wait_for_reached_voter
 from etcd_component.plan.delivery.reachability_types import RemovalCheck
 from etcd_component.plan.patroni.types import Departure
 from etcd_component.plan.types import ClusterPlan
@@ -104,16 +104,17 @@ async def _resolve_servers(plan: ClusterPlan, servers: Servers) -> Mapping[str, 
 def _read_scopes(context: ClusterContext, credentials: Sequence[Any] | None) -> ScopesReading:
     """Read Patroni's keys again, because the steps and the wait may have taken many minutes.
 
-    If that fails, the primaries from the start of the update are still protected.
+    If that fails, or a scope has no primary now, the one from the start is still protected.
     """
     assert context.patroni
     reading = ScopesReading(error="this update has left out the cluster's credentials")
     if credentials and None not in credentials:
         with scopes.ScopeReader(primaries.as_updated(context.cluster, *credentials), {}) as reader:
             reading = reader.read([each.permission.key for each in context.plan.delivery.clients])
+    earlier = context.patroni.reading.result()
     if reading.error:
-        return replace(context.patroni.reading.result(), error=reading.error)
-    return reading
+        return replace(earlier, error=reading.error)
+    return assume_primaries(reading, earlier)
 
 
 @contextmanager

@@ -290,3 +290,41 @@ def test_the_delivery_warns_of_each_server_that_cannot_reach_a_new_voter(update)
         f" that is on purpose, open {ENDPOINTS[4]} for {REPLICA} in each firewall between them"
     )
     assert sorted(update.probed) == [(PRIMARY, WRITE), (REPLICA, WRITE)]
+
+
+def edit_scope(reading, **changes):
+    return replace(reading, scopes=(replace(*reading.scopes, **changes),))
+
+
+@pytest.mark.parametrize("leader", ["", PRIMARY])
+@pytest.mark.parametrize("kept", [slice(None), slice(1, None)])
+def test_a_primary_whose_keys_are_absent_for_a_moment_stays_protected(update, leader, kept):
+    update.closed[PRIMARY], reading = {2, 3}, update.read()
+    now = edit_scope(reading, leader=leader, servers=reading.scopes[0].servers[kept])
+    update.read_again.side_effect = lambda _: now
+    assert f"the primary of main on {PRIMARY} reaches only" in update.to(members(2, 3))
+
+
+@pytest.mark.parametrize(("behind", "is_refused"), [(REPLICA, True), (PRIMARY, False)])
+def test_without_a_leader_key_the_role_of_a_member_counts(update, behind, is_refused):
+    update.closed[behind], reading = {2, 3}, update.read()
+    former, promoted = reading.scopes[0].servers
+    now = edit_scope(reading, leader="", servers=(former, replace(promoted, is_primary=True)))
+    update.read_again.side_effect = lambda _: now
+    assert bool(update.to(members(2, 3))) == is_refused
+
+
+def test_a_primary_that_reaches_no_voter_causes_a_warning(update):
+    update.closed[PRIMARY] = {1, 2, 3}
+    assert not update.to(members(2, 3))
+    assert f"open {ENDPOINTS[2]}" in update.warning("primary-reaches-no-voter")
+
+
+@pytest.mark.parametrize(("listed", "is_refused"), [((1,), True), ((1, 2), False)])
+def test_with_use_proxies_a_voter_outside_patronis_hosts_is_of_no_use(update, listed, is_refused):
+    own = tuple(ENDPOINTS[seq] for seq in listed)
+    update.edit_probe = lambda probe: Probe(own, (), probe.member, uses_proxies=True)
+    error = update.to(members(2, 3))
+    assert bool(error) == is_refused
+    assert ("`use_proxies` hides etcd-2 and etcd-3" in error) == is_refused
+    assert "firewall" not in error
