@@ -55,6 +55,11 @@ class Minor(NamedTuple):
     """The key of the configuration file that makes etcd defragment while it starts."""
     starts_from_snap_file: bool
     """Whether a start reads a `.snap` file: `recoverSnapshot` in `etcdserver/bootstrap.go`."""
+    learner_traps_patroni: bool
+    """Whether a learner refuses a login with FailedPrecondition, after which Patroni stays with it.
+
+    After Unavailable, Patroni tries the next member.
+    """
     has_api_v2: bool
     """Whether `enable-v2` has an effect."""
     alarm_names_corrupt_member: bool
@@ -131,6 +136,7 @@ SUPPORTED = checked(
         snapshot_count=100000,
         defrag_at_start_key="experimental-bootstrap-defrag-threshold-megabytes",
         starts_from_snap_file=True,
+        learner_traps_patroni=False,
         has_api_v2=True,
         alarm_names_corrupt_member=False,
         upgrade_meets_old_entries=False,
@@ -161,6 +167,7 @@ SUPPORTED = checked(
         snapshot_count=10000,
         defrag_at_start_key="bootstrap-defrag-threshold-megabytes",
         starts_from_snap_file=True,
+        learner_traps_patroni=True,
         has_api_v2=False,
         alarm_names_corrupt_member=True,
         upgrade_meets_old_entries=False,
@@ -194,6 +201,7 @@ SUPPORTED = checked(
         snapshot_count=10000,
         defrag_at_start_key="bootstrap-defrag-threshold-megabytes",
         starts_from_snap_file=False,
+        learner_traps_patroni=True,
         has_api_v2=False,
         alarm_names_corrupt_member=True,
         upgrade_meets_old_entries=True,

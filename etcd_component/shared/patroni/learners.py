@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.etcd_api.versions import older
+from etcd_component.etcd_api import minors
+from etcd_component.etcd_api.versions import minor_of
 
 if TYPE_CHECKING:
     from etcd_component.etcd_api.members import Member
@@ -21,8 +22,6 @@ HIDE_WITH_CLIENT = Text(
     " or remove the learner"
 )
 """The advice for a declared learner in a cluster that has no such client."""
-_FIRST_HARMFUL_MINOR = "3.6"
-"""A learner of etcd 3.5 answers Unavailable, after which Patroni tries the next member."""
 
 
 def is_visible_learner(entry: Member) -> bool:
@@ -33,7 +32,8 @@ def is_visible_learner(entry: Member) -> bool:
 def can_be_picked(member: ObservedMember) -> bool:
     """Return whether this is a running learner that Patroni can pick, and would then not leave."""
     is_visible = member.listed is not None and is_visible_learner(member.listed)
-    return is_visible and not member.error and not older(member.version, _FIRST_HARMFUL_MINOR)
+    is_trap = minors.like(minor_of(member.version)).learner_traps_patroni
+    return is_visible and is_trap and not member.error
 
 
 def advise_on_unmanaged(member: ObservedMember) -> Remedy:
