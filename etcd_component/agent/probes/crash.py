@@ -57,7 +57,7 @@ _DATA = re.compile(
     r"|backend\.(ConsistentIndex|Term)|\bpages? |invalid meta pages|freelist|above high water mark"
     r"|unexpected smaller revision|find revision pair|non-normal revision|required revision"
     # Go's panics, when etcd follows a damaged reference
-    r"|out of range|assertion failed|unexpected fault|fatal error: fault|nil pointer"
+    r"|(?<!value )out of range|assertion failed|unexpected fault|fatal error: fault|nil pointer"
     # The history or the identity differs from that of the cluster
     r"|tocommit|inconsistency|conflict with committed|permanently removed|another member"
     r"|cluster ID mismatch|^fenced: "

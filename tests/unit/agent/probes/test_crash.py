@@ -109,6 +109,7 @@ def test_errors_before_a_successful_start_are_ignored() -> None:
         ("the data in /x belongs to another member of this", "data"),
         ("cluster ID mismatch", "data"),
         ("nil pointer dereference", "data"),
+        ('strconv.ParseInt: parsing "99999999999999999999": value out of range', "unknown"),
         ("proto: illegal tag", "data"),
         ("failed to unmarshal", "data"),
         ("required revision has been compacted", "data"),
