@@ -26,7 +26,10 @@ from tests.unit.helpers.source_code import called, sources, walk
 
 PROBLEM, LIST = f"{Problem.__module__}.Problem", f"{checked.__module__}.CHECKS"
 NOT_LISTED = {
-    "root_password.unchanged": "compares generated passwords, which only a resource's output has"
+    "root_password.unchanged": "compares generated passwords, which only a resource's output has",
+    "reachability_problems.refuse_removal": "needs the servers' probes after the joins",
+    "reachability_problems.warn_before_removal": "needs the servers' probes after the joins",
+    "reachability_problems.warn_of_new_voters": "needs the servers' probes after the joins",
 }
 MAY_RAISE = {
     "reporter.Reporter": "shows the refusals of the list",

@@ -152,7 +152,7 @@ REPORTING = {
     "contents": lambda: patroni_scopes.read([FIRST.node], Query())[0].error,
 }
 ADVISING = {
-    "endpoint": lambda: known_members._ask(PLAN, {"etcd-1": FIRST.node}),
+    "endpoint": lambda: known_members.ask_members(PLAN, {"etcd-1": FIRST.node}),
     "members": lambda: unreachable._members("ours", [FIRST]),
     "restore-scopes": lambda: restore_scopes._ask(CLUSTER, RESTORE, FIRST, None),
     "stored-scopes": lambda: stored_scopes._ask("etcd", (LOGIN, "/data")),

@@ -295,7 +295,12 @@ def test_a_delivery_lifts_no_refusal_about_addresses():
     stack = review(with_all(hosted(), client_port=2389), second=running())
     assert Code("all-endpoints-replaced") in refusals(stack)
     assert "restart patroni" in said(stack)
-    assert not re.search(HAND_WORK, advice(stack))
+    # Patroni's file is tried before the restart, which is the only use of `runuser`.
+    without_trial, trials = re.subn(
+        r"runuser -u postgres [^`]*patronictl[^`]* list", "", advice(stack)
+    )
+    assert trials
+    assert not re.search(HAND_WORK, without_trial)
 
 
 def test_a_delivery_shortens_no_wait():
