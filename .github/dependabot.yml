@@ -12,6 +12,10 @@ updates:
       # The versions of the official plugins that the stand-ins were compared with. An update needs new recordings.
       - dependency-name: pulumi-command
       - dependency-name: pulumi-tls
+  - package-ecosystem: pip # the providers of the cloud examples
+    directory: /tests/clouds
+    schedule: { interval: weekly }
+    cooldown: { default-days: 7 }
   - package-ecosystem: github-actions
     directory: /
     schedule: { interval: weekly }

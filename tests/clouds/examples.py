@@ -22,9 +22,8 @@ SECRETS = {
 
 @functools.cache
 def sdks():
-    """A directory with the locked SDKs. What they depend on is in .venv."""
-    export = ["uv", "export", "--quiet", "--frozen", "--only-group=clouds", "--prune=pulumi"]
-    locked = shell.run(export, cwd=ROOT)
+    """A directory with the pinned SDKs. What they depend on is in .venv."""
+    locked = Path(__file__).with_name("requirements.txt").read_text()
 
     def install(target):
         options = ["--require-hashes", "--no-deps", f"--python={sys.executable}"]
