@@ -5,6 +5,7 @@ and certificates are real ones, made in memory.
 """
 
 from collections.abc import Mapping
+from contextvars import copy_context
 from datetime import UTC, datetime, timedelta
 from ipaddress import ip_address
 from typing import Any, Final
@@ -30,9 +31,12 @@ def install() -> None:
     if monitor is None or vars(monitor).get(__name__):
         return
     register, is_preview = monitor.RegisterResource, settings.is_dry_run()
+    context = copy_context()
 
     def completed(request: Any) -> Any:
-        response = register(request)
+        # Older SDKs call the mocks in a thread without the program's context. There `is_dry_run`
+        # answers for the first test of the process, so a preview would be taken for an update.
+        response = context.copy().run(register, request)
         if request.custom and resource_types.PACKAGE in request.parent:
             inputs = MessageToDict(request.object)
             outputs = of_resource(request.type, inputs, is_preview=is_preview)

@@ -126,6 +126,7 @@ class EtcdMocks(Mocks):
         logger.addFilter(self._keep_warning)
         _ensure_event_loop()
         pulumi.runtime.set_mocks(self, preview=preview, logger=logger)
+        mock_outputs.install()
         # All tests of a process share the root resource.
         root: Any = pulumi.runtime.get_root_resource()
         root.outputs.clear()

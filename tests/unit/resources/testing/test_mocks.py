@@ -109,6 +109,26 @@ def test_a_preview_exports_no_placeholder():
     assert mocks.inputs("etcd-1-config")
 
 
+@pytest.mark.parametrize("with_set_mocks", [False, True])
+def test_previews_and_updates_may_alternate(with_set_mocks):
+    seen = set()
+
+    class Watching(Naive):
+        def new_resource(self, args):
+            seen.add(pulumi.runtime.is_dry_run())
+            return super().new_resource(args)
+
+    for preview in (False, True, False):
+        seen.clear()
+        mocks = EtcdMocks(Watching(), outputs=MACHINES)
+        if with_set_mocks:
+            pulumi.runtime.set_mocks(mocks, preview=preview)
+            pulumi.runtime.test(lambda: program().endpoints)()
+        else:
+            mocks.run(program, preview=preview)
+        assert seen == {preview}
+
+
 def test_the_program_may_be_imported_before_the_test():
     pulumi.runtime.set_mocks(Naive(ip="127.0.0.1"), preview=False)
     cluster, found = program(), []
