@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import shlex
 import sys
 from typing import TYPE_CHECKING
 
@@ -26,8 +27,11 @@ _INSTALL = (
     *("-o", "Dpkg::Options::=--force-confold", "install"),
 )
 
+# The shell starts Python, because a path after `#!` cannot contain a space. For Python, the second
+# line is a string without effect.
 _WRAPPER = """\
-#!{interpreter} -IS
+#!/bin/sh
+''':'; exec {interpreter} -IS "$0" "$@" #'''
 import os, sys
 from fnmatch import fnmatchcase
 
@@ -140,7 +144,7 @@ def hold_units_back(directory: Path, patterns: Iterable[str]) -> None:
     only apply to processes with `directory` on their PATH, so nothing is left behind if this run is
     killed.
     """
-    text = _WRAPPER.format(interpreter=sys.executable, patterns=tuple(patterns))
+    text = _WRAPPER.format(interpreter=shlex.quote(sys.executable), patterns=tuple(patterns))
     for name in _WRAPPED:
         if process.exists(name):
             (directory / name).write_text(text, encoding="utf-8")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 from typing import TYPE_CHECKING
 
 import pytest
@@ -84,6 +85,16 @@ def test_other_systemd_calls_of_packages_are_passed_on(
     wrappers: Path, argv: tuple[str, ...]
 ) -> None:
     assert run_wrapper(wrappers, *argv) == (3, " ".join(argv))
+
+
+def test_the_wrappers_run_with_a_python_whose_path_has_a_space(
+    wrappers: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    python = wrappers.parent / "our python"
+    python.symlink_to(os.path.realpath(sys.executable))
+    monkeypatch.setattr(sys, "executable", str(python))
+    apt.hold_units_back(wrappers, PATTERNS)
+    assert run_wrapper(wrappers, "systemctl", "start", "etcd") == (0, "")
 
 
 def test_wrappers_are_created_only_for_existing_programs(
