@@ -1,6 +1,5 @@
 """`etcd-cluster init` writes a whole project or nothing. A live test runs what it writes."""
 
-from importlib import metadata
 from pathlib import Path
 
 import pytest
@@ -19,7 +18,7 @@ def test_a_checkout_names_itself_and_an_existing_gitignore_stays(tmp_path):
     own, _, *pins = (tmp_path / "requirements.txt").read_text().splitlines()
     assert own == f"etcd-component @ {root.as_uri()}"
     tested = ("pulumi", "pulumi-command", "pulumi-tls")
-    assert pins == [f"{name}=={metadata.version(name)}" for name in tested]
+    assert pins == [f"{name}=={tested_versions.PACKAGES[name]}" for name in tested]
     assert (tmp_path / ".gitignore").read_text() == "mine"
 
 
