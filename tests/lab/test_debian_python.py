@@ -1,4 +1,4 @@
-"""Tests can run a program with the Python of each Debian release that nodes may have."""
+"""Tests can run a program with the Python versions of the oldest and the newest Debian."""
 
 from __future__ import annotations
 
@@ -20,15 +20,15 @@ print("%d.%d" % sys.version_info[:2])
 """
 
 
-@pytest.mark.parametrize(("suite", "version"), [(OLDEST, "3.9"), (NEWEST, "3.13")])
+@pytest.mark.parametrize("version", [OLDEST, NEWEST])
 def test_a_program_runs_with_the_python_of_a_debian_release(
-    lab_or_fail: None, tmp_path: Path, suite: str, version: str
+    lab_or_fail: None, tmp_path: Path, version: str
 ) -> None:
     (tmp_path / "program.py").write_text(PROGRAM)
     done = subprocess.run(
-        command(suite, tmp_path, "/mnt/program.py"), capture_output=True, text=True, check=False
+        command(version, tmp_path, "/mnt/program.py"), capture_output=True, text=True, check=False
     )
     assert (done.stdout, done.stderr) == (f"{version}\n", "")
-    write = command(suite, tmp_path, "-c", "open('/mnt/new', 'w')")
+    write = command(version, tmp_path, "-c", "open('/mnt/new', 'w')")
     assert subprocess.run(write, capture_output=True, check=False).returncode != 0
     assert mounts.mount_points(cache_home() / "lab-base") == []
