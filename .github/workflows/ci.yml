@@ -6,6 +6,7 @@ on:
   pull_request:
   schedule:
     - cron: "17 3 * * 1" # a new release of Pulumi or Debian can break what did not change
+  workflow_dispatch: # before a release: see CONTRIBUTING.md
 
 permissions:
   contents: read
@@ -72,7 +73,7 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0 # tests run the released commits
-      - name: Install micromamba, for the newest Python and OpenSSH and for SeaweedFS
+      - name: Install micromamba, for other versions of Python and OpenSSH and for SeaweedFS
         uses: mamba-org/setup-micromamba@f457c30a868e4760d3a6fcea5f25dc655b8edf39 # v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

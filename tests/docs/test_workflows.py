@@ -9,7 +9,8 @@ import yaml
 from etcd_component.etcd_api import minors
 from etcd_component.model import releases
 
-WORKFLOW = Path(__file__).parents[2] / ".github/workflows/ci.yml"
+ROOT = Path(__file__).parents[2]
+WORKFLOW = ROOT / ".github/workflows/ci.yml"
 
 
 def test_it_runs_each_of_the_documented_shards():
@@ -34,3 +35,17 @@ def test_it_downloads_the_default_release_and_that_of_new_projects(monkeypatch, 
     wanted = [releases.newest(minor.name) for minor in (minors.DEFAULT, minors.RECOMMENDED)]
     assert capsys.readouterr().out.split() == wanted
     assert [url.split("/")[-2] for url in urls] == [f"v{version}" for version in wanted]
+
+
+def test_it_can_be_started_by_hand_as_the_steps_of_a_release_demand():
+    # YAML 1.1 reads the key `on` as a boolean.
+    assert "workflow_dispatch" in yaml.safe_load(WORKFLOW.read_text())[True]
+    for page in ("CONTRIBUTING.md", "docs/contributing/recipes.md"):
+        assert "`official-pulumi`" in (ROOT / page).read_text(), page
+
+
+def test_nothing_names_a_release_of_debian_that_is_leaving_the_mirrors():
+    patterns = ("dev/**/*.py", "dev/get-*", "dev/container/*", "tests/**/*.py", ".github/**/*.yml")
+    files = {file for pattern in patterns for file in ROOT.glob(pattern) if file.is_file()}
+    retired = re.compile(r"\b(buster|bullseye|oldoldstable)\b")
+    assert [file for file in files - {Path(__file__)} if retired.search(file.read_text())] == []
