@@ -4,6 +4,7 @@ import pytest
 
 from etcd_component.agent.clients import endpoint
 from etcd_component.agent.install import configure
+from etcd_component.agent.lifecycle import bootstrap
 from etcd_component.agent.member.installation import client_url, config_file
 from etcd_component.agent.member.process import start
 from etcd_component.agent.report import facts
@@ -165,19 +166,23 @@ def test_a_promotion_whose_answer_was_lost_restarts_no_voter(new):
     assert advertised(new) == REAL
 
 
-def test_a_voter_whose_peer_port_is_silent_is_not_taken_for_a_learner(etcd):
-    answers = iter([ConnectTimeout("no connection")] * 2)
-    original = etcd.request
-
-    def request(url, path, body=None, header=None):
-        if path == "/members" and (error := next(answers, None)):
-            raise error
-        return original(url, path, body, header)
-
-    etcd.members[1]["clientURLs"] = [HIDDEN]
-    etcd.request = request
+def test_a_voter_whose_role_is_unknown_is_not_hidden_by_a_failed_promotion(etcd, monkeypatch):
+    monkeypatch.setattr(bootstrap, "role", lambda *_: "unknown")
+    etcd.leader = 0
     etcd.run("join", peers=PEERS)
     assert etcd.changes == []
+    assert not starts_hidden(etcd)
+
+
+def test_a_member_that_knows_of_its_promotion_is_not_hidden_while_the_others_are_silent(new):
+    def promote_and_lose_the_others():
+        new.members[1]["isLearner"], new.down = False, {2, 3}
+
+    new.after("restart", promote_and_lose_the_others)
+    with pytest.raises(Refusal):
+        new.run("join", peers=PEERS)
+    assert new.changes == ["add 1", "start", "restart"]
+    assert not starts_hidden(new)
 
 
 @pytest.mark.parametrize("when", ["before the join", "during its wait"])
