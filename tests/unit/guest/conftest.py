@@ -8,8 +8,16 @@ import pytest
 from etcd_component.guest.patroni import memory
 from etcd_component.guest.programs import etcd_login, installations
 from etcd_component.guest.system import processes, systemd
+from tests.support.running.processes import HAS_PROC
 from tests.support.running.waiting import NEVER
+from tests.unit.guest import without_linux
 from tests.unit.guest.database_server import Etcd, Server
+
+
+@pytest.fixture(autouse=True)
+def linux_or_its_fakes(monkeypatch):
+    if not HAS_PROC:
+        without_linux.install(monkeypatch)
 
 
 @pytest.fixture

@@ -104,6 +104,7 @@ def test_a_visit_without_a_change_keeps_all_files_and_asks_nothing(server, etcd)
     assert (server.snapshot(), etcd.calls) == (before, 0)
 
 
+@pytest.mark.root
 def test_a_first_set_needs_no_login_and_no_owner(server, etcd):
     report = server.visit(replace(etcd.bundle(), password="wrong"), owner="no-such-user")
     assert (report.outdated, report.settings.login_works) == ((), False)

@@ -12,6 +12,7 @@ from etcd_component.guest.patroni import memory, reloading
 from etcd_component.guest.steps import placement
 from etcd_component.guest.system import mounts, systemd
 from etcd_component.shared.protocol.delivery import LOOK, RELOAD
+from tests.support.running.processes import needs_proc
 from tests.unit.guest.database_server import OWN, Etcd, connected
 
 
@@ -100,6 +101,7 @@ def test_a_file_that_is_deleted_during_a_visit_is_named(server, etcd, before):
     assert f"{file} has changed during the visit" in server.visit(etcd.bundle(), config=file).error
 
 
+@needs_proc
 def test_an_edit_does_not_go_into_a_file_that_was_just_replaced(server, etcd, before, monkeypatch):
     file = server.one_file(etcd.bundle())
     monkeypatch.setattr(mounts, "is_mounted", lambda _: True)

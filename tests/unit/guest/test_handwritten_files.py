@@ -108,6 +108,7 @@ def test_each_broken_file_that_we_replace_is_kept(server, etcd):
     assert {each.read_text() for each in file.parent.glob("*.before-etcd*")} == {"a: [", "b: ["}
 
 
+@pytest.mark.skipif(not hasattr(os, "setxattr"), reason="this code for servers needs Linux's ACLs")
 def test_a_renewal_keeps_the_acl_of_a_key(server, etcd):
     server.visit(bundle := etcd.bundle("app", "generic"))
     key, name = server.etc / "etcd-client/app/client.key", "system.posix_acl_access"

@@ -13,6 +13,7 @@ from etcd_component.guest.patroni import reloading
 from etcd_component.guest.system import accounts, processes, systemd
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.protocol.delivery import LOOK, RELOAD
+from tests.support.running.processes import needs_proc
 
 PROGRAM = """
 import os, signal, sys
@@ -58,29 +59,35 @@ def reload(server, etcd, monkeypatch):
     return run
 
 
+@needs_proc
 def test_a_finished_reload_is_remembered(reload):
     assert reload() == ""
 
 
 @pytest.mark.parametrize("reads", [[], STEPS[:1], STEPS[::-1]])
+@needs_proc
 def test_a_signal_or_half_a_reload_shows_nothing(reload, reads):
     assert f"patroni.service has not {'finished' if reads else 'read'}" in reload(reads)
 
 
+@needs_proc
 def test_a_logged_failure_shows_that_the_login_may_be_the_old_one(reload, monkeypatch):
     monkeypatch.setattr(systemd, "journal", lambda *_: "ERROR: Failed to reload config_file=x")
     assert "has not finished" in reload()
 
 
+@needs_proc
 def test_a_process_without_a_handler_gets_no_signal(reload):
     assert "is just starting" in reload(reads=[], STARTING="1")
 
 
+@needs_proc
 def test_postgresql_conf_is_not_rewritten_on_a_full_disk(reload, monkeypatch):
     monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=0))
     assert "is full" in reload()
 
 
+@needs_proc
 def test_files_that_patronis_own_code_rejects_are_not_reloaded(reload, server):
     server.write("lib/patroni/config.py", "def Config(_): raise KeyError('secret-one')")
     assert "rejects its configuration" in reload(PYTHONPATH=str(server.etc / "lib"))
@@ -90,6 +97,7 @@ def test_files_that_patronis_own_code_rejects_are_not_reloaded(reload, server):
     ("module", "step", "words"),
     [(reloading, "_is_rejected", "was not reloaded"), (systemd, "journal", "has not finished")],
 )
+@needs_proc
 def test_a_patroni_that_ends_meanwhile_is_not_reloaded(reload, monkeypatch, module, step, words):
     def end(*_):
         monkeypatch.setattr(processes, "find", lambda _: None)
@@ -99,6 +107,7 @@ def test_a_patroni_that_ends_meanwhile_is_not_reloaded(reload, monkeypatch, modu
     assert words in reload()
 
 
+@needs_proc
 def test_a_file_that_has_changed_since_its_trial_is_not_reloaded(reload, server, monkeypatch):
     def playbook(*_):
         server.write("config.yml", (server.etc / "config.yml").read_text() + "tags: {}\n")

@@ -16,8 +16,11 @@ from etcd_component.remote_agent import agent_file, calls, command_line
 from etcd_component.shared.machine import monitor_paths, paths
 from etcd_component.ssh import exchange
 from etcd_component.ssh.errors import StalledError
+from tests.support.running.processes import needs_proc
 from tests.support.running.waiting import NEVER
 from tests.unit.helpers.nodes.local_shell import NODE, with_start_file
+
+pytestmark = needs_proc  # The loader runs the agent from a descriptor.
 
 ECHO = "import shutil, sys; shutil.copyfileobj(sys.stdin, sys.stdout); sys.exit(int(sys.argv[1]))"
 INPUT = "\nsecret\n"

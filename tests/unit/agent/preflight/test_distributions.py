@@ -66,7 +66,9 @@ def test_label_of_a_preinstalled_etcd(tmp_path, monkeypatch, label, enforce, has
     monkeypatch.setattr(selinux, "ENFORCE", tmp_path / "enforce")
     selinux.ENFORCE.write_text(enforce)
     monkeypatch.setattr(software, "system_program", lambda name: f"/srv/bin/{name}")
-    monkeypatch.setattr(os, "getxattr", lambda *_: f"unconfined_u:object_r:{label}:s0\0".encode())
+    monkeypatch.setattr(
+        os, "getxattr", lambda *_: f"unconfined_u:object_r:{label}:s0\0".encode(), raising=False
+    )
     found = results(selinux.program, method="preinstalled", has_joined=has_joined)
     assert [*map(type, found)] == expected
     assert all("`restorecon -v /srv/bin/etcd`" in str(each) for each in found)

@@ -19,6 +19,7 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import privileges, process, service_account, systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.machine import paths
+from tests.support.running.processes import needs_proc
 from tests.unit.agent.fake_machine import Machine, machine
 from tests.unit.helpers.source_code import parsed, walk
 
@@ -295,6 +296,7 @@ def test_agent_flushes_every_change() -> None:
     assert faults == {}, "use a function of shared/io/files.py, or add the reason to EXCUSED"
 
 
+@needs_proc
 def test_file_is_removed_with_what_a_killed_writer_has_left(tmp_path: Path) -> None:
     # Linux has no such process ID.
     killed, running = (tmp_path / f".etcd.prom.{pid}.new" for pid in (2**23, os.getpid()))

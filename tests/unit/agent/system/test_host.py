@@ -10,6 +10,7 @@ import pytest
 
 from etcd_component.agent.system import host
 from etcd_component.agent.system.host import Mount
+from tests.support.running.processes import needs_proc
 
 FIB = """\
 Main:
@@ -67,6 +68,7 @@ def test_mount_of_path_is_deepest_and_most_recent_mount(proc: Path) -> None:
     assert host.mounts_below(Path("/data")) == ""
 
 
+@needs_proc
 def test_holder_of_port_names_the_listening_process() -> None:
     for address in ("127.0.0.1", "::1"):
         family = socket.AF_INET6 if ":" in address else socket.AF_INET
@@ -80,6 +82,7 @@ def test_holder_of_port_names_the_listening_process() -> None:
         assert f"(process {os.getpid()})" not in (holder or "")
 
 
+@needs_proc
 def test_port_of_a_process_that_ends_meanwhile_is_free(monkeypatch: pytest.MonkeyPatch) -> None:
     with socket.create_server(("127.0.0.1", 0)) as server:
         port = server.getsockname()[1]

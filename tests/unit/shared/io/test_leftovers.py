@@ -7,6 +7,7 @@ import pytest
 
 from etcd_component.shared.io import files
 from etcd_component.shared.machine import scratch
+from tests.support.running.processes import needs_proc
 
 
 @pytest.mark.parametrize(
@@ -22,6 +23,7 @@ def test_the_next_write_deletes_the_directory_of_a_killed_one(tmp_path, name, mo
     assert left.exists() == stays
 
 
+@needs_proc
 def test_two_writes_at_once_both_succeed(tmp_path):
     with files.replacing_among_others(file := tmp_path / "file") as new:
         files.atomic_write_among_others(file, "quick")
@@ -35,6 +37,7 @@ def test_a_directory_that_another_write_has_just_deleted_is_no_error(tmp_path, m
     assert (tmp_path / "file").read_text() == "text"
 
 
+@needs_proc
 def test_a_scratch_directory_stays_as_long_as_its_process(tmp_path, monkeypatch):
     monkeypatch.setattr(scratch.paths, "RUN", tmp_path / "etcd-node")
     killed, theirs = tmp_path / f"key-{1 << 23}.abcdefgh", tmp_path / "key-original"

@@ -14,6 +14,7 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import permissions
 from etcd_component.agent.system.privileges import UnixUser
 from etcd_component.shared.members.next_start import DATA, StartObstacle
+from tests.support.running.processes import needs_proc
 from tests.unit.agent.wal_files import entry, frame, metadata, record, varint
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.etcd.databases import write_member
@@ -24,6 +25,13 @@ GONE = StartObstacle(DATA, "its WAL is gone")
 
 def snapshot(index):
     return frame(record(5, b"\x08" + varint(index)))
+
+
+@pytest.fixture(autouse=True)
+def extended_attributes(monkeypatch):
+    """Report no ACLs on a system whose Python cannot list them, such as macOS."""
+    if not hasattr(os, "listxattr"):
+        monkeypatch.setattr(os, "listxattr", lambda _: [], raising=False)
 
 
 @pytest.fixture
@@ -53,21 +61,31 @@ def problems(member, script, version="3.6.16"):
         ("rm wal/*.wal", "the WAL files in"),
         ("rm -r wal", "member/wal is missing"),
         ("mv ../member ../old", "member is missing"),
+        (f"rm {SECOND}", "the WAL file before"),
+        (f"rm {FIRST} snap/*.snap", "newest .snap file"),
+        (f"rm {FIRST}; truncate -s 0 snap/*.snap", "newest .snap file"),
+        ("rm snap/db", "db is missing"),
+        (": >snap/db", "because it is empty"),
+    ],
+)
+def test_damage_is_seen(member, script, words):
+    assert words in problems(member, script)
+
+
+@pytest.mark.parametrize(
+    ("script", "words"),
+    [
         ("cp -a . ../new; mv ../member ../old; mv ../new ../member", "db was replaced"),
         (f"rm {LAST}", "deleted, renamed or replaced"),
         (f"mv {LAST} {LAST}.old", "deleted, renamed or replaced"),
         (f"cp {LAST} new; mv new {LAST}", "deleted, renamed or replaced"),
         (f": >{LAST}", "truncated or overwritten"),
         (f"cp {SECOND} {LAST}; truncate -s 4096 {LAST}", "truncated or overwritten"),
-        (f"rm {SECOND}", "the WAL file before"),
-        (f"rm {FIRST} snap/*.snap", "newest .snap file"),
-        (f"rm {FIRST}; truncate -s 0 snap/*.snap", "newest .snap file"),
-        ("rm snap/db", "db is missing"),
         ("mv snap/db snap/db.old; cp snap/db.old snap/db", "db was replaced"),
-        (": >snap/db", "because it is empty"),
     ],
 )
-def test_damage_is_seen(member, script, words):
+@needs_proc
+def test_damage_to_open_files_is_seen(member, script, words):
     assert words in problems(member, script)
 
 
@@ -84,6 +102,7 @@ def test_snapshot_from_the_leader_is_needed_before_3_7(member):
 
 
 @pytest.mark.parametrize("later", [b"", entry(22) * 9], ids=["idle", "written since"])
+@needs_proc
 def test_long_file_is_followed_to_its_end_only_after_a_truncation(member, monkeypatch, later):
     real, followed = wal._frames, []
     monkeypatch.setattr(wal, "_frames", lambda it: (followed.append(1) or at for at in real(it)))
@@ -101,6 +120,7 @@ def test_start_check_comes_before_the_look_at_the_quorum(etcd, doomed):
     etcd.refuses("rollout", Code("next-start-would-fail").saying("could not start again"))
 
 
+@needs_proc
 def test_former_database_may_stay_open_beside_the_new_one(member):
     assert problems(member, "cp snap/db new; mv new snap/db")
     with (member / "snap/db").open("rb"):

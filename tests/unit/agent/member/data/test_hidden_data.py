@@ -7,7 +7,10 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.agent.member.data import hidden_data
+from tests.support.running.processes import needs_proc
 from tests.unit.agent.wal_files import metadata
+
+pytestmark = needs_proc
 
 
 @pytest.fixture

@@ -13,6 +13,7 @@ import pytest
 
 from etcd_component.agent.member.process import shutdown
 from etcd_component.agent.system import systemd
+from tests.support.running.processes import HAS_PROC
 from tests.support.running.waiting import NEVER
 from tests.unit.agent.fake_machine import machine
 
@@ -24,14 +25,28 @@ __all__ = ["machine"]
 
 # Like etcd, it closes its database at SIGTERM (if the argument is "closes") and exits late.
 PROGRAM = """
-import signal, sys, time
+import os, signal, sys, time
 database = open(sys.argv[1])
+def close():
+    database.close()
+    os.remove(database.name)
 # SIGHUP is ignored if the tests run under nohup.
 signal.signal(signal.SIGHUP, signal.SIG_DFL)
-signal.signal(signal.SIGTERM, lambda *_: sys.argv[2] == "closes" and database.close())
+signal.signal(signal.SIGTERM, lambda *_: sys.argv[2] == "closes" and close())
 print("ready", flush=True)
 time.sleep(60)
 """
+
+
+def fake_missing_features(monkeypatch: pytest.MonkeyPatch, pid: int) -> None:
+    """Replace pidfds, which conda's Python and macOS lack, and /proc, which macOS lacks."""
+    if not hasattr(os, "pidfd_open"):
+        monkeypatch.setattr(os, "pidfd_open", lambda _: os.open(os.devnull, 0), raising=False)
+        monkeypatch.setattr(
+            signal, "pidfd_send_signal", lambda _, number: os.kill(pid, number), raising=False
+        )
+    if not HAS_PROC:
+        monkeypatch.setattr(shutdown, "_has_open_files", lambda _, data: (data / "db").exists())
 
 
 @pytest.fixture
@@ -46,6 +61,7 @@ def etcd(
     )
     assert process.stdout is not None
     assert process.stdout.readline() == "ready\n"
+    fake_missing_features(monkeypatch, process.pid)
     monkeypatch.setattr(systemd, "show", lambda _unit: SimpleNamespace(main_pid=process.pid))
     for job in ("restart_without_waiting", "stop_without_waiting"):
         monkeypatch.setattr(systemd, job, lambda _unit: process.terminate() or True)
