@@ -1,9 +1,11 @@
 """The command line, `etcd-cluster`. A command's module is imported when it runs, to start fast."""
 
+import contextlib
 import importlib
 import os
 import signal
 import sys
+from collections.abc import Iterator
 from typing import Any
 
 from etcd_component.advice.terms import Terms
@@ -57,17 +59,30 @@ def _run(arguments: dict[str, Any]) -> int:
         if arguments.get("stack", "") is None and not arguments.get("passphrase_file"):
             arguments["stack"] = selected_stack()
         run = getattr(importlib.import_module(f"{__package__}.commands.{module}"), function)
-        if "asks_sudo" not in arguments:
-            return run(**arguments) or 0
-        from etcd_component.cli.prompts import askpass
+        with _reporting_local_failures():
+            if "asks_sudo" not in arguments:
+                return run(**arguments) or 0
+            from etcd_component.cli.prompts import askpass
 
-        with askpass.provided(ask=arguments.pop("asks_sudo")):
-            return run(**arguments) or 0
+            with askpass.provided(ask=arguments.pop("asks_sudo")):
+                return run(**arguments) or 0
     except KeyboardInterrupt:
         return UNREADABLE
     except ReportedError as error:
         say(f"{name}: " + _worded(error, arguments.get("stack")))
         return int(failure)
+
+
+@contextlib.contextmanager
+def _reporting_local_failures() -> Iterator[None]:
+    try:
+        yield
+    except OSError as error:
+        # The package `ssh` takes long to import, and most commands do not need it.
+        from etcd_component.ssh.workstation import local_failures
+
+        local_failures.raise_if_local(error)
+        raise
 
 
 def _warn_of_namesake(stack: str) -> None:

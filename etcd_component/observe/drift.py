@@ -16,7 +16,7 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
 from etcd_component.ssh.connections import sharing
-from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.errors import InspectionError, WorkstationError
 from etcd_component.ssh.settings import route
 from etcd_component.ssh.sudo import sudo_password
 from etcd_component.state.records.stack import StackRecord
@@ -64,6 +64,8 @@ class DriftObserver:
         """Whether `reports` is waiting."""
         self._error = ""
         """Why a query failed. Unlike a timeout, it still holds at the next call of `reports`."""
+        self._local_error = ""
+        """Why this machine could not ask a node. A report would blame that node."""
         self.problem = ""
         """Why nothing could be observed."""
         self._node_threads = {
@@ -89,6 +91,9 @@ class DriftObserver:
                 if member.name in self._node_threads:
                     self._wait_for(self._node_threads[member.name])
         self._is_awaited = False
+        if self._local_error:
+            self.problem = self._local_error
+            return []
         is_complete = len(observations) == self._cluster_count
         self.problem = self._error or ("" if is_complete else "timed out while querying a member")
         return [analyze(self._with_facts(observation)) for observation in observations]
@@ -127,6 +132,8 @@ class DriftObserver:
                 self._allow(seconds)
             self._relays[instance.name] = partial(relay.dial, node)
             self._facts[instance.name] = nodes.inspect(instance.cluster, instance.data_dir, node)
+        except WorkstationError as error:
+            self._local_error = str(error)
         except InspectionError as error:
             self._facts[instance.name] = str(error)
         except OSError as error:

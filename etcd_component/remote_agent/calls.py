@@ -32,6 +32,7 @@ from etcd_component.ssh.errors import InspectionError, StalledError
 from etcd_component.ssh.exchange import ProgramOffer
 from etcd_component.ssh.settings import route
 from etcd_component.ssh.sudo import sudoers
+from etcd_component.ssh.workstation import local_failures
 
 _T = TypeVar("_T")
 _Ended = tuple[int, str, str]
@@ -192,6 +193,7 @@ def _connecting(agent: Agent) -> Iterator[None]:
     except InspectionError as error:
         raise CallError(agent, error.args[0], is_lost=isinstance(error, StalledError)) from None
     except OSError as cause:
+        local_failures.raise_if_local(cause)
         reason = failure(f"`ssh` cannot be started here: {cause.strerror or cause}")
         raise CallError(agent, reason) from None
 

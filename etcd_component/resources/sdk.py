@@ -21,6 +21,8 @@ from etcd_component.model import tested_versions
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.model.pulumi_command_line import PulumiCommandLine
 from etcd_component.resources.messages import display
+from etcd_component.ssh.errors import WorkstationError
+from etcd_component.ssh.workstation import local_failures
 
 
 class _NeverRaised(pulumi.RunError):
@@ -145,10 +147,11 @@ def hide_exit_code() -> None:
 
 @contextmanager
 def as_run_error() -> Iterator[None]:
-    """Turn InvalidInventory into a RunError, which Pulumi shows without a traceback."""
+    """Turn InvalidInventory or a local failure into a RunError, which has no traceback."""
     try:
-        yield
-    except InvalidInventory as errors:
+        with local_failures.reported():
+            yield
+    except (InvalidInventory, WorkstationError) as errors:
         raise display.run_error(str(errors)) from None
 
 

@@ -34,7 +34,7 @@ from etcd_component.ssh.errors import InspectionError, NoLoginError, StalledErro
 from etcd_component.ssh.launcher_log import GREETED
 from etcd_component.ssh.sudo import sudo_password
 from etcd_component.ssh.trust.host_keys import HOST_KEY_TYPES
-from etcd_component.ssh.workstation import paths
+from etcd_component.ssh.workstation import local_failures, paths
 
 UNREACHABLE = 255
 """Exit status of `ssh` if it cannot log in."""
@@ -112,19 +112,22 @@ class SshClient:
         else:
             sharing.log_in(self.login, self.dial_seconds, seconds)
             argv = launcher.for_command(self.login, self.dial_seconds, before, options)
-        return children.start(
-            [*argv, line],
-            label=label,
-            env=_without_prompts() | sudo_password.environment(),
-            cwd=paths.program_directory(),  # The stack's key file may be relative.
-            # With a bastion, `ssh` starts a second process, which must be killed too.
-            start_new_session=True,
-            **streams,
-        )
+        with local_failures.reported():
+            return children.start(
+                [*argv, line],
+                label=label,
+                env=_without_prompts() | sudo_password.environment(),
+                cwd=paths.program_directory(),  # The stack's key file may be relative.
+                # With a bastion, `ssh` starts a second process, which must be killed too.
+                start_new_session=True,
+                **streams,
+            )
 
     def with_host_keys(self, login: Login, alias: str = _NODE) -> Login:
         """The login with the host keys that a successful connection has learned on first use."""
         if login.first_use and not login.host_key:
+            # `ssh` goes on if it cannot store the key.
+            local_failures.require_writable(self.directory.parent)
             known = (self.directory / f"{alias}.known").read_text(encoding="utf-8")
             line = next((each for each in known.splitlines() if each.startswith(alias)), "")
             login = replace(login, host_key=" ".join(line.split()[1:3]))
@@ -139,7 +142,8 @@ def prepare(
 
     The keys of an agent are offered first. `dial_seconds` is the time limit of a connection.
     A first use prefers a host key of `key_type`.
-    Raises InspectionError if `ssh` or the agent is missing, or if the login has an obstacle.
+    Raises InspectionError if `ssh` or the agent is missing, or if the login has an obstacle,
+    and WorkstationError if the files cannot be written.
     """
     if login.obstacle:
         problem, fix = login.obstacle
@@ -151,6 +155,13 @@ def prepare(
     needs_agent = any(host_login.agent for logins in hosts.values() for host_login in logins)
     if needs_agent and not os.environ.get("SSH_AUTH_SOCK"):
         raise InspectionError(NO_AGENT)
+    with local_failures.reported(local_failures.temporary_directory()):
+        return _write_client(login, hosts, directory, dial_seconds, key_type)
+
+
+def _write_client(
+    login: Login, hosts: dict[str, list[Login]], directory: Path, dial_seconds: int, key_type: str
+) -> SshClient:
     try:
         directory.mkdir(mode=0o700)
     except FileNotFoundError:  # The directory above it was removed with all keys in it.
@@ -170,7 +181,9 @@ def prepare(
 @contextlib.contextmanager
 def prepared(login: Login, parent: Path | None = None, **options: Any) -> Iterator[SshClient]:
     """As `prepare`, in a temporary directory that only its owner can read."""
-    with tempfile.TemporaryDirectory(prefix="etcd-login-", dir=parent) as name:
+    with local_failures.reported(local_failures.temporary_directory()):
+        directory = tempfile.TemporaryDirectory(prefix="etcd-login-", dir=parent)
+    with directory as name:
         yield prepare(login, Path(name, "ssh"), **options)
 
 
@@ -316,7 +329,7 @@ def session(
     """Run a command on a node.
 
     Raises InspectionError if it takes longer than `seconds`. A machine that asks for another user
-    has refused the login; see `other_user`.
+    has refused the login; see `other_user`. Raises WorkstationError if this machine has failed.
     """
     has_sudo = command.startswith(_SUDO)
     line = _SUDO_WITH_MARK + command.removeprefix(_SUDO) if has_sudo else command
@@ -356,6 +369,7 @@ def session(
                 raise StalledError(reason) from None
             raise InspectionError(f"ssh timed out after {seconds:g} s") from None
     output, log = stdout.decode(errors="replace"), stderr.decode(errors="replace")
+    _raise_if_local(client.login, SshSession(process.returncode, output, log), has_sudo=has_sudo)
     if refusal := _OTHER_USER.search(output):
         return SshSession(UNREACHABLE, "", f"{log}{refusal[0]}\n")
     greeting, has_started, own = output.partition(f"{_STARTED}\n")
@@ -370,6 +384,14 @@ def session(
     if process.returncode == UNREACHABLE:
         log += f"\n{WENT_AWAY}\n"
     return SshSession(process.returncode, own.split(f"{_STARTED}\n", 1)[-1], log, greeting)
+
+
+def _raise_if_local(login: Login, ended: SshSession, *, has_sudo: bool) -> None:
+    """Raise WorkstationError if the launcher has failed because it cannot write its files."""
+    marks = 2 if has_sudo else 1
+    has_answered = ended.stdout.count(_STARTED) >= marks and ended.status != UNREACHABLE
+    if login.uses_openssh and ended.status and not has_answered:
+        launcher.require_own_directory(ended.stderr)
 
 
 def _stalled(login: Login, seconds: float, *, has_sudo: bool, starts: int) -> Failure:

@@ -15,7 +15,7 @@ from typing import BinaryIO
 from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.login import Login
 from etcd_component.ssh.errors import LoginError
-from etcd_component.ssh.workstation import tools
+from etcd_component.ssh.workstation import local_failures, tools
 
 _GREETING = b"SSH-2.0-etcd_component\r\n"
 """The client's first line. Some proxies forward a connection only after they have received it."""
@@ -35,7 +35,8 @@ def is_unreachable(login: Login, seconds: float) -> bool:
         return False
     try:
         socket.create_connection(login.first_hop, seconds).close()
-    except OSError:
+    except OSError as error:
+        local_failures.raise_if_local(error)
         log_ignored()
         return True
     return False
@@ -68,7 +69,10 @@ def host_key_types(login: Login) -> frozenset[str]:
     if login.bastion or login.uses_openssh:
         return frozenset()
     try:
-        with socket.create_connection((login.host, login.port), _OFFER_SECONDS) as connected:
+        with (
+            local_failures.reported(),
+            socket.create_connection((login.host, login.port), _OFFER_SECONDS) as connected,
+        ):
             connected.sendall(_GREETING)
             with connected.makefile("rb") as stream:
                 return _offered(stream)

@@ -39,6 +39,13 @@ class StalledError(InspectionError):
     """A command has started, but has not ended in time."""
 
 
+class WorkstationError(ReportedError):
+    """The machine that runs this program has failed, so nothing is known about the other one.
+
+    It is no InspectionError, because a machine with such an error may be skipped or left out.
+    """
+
+
 class NoLoginError(ConnectionError):
     """`ssh` could not log in, so no command has started. `log` is what it has printed."""
 

@@ -11,7 +11,7 @@ the same for every person, so later releases must go on reading it.
 | `pin` | the only lines of known_hosts that count, or `own` for the person's; no check |
 | `name` | what a host certificate must name |
 | `via`, `via_port`, ... | the same for the stack's bastion; the person's proxy, if any |
-| `upload` | the link in `own_directory()` to the file that is sent; standard input |
+| `upload` | the SHA-256 of the file to send, which names its links; standard input |
 | `target` | that file's path on the machine, which only the state's reader uses |
 
 | only for our own commands | value |
@@ -27,6 +27,7 @@ the `ControlPath` of its hops. A line that begins with sudo runs in root's home,
 the person logs in as root. `sudo_password.py` has the two variables that the launcher reads.
 """
 
+import contextlib
 import os
 import stat
 from collections.abc import Iterator, Mapping, Sequence
@@ -35,8 +36,11 @@ from importlib import resources
 from pathlib import Path
 from typing import Final
 
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.login import AUTHORITY, OWN_PORT, OWN_USER, Login, Transport
-from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh import launcher_log
+from etcd_component.ssh.errors import WorkstationError
+from etcd_component.ssh.workstation import local_failures
 
 NAME: Final = "etcd-ssh"
 """The launcher's `$0`, which marks a step in the state, and begins its own messages."""
@@ -137,13 +141,31 @@ def _hop(
 
 
 def own_directory() -> Path:
-    """Return the launcher's private directory, which it creates. Raises InspectionError."""
+    """Return the launcher's private directory, which it creates. Raises WorkstationError."""
     path = Path(f"/tmp/{NAME}-{os.geteuid()}")  # noqa: S108 - its owner is checked
     try:
         path.mkdir(0o700, exist_ok=True)
         found = path.lstat()
+    except FileExistsError:
+        log_ignored()
+        found = path.lstat()
     except OSError as error:
-        raise InspectionError(f"{path} cannot be created: {error.strerror}") from None
+        raise local_failures.unwritable_error(path.parent, error) from None
     if found.st_uid != os.geteuid() or not stat.S_ISDIR(found.st_mode):
-        raise InspectionError(f"{path} is not a directory of yours; remove it")
+        raise WorkstationError(f"{path} is not a directory of yours; remove it")
     return path
+
+
+def require_own_directory(log: str = "") -> None:
+    """Raise WorkstationError if the launcher cannot write its files, or a `log` of it says so."""
+    local_failures.require_writable(own_directory())
+    # Another program may have freed the space since.
+    if directory := launcher_log.unwritable_directory(log):
+        raise local_failures.unwritable_error(Path(directory))
+
+
+@contextlib.contextmanager
+def using_own_directory() -> Iterator[None]:
+    """Raise WorkstationError in place of an OSError that the launcher's directory has caused."""
+    with local_failures.reported(own_directory()):
+        yield

@@ -49,7 +49,21 @@ main() {
 }
 
 fail() {
+	# Without its files, ssh fails as if the machine were down, or had another host key.
+	[ -z "$_work" ] || require_space
 	printf 'etcd-ssh: %s\n' "$1" >&2
+	exit 255
+}
+
+require_space() {
+	(printf %8192s '' >"$_work/probe") 2>/dev/null || fail_locally "$_own"
+}
+
+# fail_locally DIRECTORY: launcher_log.py reads this form.
+# shellcheck disable=SC2016 # the backticks quote commands
+fail_locally() {
+	printf 'etcd-ssh: this machine cannot write to %s. Fix: %s\n' "$1" \
+		'free space and inodes there (see `df -h` and `df -i`), or make it writable. Then repeat the command' >&2
 	exit 255
 }
 
@@ -82,12 +96,14 @@ make_directories() {
 	umask go-w
 	# The path of a socket has only about 100 bytes, which rules out HOME and TMPDIR.
 	_own=/tmp/etcd-ssh-$(id -u)
-	[ -d "$_own" ] || mkdir -m 700 "$_own" 2>/dev/null
+	_work=''
+	# Another launcher may create it at the same time.
+	[ -d "$_own" ] || mkdir -m 700 "$_own" 2>/dev/null || [ -e "$_own" ] || [ -L "$_own" ] || fail_locally /tmp
 	# shellcheck disable=SC3067 # dash, bash, ksh and BusyBox have it
 	if [ -L "$_own" ] || [ ! -O "$_own" ]; then
 		fail "$_own is not a directory of yours; remove it"
 	fi
-	_work=$(mktemp -d "$_own/run-XXXXXX") || exit 255
+	_work=$(mktemp -d "$_own/run-XXXXXX") || fail_locally "$_own"
 	trap clean_up EXIT
 	trap 'exit 255' HUP INT TERM
 }
@@ -142,7 +158,8 @@ find_home() {
 # write_config [SYSTEM_FILE]: ssh passes this file on to the hops of a ProxyJump, but none of its options.
 # The first value of a keyword counts.
 write_config() {
-	printf 'Include "%s"\n' "$_work/first" "${_home:-~}/.ssh/config" "$@" "$_work/last" "$_work/share" >"$_work/config"
+	printf 'Include "%s"\n' "$_work/first" "${_home:-~}/.ssh/config" "$@" "$_work/last" "$_work/share" >"$_work/config" ||
+		fail_locally "$_own"
 }
 
 resolve() {
@@ -187,6 +204,8 @@ read_resolved() {
 		esac
 	done
 	unset IFS
+	# ssh ignores a failed write. Without the hash, different machines would share one connection.
+	[ -n "$_hash" ] || require_space
 }
 
 # ssh's default is the local name, and ours is root. Only a second pass shows whether the configuration names a user.
@@ -386,7 +405,7 @@ destination() {
 # The state records a step's stderr, and ssh's warnings name personal files. So its log is shown only after a failure.
 run_line() (
 	trap '[ -e "$_work/unsent" ] || clean_up' EXIT
-	[ -z "$_upload" ] || exec <"$_own/$_upload"
+	[ -z "$_upload" ] || open_upload
 	case $_line in
 	'sudo -n '*) send_as_root "${_line#sudo -n }" ;;
 	*) send "$_line" ;;
@@ -397,6 +416,21 @@ run_line() (
 	[ -z "$_learn" ] || fail "no login as $(destination)"
 	fail "the connection as $(destination) was lost"
 )
+
+# Each checkout has a link of its own, and another one may be deleted or changed at any time. So the file is opened
+# before its hash is compared. The link without a suffix is that of an earlier release, or of the last checkout.
+open_upload() {
+	set +f
+	set -- "$_own/$_upload"-*
+	set -f
+	for _link; do
+		{ command exec <"$_link"; } 2>/dev/null || continue
+		case $({ sha256sum || shasum -a 256; } 2>/dev/null <"$_link") in
+		"$_upload "*) return ;;
+		esac
+	done 2>/dev/null
+	exec <"$_own/$_upload"
+}
 
 send() {
 	"$_sender" "$_before$1"
@@ -443,7 +477,7 @@ send_as_root() {
 #   _timer     the process of the running timer
 
 send_with_password() {
-	[ -p "$_work/stderr" ] || mkfifo "$_work/stderr" "$_work/askpass" || exit 255
+	[ -p "$_work/stderr" ] || mkfifo "$_work/stderr" "$_work/askpass" || fail_locally "$_own"
 	# shellcheck disable=SC2094 # a named pipe
 	talk_to_sudo 3<"$_work/stderr" | send "sh -s -- $1" 2>"$_work/stderr"
 	_status=$?

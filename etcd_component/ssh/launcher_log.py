@@ -25,6 +25,7 @@ _NOISE: Final = re.compile(
     r"UNKNOWN port|_exchange_identification: |^debug\d: |^Warning: Perm|^\*\* "
     r"| line \d+: (Unsupported|Deprecated) option"
 )
+_UNWRITABLE: Final = re.compile(rf"^{_OWN}this machine cannot write to (.+?)\. Fix: ", re.MULTILINE)
 _OF_PASSWORD: Final = re.compile(r"^etcd-sudo: (.*)\. Fix: (.*)", re.MULTILINE)
 _NO_PYTHON_STARTS: Final = ": this machine has no working Python"
 _INSTALL_PYTHON: Final = "install the package python3"
@@ -88,6 +89,12 @@ def own_error(log: str) -> str:
         return ""
     cause = next(filter(None, map(quotation, before)), "")
     return last.removeprefix(_OWN) + (f" ({cause})" if cause else "")
+
+
+def unwritable_directory(log: str) -> str:
+    """Return the local directory in which the launcher could not write; empty if there is none."""
+    found = _UNWRITABLE.search(log)
+    return found[1] if found else ""
 
 
 def password_error(log: str) -> tuple[str, str] | None:

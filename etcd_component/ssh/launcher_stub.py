@@ -36,7 +36,7 @@ def install_launcher(recorded: str) -> None:
     """Write the file that a step's script needs, unless it is intact or the script is no stub.
 
     The stub of an earlier release gets the current launcher, which reads the same arguments.
-    Raises InspectionError or OSError.
+    Raises WorkstationError or OSError.
     """
     if not (name := _FILE.search(recorded)):
         return

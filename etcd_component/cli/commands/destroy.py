@@ -15,6 +15,7 @@ from etcd_component.cli import advised_commands, terminal
 from etcd_component.cli.commands import relogin
 from etcd_component.cli.commands.recover import recover
 from etcd_component.cli.engine.run import pulumi
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.observe.clients import scopes
@@ -30,9 +31,10 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.scope import ScopesReading
-from etcd_component.ssh import Login
+from etcd_component.ssh import Login, launcher
 from etcd_component.ssh.diagnosis import failures
 from etcd_component.ssh.diagnosis.failures import Kind
+from etcd_component.ssh.errors import WorkstationError
 from etcd_component.ssh.settings import route
 from etcd_component.ssh.sudo import sudo_password, sudoers
 from etcd_component.state import backend, editing
@@ -83,6 +85,7 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         )
     if from_0_1.pending(previous):
         _refuse_during_migration(stack)
+    uninstalls = _read_uninstalls(exported)
     handed_back = hand_backs.observed(previous)
     readings = _patroni_keys(previous, handed_back)
     losses = _postgresql_warnings(primaries.destroyed, readings)
@@ -97,7 +100,6 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         _confirm("Destroy them, too?", "--all")
     if flags.get("skip_preview") and not flags.get("yes"):  # Pulumi would not ask.
         _confirm(question, "--yes")
-    uninstalls = editing.uninstalls(exported["deployment"])
     failed = unreachable(uninstalls, partial(_relogin, stack))
     if failed:
         terminal.say("Login failed on these machines, so nothing can be uninstalled there now:")
@@ -119,6 +121,14 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     if closing := losses if status else gone:
         terminal.paragraphs("", *closing, stream=sys.stderr)
     return status
+
+
+def _read_uninstalls(exported: Mapping[str, Any]) -> list[Uninstall]:
+    """Return the uninstalls. Raises WorkstationError if the launcher could not run them."""
+    uninstalls = editing.uninstalls(exported["deployment"])
+    if any(each.login.uses_openssh for each in uninstalls):
+        launcher.require_own_directory()
+    return uninstalls
 
 
 def _up_and_destroy(stack: str) -> str:
@@ -192,7 +202,9 @@ def _destroy(
             editing.skip_uninstalls(stack, ())
     if status:
         tried = [each for each in uninstalls if each.owner not in skipped]
-        _say_what_went_away(stack, previous, tried, began)
+        # The steps have reported a local failure, and the warnings about PostgreSQL must follow.
+        with ignoring(WorkstationError):
+            _say_what_went_away(stack, previous, tried, began)
     return status
 
 

@@ -16,6 +16,7 @@ from etcd_component.render.delivery import request
 from etcd_component.shared.io.parallel import MOST_AT_ONCE, for_each
 from etcd_component.shared.operations.operations import RECOVERIES
 from etcd_component.shared.protocol.delivery import LOOK, DeliveryReport, DeliveryRequest
+from etcd_component.ssh.errors import WorkstationError
 from etcd_component.status.collect.visit import visit
 
 _PREVIEW_SECONDS: Final = 10
@@ -47,6 +48,7 @@ class PreviewLook:
         self._look = _Look(() if stack.configuration.unknown else plans, tries_login=False)
         self._deadline = time.monotonic() + _PREVIEW_SECONDS
         self._waiting = deque(self._look.servers)
+        self._local_error: WorkstationError | None = None
         # Python waits for the threads of a pool before it exits, and so for a server that hangs.
         count = min(len(self._waiting), MOST_AT_ONCE)
         self._threads = [threading.Thread(target=self._run, daemon=True) for _ in range(count)]
@@ -54,10 +56,15 @@ class PreviewLook:
             thread.start()
 
     def seen(self) -> Seen:
-        """Return the reports when all servers have answered, or the time is over."""
+        """Return the reports when all servers have answered, or the time is over.
+
+        Raises WorkstationError.
+        """
         for thread in self._threads:
             thread.join(max(self._deadline - time.monotonic(), 0))
         self._waiting.clear()
+        if self._local_error:
+            raise self._local_error
         return self._look.seen
 
     def _run(self) -> None:
@@ -67,7 +74,10 @@ class PreviewLook:
             except IndexError:
                 log_ignored()
                 return
-            self._look.visit(server)
+            try:
+                self._look.visit(server)
+            except WorkstationError as error:
+                self._local_error = error
 
 
 class _Look:

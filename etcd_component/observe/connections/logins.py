@@ -4,6 +4,7 @@ Pulumi runs a deletion with the login in the state, and a program cannot give it
 """
 
 import re
+import shutil
 import time
 from collections.abc import Collection, Iterable
 from dataclasses import replace
@@ -13,7 +14,7 @@ from typing import Final
 from etcd_component.ssh import Login, client, dial
 from etcd_component.ssh.diagnosis import failures
 from etcd_component.ssh.diagnosis.failures import Kind
-from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.errors import InspectionError, WorkstationError
 from etcd_component.ssh.sudo import sudoers
 from etcd_component.status.collect import nodes
 
@@ -24,13 +25,20 @@ _TICKS: Final = 100
 
 
 def problem(login: Login) -> str:
-    """Why a login or its sudo fails; empty if it works, or if that cannot be found out here."""
+    """Why a login or its sudo fails; empty if it works, or if that cannot be found out here.
+
+    Raises WorkstationError if this machine is the cause.
+    """
     try:
         return nodes.login_failure(login, SECONDS)
     except InspectionError as error:
         if isinstance(error.__context__, TimeoutExpired):
             return str(error)
         if login.uses_openssh:  # Its steps run the same `ssh`, so they would fail too.
+            if shutil.which("ssh") is None:
+                raise WorkstationError(
+                    "`ssh` is not installed on this machine. Fix: install OpenSSH's client"
+                ) from None
             return str(error) if failures.kind_of(str(error)) else failures.failure(str(error))
         # Without `ssh` or an SSH agent here, Pulumi's own connection may still work.
         return "no SSH server answers" if dial.lacks_server(login) else ""

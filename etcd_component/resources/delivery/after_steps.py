@@ -35,6 +35,7 @@ from etcd_component.resources.steps.held_access import HeldAccess
 from etcd_component.shared.io import crashes
 from etcd_component.shared.io.parallel import MOST_AT_ONCE
 from etcd_component.shared.patroni.scope import ScopesReading
+from etcd_component.ssh.errors import WorkstationError
 from etcd_component.status.collect import scopes, visit
 
 _OUTPUTS_SECONDS = 30
@@ -227,6 +228,9 @@ class Deliveries:
     def _warning_of_crash(self) -> Iterator[None]:
         try:
             yield
+        except WorkstationError as error:
+            run.current().has_acted = True
+            self._warn_undelivered(str(error))
         except Exception as error:  # noqa: BLE001 - a client's server must not fail an update
             run.current().has_acted = True
             self._warn_undelivered(f"the delivery has met an {crashes.described(error)}")

@@ -6,12 +6,10 @@ from pathlib import Path
 
 import pulumi
 
-from etcd_component.advice.text import Text
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import interceptor, run
 from etcd_component.resources.messages import display
 from etcd_component.ssh import launcher, launcher_stub
-from etcd_component.ssh.errors import InspectionError
 
 
 class _Hashes(dict[str, str]):
@@ -36,12 +34,8 @@ def offered(source: str) -> str:
     """Return the hash of a file, by which the launcher finds it in an update. Raises RunError."""
     name = sha256(source)
     if not (sdk.is_mocked() or pulumi.runtime.is_dry_run()):
-        try:
+        with sdk.as_run_error(), launcher.using_own_directory():
             link(source, name)
-        except (InspectionError, OSError) as error:
-            raise display.run_error(
-                Text("{source} cannot be uploaded: {error}", source=source, error=error)
-            ) from None
     return name
 
 
@@ -52,21 +46,23 @@ def offer_launcher(step: str, *scripts: str) -> None:
     """
 
     def install() -> None:
-        try:
+        with sdk.as_run_error(), launcher.using_own_directory():
             for script in scripts:
                 launcher_stub.install_launcher(script)
-        except (InspectionError, OSError) as error:
-            raise display.run_error(
-                Text("the script for `ssh` cannot be written: {error}", error=error)
-            ) from None
 
     if not (sdk.is_mocked() or pulumi.runtime.is_dry_run()):
         interceptor.before_request(step, install)
 
 
 def link(source: str, name: str) -> None:
-    """Point the launcher's link at a file, atomically: a step of another run may be opening it."""
-    directory = launcher.own_directory()
-    new = directory / f"{name}.{secrets.token_hex(4)}"
-    new.symlink_to(Path(source).absolute())
-    new.replace(directory / name)
+    """Offer a file to the launcher, by a link that no run in another checkout replaces.
+
+    The launcher of an earlier release knows only the link without a suffix, which all runs share.
+    """
+    directory, target = launcher.own_directory(), Path(source).absolute()
+    checkout = hashlib.sha256(bytes(target)).hexdigest()[:16]
+    for link_name in (f"{name}-{checkout}", name):
+        # A step of another run may be opening the link, so replace it atomically.
+        new = directory / f"run-{secrets.token_hex(8)}"
+        new.symlink_to(target)
+        new.replace(directory / link_name)

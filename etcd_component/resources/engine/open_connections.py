@@ -10,7 +10,7 @@ from typing import Final
 from etcd_component.debug_log.errors import log_ignored
 from etcd_component.ssh import Login
 from etcd_component.ssh.connections import sharing
-from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.errors import InspectionError, WorkstationError
 
 _DIAL_SECONDS: Final = 5
 _POLL_SECONDS: Final = 0.5
@@ -51,7 +51,7 @@ def _hold(login: Login, tried: Future[None], has_ended: Callable[[], bool]) -> N
     try:
         sharing.drop_if_dead(login, _DIAL_SECONDS)
         client = sharing.kept_open(sharing.log_in(login, _DIAL_SECONDS))
-    except (OSError, InspectionError):
+    except (OSError, InspectionError, WorkstationError):
         log_ignored()
         return
     finally:

@@ -12,6 +12,7 @@ import pulumi
 from etcd_component.advice.message import Message, Rank
 from etcd_component.plan.patroni.types import DepartureKind, Wait
 from etcd_component.plan.types import ClusterPlan
+from etcd_component.resources import sdk
 from etcd_component.resources.engine import ordering, run
 from etcd_component.resources.messages import display
 from etcd_component.resources.review.result import PatroniBaseline
@@ -34,7 +35,11 @@ def wait_before(
     async def waited() -> Sequence[pulumi.Resource]:
         # A new step that `--target` leaves out is unfinished too, but it stops no deletion.
         has_stopped = await unfinished.future() and failed
-        if not has_stopped and (wait := await asyncio.to_thread(patroni.required_wait, departures)):
+        if has_stopped:
+            return []
+        with sdk.as_run_error():
+            wait = await asyncio.to_thread(patroni.required_wait, departures)
+        if wait:
             await sit_out(plan, wait)
         return []
 

@@ -119,7 +119,8 @@ def _read_scopes(context: ClusterContext, credentials: Sequence[Any] | None) -> 
 
 @contextmanager
 def _checking_first(removals: Sequence[_Removal]) -> Iterator[None]:
-    asyncio.run(_admit_or_refuse(removals))
+    with sdk.as_run_error():
+        asyncio.run(_admit_or_refuse(removals))
     yield
 
 

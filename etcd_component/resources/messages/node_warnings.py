@@ -25,7 +25,7 @@ from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.messages import display
 from etcd_component.resources.messages.shown_warnings import ShownWarnings
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.errors import InspectionError, WorkstationError
 from etcd_component.status.collect.journal import Follower
 
 
@@ -119,7 +119,8 @@ def _following(current: EngineRun) -> Iterator[None]:
             recent.append(line)
             in_context(show, current, login.host, "\n".join(recent))
 
-        with ignoring(InspectionError, OSError):  # The deletions must run nevertheless.
+        # The deletions must run nevertheless.
+        with ignoring(InspectionError, WorkstationError, OSError):
             return Follower(login, keys, take)
         return None
 

@@ -13,6 +13,7 @@ import pulumi
 from etcd_component.advice.message import Message, Rank
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, message_protocol
+from etcd_component.model.login import Transport
 from etcd_component.observe import edit
 from etcd_component.observe.clients import known_members, scopes
 from etcd_component.observe.clients.client_servers import PreviewLook
@@ -31,6 +32,8 @@ from etcd_component.resources.messages.shown_warnings import ShownWarnings
 from etcd_component.resources.review import login_correction, machines, observation, planning
 from etcd_component.resources.review.reporter import Reporter
 from etcd_component.resources.review.result import PatroniBaseline, ReviewedClusters, ReviewResult
+from etcd_component.ssh import launcher
+from etcd_component.ssh.workstation import local_failures
 
 
 class _Registered(Protocol):
@@ -72,7 +75,8 @@ class UpdateReview:
         return self._plan.configuration
 
     def perform(self) -> Self:
-        """Run the phases before the registration. Raises InvalidInventory or RunError."""
+        """Run the phases before the registration. Raises ReportedError or RunError."""
+        self._require_workstation()
         self._plan_update()
         self._observe_and_check()
         self._correct_patroni_logins()
@@ -108,6 +112,14 @@ class UpdateReview:
     def summarise_monitor(self, clusters: Sequence[Cluster]) -> None:
         """Show in a preview what changes for the monitor of a configuration that has no cluster."""
         self._report.monitor_summary(self._plan, clusters)
+
+    def _require_workstation(self) -> None:
+        """Raise WorkstationError before any step if the files for `ssh` cannot be written."""
+        if not self._may_connect:
+            return
+        local_failures.require_writable(local_failures.temporary_directory())
+        if any(each.transport is Transport.OPENSSH for each in self._requested.clusters):
+            launcher.require_own_directory()
 
     def _plan_update(self) -> None:
         """Compare the configuration with the state, and read what the checks of that edit need."""
@@ -205,7 +217,8 @@ class UpdateReview:
         self._report.drift(self._plan, reports, observer.problem)
 
     async def _show_servers(self, look: PreviewLook, _: object) -> Any:
-        self._report.servers(self._plan, await asyncio.to_thread(look.seen))
+        with sdk.as_run_error():
+            self._report.servers(self._plan, await asyncio.to_thread(look.seen))
 
     async def _check_undeclared(self, _: object) -> Any:
         if await sdk.end_of_program() and (names := self._in_context(self._plan).run.undeclared):
@@ -234,7 +247,8 @@ class UpdateReview:
 
     def _check_dropped(self, names: Set[str]) -> StackPlan:
         dropped = names - self._run.state(Declarations).names
-        return checked(edit.observed(self._dropping(dropped)), CheckStage.DROPPED)
+        with sdk.as_run_error():
+            return checked(edit.observed(self._dropping(dropped)), CheckStage.DROPPED)
 
     def _dropping(self, names: Set[str]) -> StackPlan:
         return plan_stack(self._plan.previous.only(names), Configuration((), ()), self._plan.now)
@@ -242,11 +256,14 @@ class UpdateReview:
     async def _check_deletions(self, _: object) -> Any:
         plan = self._in_context(self._plan)
         if self._may_connect:
-            plan = await asyncio.to_thread(observation.deletions, plan)
+            with sdk.as_run_error():
+                plan = await asyncio.to_thread(observation.deletions, plan)
         self._check(CheckStage.DELETIONS, plan)
 
     async def _check_logins(self, _: object) -> Any:
-        self._check(CheckStage.LOGINS, await machines.with_refused_logins(self._plan, self._run))
+        with sdk.as_run_error():
+            plan = await machines.with_refused_logins(self._plan, self._run)
+        self._check(CheckStage.LOGINS, plan)
 
     def _check(self, stage: CheckStage, plan: StackPlan) -> StackPlan:
         """Run a stage and show its warnings. Raises InvalidInventory or RunError if it refuses."""

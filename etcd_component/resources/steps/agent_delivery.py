@@ -18,6 +18,7 @@ from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.messages import display
 from etcd_component.resources.steps.commands import Machine
 from etcd_component.ssh import DEFAULT_USER
+from etcd_component.ssh.workstation import local_failures
 
 _Options = Callable[[Sequence[pulumi.Resource]], pulumi.ResourceOptions]
 _HIDDEN = pulumi.ResourceOptions(hide_diffs=["stdin"])
@@ -120,8 +121,9 @@ def _pack() -> str:
     try:
         path = "agent" if sdk.is_mocked() else agent_file.put()
     except OSError as error:
-        raise display.run_error(
-            f"the agent cannot be packed: {error.filename or 'its file'}: {error.strerror}"
-        ) from error
+        directory = Path(agent_file.PATH).parent.absolute()
+        place = directory if directory.exists() else directory.parent
+        unwritable = local_failures.unwritable_error(place, error)
+        raise display.run_error(f"the agent cannot be packed, because {unwritable}") from error
     # The engine of an inline program may have another working directory.
     return str(Path(path).absolute()) if run.is_inline() else path

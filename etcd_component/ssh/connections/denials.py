@@ -15,7 +15,7 @@ from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.login import Login
 from etcd_component.ssh import launcher
 from etcd_component.ssh.diagnosis import failures
-from etcd_component.ssh.errors import InspectionError, NoLoginError
+from etcd_component.ssh.errors import NoLoginError, WorkstationError
 
 SECONDS: Final = 5
 """How long sshd counts one refusal by default."""
@@ -25,7 +25,7 @@ def note(login: Login, log: str) -> None:
     """Keep the log of a failed login, if that is a refusal."""
     # A first use must connect in any case, to learn the host key.
     if failures.is_denial(log) and not login.lacks_host_key:
-        with ignoring(OSError, InspectionError):
+        with ignoring(OSError, WorkstationError):
             _file(login).write_text(json.dumps([_attempt(login), time.monotonic(), log]))
 
 
@@ -35,7 +35,7 @@ def raise_recent(login: Login) -> None:
         attempt, refused, log = json.loads(_file(login).read_text())
     except FileNotFoundError:
         return
-    except (OSError, ValueError, InspectionError):
+    except (OSError, ValueError, WorkstationError):
         log_ignored()
         return
     if attempt == _attempt(login) and 0 <= time.monotonic() - refused < SECONDS:

@@ -55,10 +55,12 @@ class _Result:
     """The `ControlPath` of the hops."""
 
 
+@launcher.using_own_directory()
 def log_in(login: Login, dial_seconds: int, seconds: float = LOGIN_SECONDS) -> Path:
     """Log in unless a shared connection is open, and return its socket.
 
     Raises NoLoginError, or InspectionError soon after `seconds`. A proxy gets 15 s more.
+    Raises WorkstationError if this machine is the cause.
     """
     began, asked = time.monotonic(), time.time()
     with _file_of(login) as file:
@@ -89,10 +91,12 @@ def log_in(login: Login, dial_seconds: int, seconds: float = LOGIN_SECONDS) -> P
                 file.truncate(0)
                 json.dump(asdict(result), file)
     if not result.socket:
+        launcher.require_own_directory(result.log)
         raise NoLoginError(result.log)
     return Path(result.socket)
 
 
+@launcher.using_own_directory()
 def identity(login: Login) -> int | None:
     """Return what tells the shared connection from its successor; None if there is none."""
     with _file_of(login) as file, ignoring(OSError):
@@ -100,6 +104,7 @@ def identity(login: Login) -> int | None:
     return None
 
 
+@launcher.using_own_directory()
 def drop(login: Login) -> None:
     """Make later runs log in again. Those that use the shared connection already go on."""
     with _file_of(login) as file:
@@ -107,6 +112,7 @@ def drop(login: Login) -> None:
             Path(path).unlink(missing_ok=True)
 
 
+@launcher.using_own_directory()
 def drop_if_dead(login: Login, seconds: float) -> None:
     """Keep later runs from a shared connection, and those of its hops, if it does not answer.
 
@@ -232,9 +238,9 @@ def _acquire(file: TextIO, kind: int, seconds: float) -> bool:
 
 
 def _remove_leftovers() -> None:
-    """Remove old locks and refusals, and the working directories of launchers that were killed."""
+    """Remove old locks, refusals and links, and the directories of launchers that were killed."""
     own = launcher.own_directory()
-    patterns = "*.lock", "*.denied", "run-*", "sudo-*"
+    patterns = "*.lock", "*.denied", "run-*", "sudo-*", "[0-9a-f]" * 64 + "*"
     for path in (path for pattern in patterns for path in own.glob(pattern)):
         with ignoring(OSError):  # Another run may have been quicker.
             if path.lstat().st_mtime < time.time() - _LEFTOVER_SECONDS and not _is_in_use(path):
@@ -245,6 +251,8 @@ def _remove_leftovers() -> None:
 
 
 def _is_in_use(path: Path) -> bool:
-    """Return whether it concerns the sudo of a run that goes on, however long that takes."""
+    """Return whether it links to an upload, or concerns the sudo of a run that goes on."""
+    if path.is_symlink():
+        return path.exists()
     run = re.match(r"sudo-(\d+)-", path.name)
     return run is not None and not processes.has_ended(int(run[1]))

@@ -6,10 +6,12 @@ from typing import Final
 
 from etcd_component.advice.text import Text
 from etcd_component.model.login import Login, Transport
-from etcd_component.ssh import launcher_log
+from etcd_component.ssh import launcher, launcher_log
 from etcd_component.ssh.diagnosis import failures
 from etcd_component.ssh.diagnosis.failures import Failure, Kind, open_port
+from etcd_component.ssh.errors import WorkstationError
 from etcd_component.ssh.sudo import sudoers
+from etcd_component.ssh.workstation import local_failures
 
 _LOST: Final = re.compile(
     r"without exit status|connection (lost|closed|reset|timed out)|broken pipe|\bEOF\b",
@@ -25,6 +27,7 @@ _REFUSED: Final = re.compile(
 )
 _NO_LOGIN: Final = re.compile(r"failed attempts: ")
 """The words of Go's libraries for SSH, SFTP and TCP, which the plugin passes on."""
+_NO_DESCRIPTOR: Final = "too many open files"
 _CLOSED: Final = "does not answer over SSH"
 _DIALLED: Final = re.compile(r"dial tcp \[?(\S+?)\]?:(\d+): ")
 KILLED: Final = "signal: killed"
@@ -58,7 +61,10 @@ def explanation(
             " Fix: run {pulumi:up} again, which repeats the step safely",
             step=step,
         )
-    cause = _cause(own, address, port, error, sign_of_life)
+    try:
+        cause = _cause(own, address, port, error, sign_of_life)
+    except WorkstationError as local:
+        cause = str(local)
     return cause and Text("{step}: {cause}", step=step, cause=cause)
 
 
@@ -68,6 +74,8 @@ def _cause(
     """Return the cause and its fix. `own` is the plugin's part of the error."""
     if own.endswith(_LAUNCHER_FAILED):
         return _of_launcher(address, error.partition("\n")[2], sign_of_life)
+    if _NO_DESCRIPTOR in own:
+        return local_failures.TOO_MANY_FILES
     if cause := _of_login(error) or _of_forwarding(own, address, port):
         return cause
     is_silent = bool(_SILENT.search(own))
@@ -110,6 +118,8 @@ def _of_forwarding(error: str, address: str, port: int) -> str:
 def _of_launcher(address: str, log: str, sign_of_life: Callable[[str], str]) -> str:
     if not (ended := launcher_log.read(log)):
         return ""  # The launcher's other errors explain themselves.
+    # The launchers of earlier releases do not notice a full disk.
+    launcher.require_own_directory()
     address = address or ended.host
     login = Login(ended.host, ended.port, ended.user, transport=Transport.OPENSSH)
     failed = failures.of_login(login, log)

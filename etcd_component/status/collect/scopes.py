@@ -24,7 +24,8 @@ from etcd_component.shared.patroni import reader, search
 from etcd_component.shared.patroni.learners import is_visible_learner
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.ssh import Login, client
-from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.errors import InspectionError, WorkstationError
+from etcd_component.ssh.workstation import local_failures
 from etcd_component.status.collect import access, members, relay
 from etcd_component.status.collect.desired import DesiredCluster
 
@@ -134,8 +135,13 @@ def _log_in(cluster: DesiredCluster, logins: Mapping[str, Login]) -> Caller | st
     if not cluster.root_passwords:
         return "the state no longer has root's password"
     try:
-        with _key_directory() as keys:
+        with (
+            local_failures.reported(local_failures.temporary_directory()),
+            _key_directory() as keys,
+        ):
             return _first(_attempts(cluster, logins, Path(keys)))
+    except WorkstationError:
+        raise  # A guard must not conclude that etcd is down.
     except (ReportedError, OSError) as error:
         return str(error)
 
@@ -193,6 +199,9 @@ def _first(attempts: Sequence[Callable[[], Caller]]) -> Caller | str:
             if not isinstance(result, Exception):
                 return result
             errors.append(result)
+    for error in errors:
+        if isinstance(error, WorkstationError):
+            raise error
     errors.sort(key=lambda error: isinstance(error, Unreachable | InspectionError))
     reason = errors[0] if errors else "there is no voter"
     return Text("no member accepts root's login ({reason})", reason=reason)

@@ -8,7 +8,7 @@ import pytest
 
 from etcd_component.model.login import OWN_PORT, OWN_USER, Login
 from etcd_component.ssh import launcher
-from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.errors import WorkstationError
 from tests.support.running.waiting import NEVER
 
 
@@ -49,14 +49,14 @@ def test_a_directory_that_others_may_control_is_refused(own, launch, tmp_path, k
         own.mkdir()
         os.chown(own, 54321, -1)
     words = f"{own} is not a directory of yours; remove it"
-    with pytest.raises(InspectionError, match=words):
+    with pytest.raises(WorkstationError, match=words):
         launcher.own_directory()
     assert launch() == f"etcd-ssh: {words}\n"
 
 
 def test_a_file_in_place_of_the_directory_is_named(own):
     own.touch()
-    with pytest.raises(InspectionError, match=f"{own} cannot be created"):
+    with pytest.raises(WorkstationError, match=f"{own} is not a directory of yours"):
         launcher.own_directory()
 
 

@@ -99,7 +99,7 @@ def test_an_answer_has_the_document_apart_from_the_messages(ssh):
         answer.decoded(Endpoint)
 
 
-@pytest.mark.parametrize("error", [InspectionError("no luck"), OSError(24, "no luck")])
+@pytest.mark.parametrize("error", [InspectionError("no luck"), OSError(8, "no luck")])
 def test_a_failure_on_this_machine_is_the_same_kind_of_error(ssh, error):
     ssh.side_effect = error
     assert error_of("facts").reason.endswith("no luck")

@@ -24,7 +24,6 @@ from etcd_component.model import (
 from etcd_component.model.login import AUTHORITY
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import receive
-from etcd_component.resources.engine import local_files
 from etcd_component.ssh import launcher, launcher_stub
 from etcd_component.state import editing, steps
 from etcd_component.state.decoding.stack import from_export
@@ -220,14 +219,3 @@ def test_an_upload_arrives_whole_or_not_at_all(tmp_path, path):
     assert send(b"content") == (0, [(tmp_path / path, b"content")])
     assert send(b"") == (1, [(tmp_path / path, b"content")])
     assert not any(each.stat().st_mode & 0o077 for each in tmp_path.rglob("*"))
-
-
-def test_the_link_of_an_upload_follows_the_checkout(tmp_path, monkeypatch):
-    (own := tmp_path / "own").mkdir()
-    monkeypatch.setattr(launcher, "own_directory", lambda: own)
-    monkeypatch.chdir(tmp_path)
-    for name in ("first", "second"):
-        local_files.link(name, "hash")
-    assert [(each.name, each.readlink()) for each in own.iterdir()] == [
-        ("hash", tmp_path / "second")
-    ]

@@ -1,0 +1,108 @@
+"""Failures of the machine that runs this program: no space, no inodes, or too many open files.
+
+They make `ssh` fail as if the other machine were down. So callers look for one before they blame
+that machine, and raise a WorkstationError, which no observer turns into a result.
+"""
+
+import contextlib
+import errno
+import os
+import tempfile
+import threading
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Final
+
+from etcd_component.ssh.errors import WorkstationError
+
+_OF_DISK: Final = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EROFS})
+_OF_OPEN_FILES: Final = frozenset({errno.EMFILE, errno.ENFILE})
+_FREE_SPACE: Final = "free space and inodes there (see `df -h` and `df -i`)"
+_PROBE_FILES: Final = 12
+_PROBE_BYTES: Final = 8192
+"""Together, these are more than one run of the launcher writes."""
+_PROBING: Final = threading.Lock()
+"""Parallel probes could use up the space or the descriptors themselves."""
+
+TOO_MANY_FILES: Final = (
+    "this machine cannot open any more files. Fix: raise the limit, as with `ulimit -n 4096`, or"
+    " end other programs. Then repeat the command"
+)
+
+
+def unwritable_error(directory: Path, cause: OSError | None = None) -> WorkstationError:
+    """Return the error for a directory in which a write has failed, with the fix for its cause."""
+    if cause is None:
+        fix = f"{_FREE_SPACE}, or make it writable"
+    elif cause.errno in _OF_OPEN_FILES:
+        return WorkstationError(TOO_MANY_FILES)
+    elif cause.errno in {errno.ENOSPC, errno.EDQUOT}:
+        fix = _FREE_SPACE
+    else:
+        fix = "make it writable for this user; in a container, mount a writable volume there"
+    reason = f" ({cause.strerror})" if cause else ""
+    return WorkstationError(
+        f"this machine cannot write to {directory}{reason}. Fix: {fix}. Then repeat the command"
+    )
+
+
+def require_writable(directory: Path) -> None:
+    """Raise WorkstationError unless a few small files can be written in a directory."""
+    try:
+        with _PROBING, contextlib.ExitStack() as files:
+            for _ in range(_PROBE_FILES):
+                file = files.enter_context(tempfile.TemporaryFile(prefix="run-", dir=directory))
+                file.write(bytes(_PROBE_BYTES))
+                file.flush()
+    except FileNotFoundError:
+        return  # The run has ended, and has removed its directory.
+    except OSError as error:
+        raise unwritable_error(directory, error) from None
+
+
+def temporary_directory() -> Path:
+    """Return the directory for temporary files. Raises WorkstationError if none is usable."""
+    try:
+        return Path(tempfile.gettempdir())
+    except FileNotFoundError:
+        wanted = Path(os.environ.get("TMPDIR") or "/tmp")  # noqa: S108 - it is only probed
+        require_writable(wanted)
+        raise unwritable_error(wanted) from None
+
+
+def raise_if_local(error: OSError, directory: Path | None = None) -> None:
+    """Raise WorkstationError if this machine has caused an error. `directory` was in use."""
+    if error.errno in _OF_OPEN_FILES:
+        raise WorkstationError(TOO_MANY_FILES) from None
+    if error.errno not in _OF_DISK:
+        if directory:
+            require_writable(directory)
+        elif error.errno == errno.ENOENT and not error.filename:
+            temporary_directory()  # `tempfile` reports in this way that it has found none.
+        return
+    if place := directory or _find_directory(error):
+        raise unwritable_error(place, error) from None
+    # A failed write to an open file does not name that file.
+    for candidate in (temporary_directory(), Path.cwd(), Path.home()):
+        require_writable(candidate)
+    raise WorkstationError(
+        f"a write on this machine has failed ({error.strerror}). Fix: check {temporary_directory()}"
+        f" and the place of the command's output, and {_FREE_SPACE}. Then repeat the command"
+    ) from None
+
+
+def _find_directory(error: OSError) -> Path | None:
+    """Return the nearest directory of an error's file that exists. A temporary one is gone."""
+    if not isinstance(error.filename, str | Path):
+        return None
+    return next(filter(os.path.isdir, Path(error.filename).absolute().parents), None)
+
+
+@contextlib.contextmanager
+def reported(directory: Path | None = None) -> Iterator[None]:
+    """Turn an OSError into a WorkstationError if this machine has caused it."""
+    try:
+        yield
+    except OSError as error:
+        raise_if_local(error, directory)
+        raise

@@ -1,0 +1,64 @@
+"""Runs in several checkouts share the launcher's directory, and each uploads the right file."""
+
+import hashlib
+import os
+import subprocess
+
+import pytest
+
+from etcd_component.model.login import Login
+from etcd_component.resources.engine import local_files
+from etcd_component.ssh import launcher
+from etcd_component.ssh.connections import sharing
+
+CONTENT = b"the agent"
+NAME = hashlib.sha256(CONTENT).hexdigest()
+
+
+@pytest.fixture
+def own(tmp_path, monkeypatch):
+    (directory := tmp_path / f"etcd-ssh-{os.geteuid()}").mkdir()
+    monkeypatch.setattr(launcher, "own_directory", lambda: directory)
+    return directory
+
+
+@pytest.fixture
+def sources(own, tmp_path):
+    """The same file in two checkouts, whose runs have both offered it."""
+    files = [tmp_path / "first checkout", tmp_path / "second checkout"]
+    for file in files:
+        file.write_bytes(CONTENT)
+        local_files.link(str(file), NAME)
+    return files
+
+
+def upload(directory):
+    """Return what the launcher gives to an `ssh` that prints the input of its command."""
+    (ssh := directory / "ssh").write_text('#!/bin/sh\ncase "$*" in *receive) cat;; esac\n')
+    ssh.chmod(0o755)
+    argv = [*launcher.interpreter(Login("node", 22, "root"), upload=NAME), "receive"]
+    argv[2] = argv[2].replace("=/tmp/etcd-ssh-", f"={directory}/etcd-ssh-")
+    variables = {"PATH": f"{directory}:{os.environ['PATH']}", "HOME": str(directory)}
+    return subprocess.run(argv, env=variables, capture_output=True, check=False).stdout
+
+
+@pytest.mark.parametrize("other", [1, 0])
+@pytest.mark.parametrize("event", ["deleted", "upgraded"])
+def test_an_upload_does_not_depend_on_another_checkout(sources, tmp_path, other, event):
+    if event == "deleted":
+        sources[other].unlink()
+    else:
+        sources[other].write_bytes(b"another agent")
+    assert upload(tmp_path) == CONTENT
+
+
+def test_the_launcher_of_an_earlier_release_still_finds_the_file(sources, own):
+    assert (own / NAME).read_bytes() == CONTENT
+
+
+def test_old_links_into_deleted_checkouts_are_removed(sources, own):
+    sources[1].unlink()
+    for link in own.iterdir():
+        os.utime(link, (0, 0), follow_symlinks=False)
+    sharing._remove_leftovers()
+    assert [link.readlink() for link in own.iterdir()] == [sources[0]]
