@@ -7,8 +7,7 @@ import subprocess
 import pytest
 
 from tests.scripts.host import ROOT
-
-PYTHON = "3.15.1"
+from tests.support.packages.conda import NEWEST_PYTHON, conda
 
 IMPORT_ALL = """
 import importlib, pkgutil, warnings, etcd_component
@@ -33,11 +32,11 @@ def output(*argv, **options):
 
 @pytest.fixture(scope="module")
 def python(tmp_path_factory):
-    prefix, venv = output("dev/get-conda", f"python={PYTHON}"), tmp_path_factory.mktemp("venv")
-    output("uv", "venv", "--quiet", "--python", f"{prefix.strip()}/bin/python", venv)
+    prefix, venv = conda(f"python={NEWEST_PYTHON}"), tmp_path_factory.mktemp("venv")
+    output("uv", "venv", "--quiet", "--python", prefix / "bin/python", venv)
     locked = output("uv", "export", "--quiet", "--frozen", "--no-emit-project")
     output("uv", "pip", "sync", "--quiet", "--python", venv, "-", input=locked)
-    assert PYTHON in output(venv / "bin/python", "--version")
+    assert NEWEST_PYTHON in output(venv / "bin/python", "--version")
     return venv / "bin/python"
 
 

@@ -4,10 +4,12 @@ import os
 import re
 import shutil
 import subprocess
+import tomllib
 from pathlib import Path
 
 import pytest
 
+from tests.support.packages.conda import NEWEST_PYTHON, conda
 from tests.unit.helpers.source_code import FLOOR
 
 pytestmark = pytest.mark.root  # to become another user
@@ -19,6 +21,17 @@ ABSENT = re.compile(r"pulumi.*|go|git|make|ssh.*|sftp|openssl|ps|pgrep|zstd|curl
 MOCKS = "tests/unit/resources/testing/test_mocks.py"
 PROPERTIES = "tests/unit/model/test_suggestions.py"
 ADVICE = "pip install -e '.[test]'"
+SKIPPED_WITHOUT_PROC = [
+    "test_guard.py::test_deleted_database_is_saved_with_its_last_writes[data/member/snap]",
+    "test_guard.py::test_deleted_database_is_saved_with_its_last_writes[data]",
+    "test_hidden_data.py::test_a_directory_below_the_mount_counts_once_it_has_a_log",
+    "test_reloading.py::test_a_finished_reload_is_remembered",
+    "test_installed_agent.py::test_a_call_of_the_real_agent_sends_less_than_3_kb[node]",
+]
+DESCRIBE_SYSTEM = (
+    "import os, platform, time; print(platform.python_version(), os.listdir('/proc'),"
+    " hasattr(os, 'O_PATH'), time.strftime('%z'))"
+)
 
 
 def run(directory, *command):
@@ -29,25 +42,26 @@ def run(directory, *command):
 
 @pytest.fixture
 def clone(tmp_path):
-    clone = tmp_path / "clone"
+    own = tmp_path / "with space"
+    clone = own / "clone"
     for name in ("clone", "home", "bin"):
-        (tmp_path / name).mkdir()
+        (own / name).mkdir(parents=True)
     files = run(ROOT, "git", "ls-files", "--cached", "--others", "--exclude-standard")
     run(ROOT, "cp", "-a", "--parents", "-t", clone, *files.splitlines())
     run(clone, "sh", "-c", "git init -q && git add .")
     for program in Path("/usr/bin").iterdir():
         if not ABSENT.fullmatch(program.name):
-            (tmp_path / "bin" / program.name).symlink_to(program)
+            (own / "bin" / program.name).symlink_to(program)
     return clone
 
 
-def as_user(clone, line):
+def as_user(clone, line, *confine_options):
     """Run a command on a read-only machine, and require that it changes neither clone nor home."""
     own = clone.parent
     run(own, "chown", "-R", str(NOBODY), ".")
     printed = run(
         own,
-        *(ROOT / "dev/guards/confine", own),
+        *(ROOT / "dev/guards/confine", *confine_options, own),
         *("setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"),
         *("env", "-i", "-C", clone, f"HOME={own}/home", f"PATH={own}/venv/bin:{own}/bin"),
         *("sh", "-ec", line),
@@ -79,6 +93,43 @@ def test_pytest_passes_after_pip_install(clone):
     assert MOCKS in printed
     # The package's folder `manual` is tested through the command `help`.
     assert {*re.findall(r"(?m)^tests/unit/(\w+)/", printed)} == FLOOR.keys() - {"manual"}
+
+
+def run_uv(clone, *arguments):
+    uv = shutil.which("uv", path=run(ROOT, "scripts/python", "--uv-dir").strip() or None)
+    # Copies, because the user becomes the owner of these files.
+    return run(clone, "env", "UV_LINK_MODE=copy", "UV_SYSTEM_CERTS=true", uv, *arguments)
+
+
+def assert_pytest_passes_on_another_system(clone, *install_arguments):
+    """Run the quick suite with conda's Python, in another time zone, and without Linux's extras."""
+    own = clone.parent
+    # The user may not be able to read the cache.
+    run(own, "cp", "-a", conda(f"python={NEWEST_PYTHON}"), "python")
+    run_uv(clone, "venv", "--python", own / "python/bin/python", own / "venv")
+    run_uv(clone, "pip", "install", "--python", own / "venv", "-e", ".[test]", *install_arguments)
+    (packages,) = own.glob("venv/lib/python*/site-packages")
+    shutil.copy(ROOT / "tests/scripts/without_linux.py", packages / "sitecustomize.py")
+
+    line = f'export TZ=FAR-13:45; python -c "{DESCRIBE_SYSTEM}"; pytest --no-fold-skipped'
+    printed = as_user(clone, line, "--without-proc")
+    print(printed)
+    assert printed.splitlines()[0] == f"{NEWEST_PYTHON} [] False +1345"
+    assert re.findall(r"(?m)^SKIPPED (?:\w+/)+(\S+)", printed) == SKIPPED_WITHOUT_PROC
+    assert "Left out" not in printed
+    assert {*re.findall(r"(?m)^tests/unit/(\w+)/", printed)} == FLOOR.keys() - {"manual"}
+
+
+def test_pytest_passes_on_another_system_with_the_lowest_versions(clone):
+    ranges = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["dependencies"]
+    lowest = [re.sub(r">=([^,]+).*", r"==\1", requirement) for requirement in ranges]
+    assert all("==" in requirement for requirement in lowest), "a dependency has no lower bound"
+    assert_pytest_passes_on_another_system(clone, *lowest)
+
+
+@pytest.mark.slow  # Any release of any package may break it.
+def test_pytest_passes_on_another_system_with_the_newest_versions(clone):
+    assert_pytest_passes_on_another_system(clone, "--prerelease=allow", "--refresh")
 
 
 def test_uv_has_pytest_and_needs_no_network_after_the_setup(clone):

@@ -3,6 +3,7 @@
 import subprocess
 from pathlib import Path
 
+NEWEST_PYTHON = "3.15.1"
 OLDEST_BASH = "bash=4.4.18"
 """RHEL 8 has bash 4.4 as its `sh`."""
 
