@@ -7,7 +7,7 @@ import textwrap
 from pathlib import Path
 from typing import Any, Final, NoReturn
 
-from etcd_component.cli import installation, project, suggestions
+from etcd_component.cli import installation, project, suggestions, terminal
 from etcd_component.cli.command_table import COMMANDS, GROUPS, PASS_ON, PASSWORD_FLAGS, PROGRAM
 from etcd_component.cli.examples import EXAMPLES
 from etcd_component.model.stack_name import StackName
@@ -158,6 +158,10 @@ def _filled(text: str, label: str = "") -> str:
 
 
 class _Parser(argparse.ArgumentParser):
+    def _print_message(self, message: str, file: Any = None) -> None:
+        """Print the help, the version or an error like all other output."""
+        terminal.verbatim(message, end="", stream=file)
+
     def error(self, message: str) -> NoReturn:
         self.refuse(message, f"`{self.prog} --help` explains the arguments.")
 

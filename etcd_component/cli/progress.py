@@ -1,7 +1,6 @@
 """A line on standard error that says what a command is waiting for."""
 
 import contextlib
-import os
 import sys
 import threading
 import time
@@ -43,7 +42,7 @@ def shown(activity: str, *, in_logs: bool = False) -> Iterator[Progress]:
     output on standard error for a failure.
     """
     progress, ended = Progress(activity), threading.Event()
-    is_terminal = sys.stderr.isatty() and os.environ.get("TERM") != "dumb"
+    is_terminal = sys.stderr.isatty() and not terminal.is_dumb()
 
     def repeat() -> None:
         with contextlib.suppress(OSError):

@@ -1,8 +1,14 @@
-"""All output of `etcd-cluster`. What is for people is filtered, because it may quote a node."""
+"""All output of `etcd-cluster`. What is for people is filtered, because it may quote a node.
 
+If the reader of a stream leaves, as `head` does, further output to that stream is discarded. The
+command finishes its work, and ends with its usual exit status.
+"""
+
+import contextlib
 import os
 import sys
 import threading
+from collections.abc import Iterator
 from typing import Final, TextIO
 
 from etcd_component.cli import advised_commands
@@ -16,6 +22,17 @@ _CODE_INDENT: Final = " " * 4
 class _Screen:
     lock: Final = threading.RLock()
     transient = ""
+    discarded: Final[set[TextIO]] = set()
+
+
+def is_dumb() -> bool:
+    """Return whether the terminal can neither show colours nor overwrite a line."""
+    return os.environ.get("TERM", "").lower() == "dumb"
+
+
+def has_colours() -> bool:
+    """Return whether standard output may have colours."""
+    return sys.stdout.isatty() and not (is_dumb() or os.environ.get("NO_COLOR"))
 
 
 def show(*messages: str) -> None:
@@ -28,9 +45,15 @@ def say(*messages: str, end: str = "\n") -> None:
     _write("\n".join(map(_for_a_person, messages)) + end, sys.stderr)
 
 
-def verbatim(document: str, *, end: str = "\n") -> None:
-    """Print what a program reads, or what is filtered already, on standard output."""
-    _write(document + end, sys.stdout)
+def verbatim(document: str, *, end: str = "\n", stream: TextIO | None = None) -> None:
+    """Print what a program reads, or what is filtered already, by default on standard output."""
+    _write(document + end, stream or sys.stdout)
+
+
+def pass_on(output: bytes, stream: TextIO) -> None:
+    """Print a part of another program's output unchanged."""
+    with _writing(stream):
+        stream.buffer.write(output)
 
 
 def paragraphs(*messages: str, stream: TextIO | None = None) -> None:
@@ -50,10 +73,12 @@ def wrapped(line: str, width: int) -> str:
 
 
 def agrees(question: str) -> bool:
-    """Ask on the terminal; anything but yes means no."""
+    """Ask on the terminal; anything but yes means no, and so does a question that is not seen."""
     # The question must be seen even if one of the two streams is redirected.
     stream = sys.stdout if sys.stdout.isatty() else sys.stderr
     _write(f"{printable(question)} [y/N] ", stream)
+    if stream in _Screen.discarded:
+        return False
     return sys.stdin.readline().strip().lower() in {"y", "yes"}
 
 
@@ -70,10 +95,26 @@ def _for_a_person(message: str) -> str:
     return printable_message(advised_commands.typed().render(message))
 
 
-def _write(text: str, stream: TextIO) -> None:
+def _write(text: str, stream: TextIO | None) -> None:
+    if stream is None:  # Python has no stream for a descriptor that was closed at its start.
+        return
+    with _writing(stream):
+        stream.write(text)
+
+
+@contextlib.contextmanager
+def _writing(stream: TextIO) -> Iterator[None]:
+    """Flush what the block writes, or discard it and all later output if the reader has left."""
     with _Screen.lock:
         transient("")
-        print(text, end="", file=stream, flush=True)
+        try:
+            yield
+            stream.flush()
+        except ConnectionError:
+            # Python flushes the stream again at its exit, and a failure there changes the status.
+            with open(os.devnull, "wb") as null:  # noqa: PTH123 - a device
+                os.dup2(null.fileno(), stream.fileno())
+            _Screen.discarded.add(stream)
 
 
 def _width(stream: TextIO) -> int:

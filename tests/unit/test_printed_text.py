@@ -159,7 +159,8 @@ def test_nothing_prints_past_the_filter(having):
         "resources/provider.py",
         "ssh/trust/host_keys.py",
     }
-    assert having(r"(?<!def )\bverbatim\(") == {
+    assert having(r"terminal\.pass_on\(") == {"cli/engine/process.py"}  # Pulumi's own display.
+    assert having(r"(?<!def )\bverbatim\(") - {"cli/arguments.py"} == {
         f"cli/commands/{name}.py"
         for name in (
             "checksums",

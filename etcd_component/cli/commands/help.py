@@ -2,7 +2,6 @@
 
 import contextlib
 import difflib
-import os
 import pydoc
 import shutil
 import sys
@@ -103,9 +102,5 @@ def _display(text: str) -> None:
     text = text.encode(encoding, "replace").decode(encoding)
     if sys.stdout.isatty() and text.count("\n") + 1 >= shutil.get_terminal_size().lines:
         pydoc.pager(text + "\n")
-        return
-    try:
+    else:
         verbatim(text)
-    except BrokenPipeError:
-        # The reader has enough, as with `| head`. Python would fail again when it flushes at exit.
-        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())

@@ -1,7 +1,6 @@
 """The command `status`."""
 
 import json
-import os
 import shutil
 import sys
 from dataclasses import replace
@@ -42,14 +41,12 @@ def run(
         document = as_json(stack, reports, **counted)
         terminal.verbatim(json.dumps(document, indent=2))
     else:
-        is_terminal = sys.stdout.isatty()
-        colour = is_terminal and not os.environ.get("NO_COLOR")
         width = min(shutil.get_terminal_size((_MAX_WIDTH, 0)).columns, _MAX_WIDTH)
         text = as_text(
             reports,
             width=width,
-            colour=colour,
-            is_terminal=is_terminal,
+            colour=terminal.has_colours(),
+            is_terminal=sys.stdout.isatty(),
             all_scopes=all_scopes,
             spell=advised_commands.typed().spell,
         )

@@ -1,19 +1,28 @@
 """The process of a `pulumi` command that must not be cut short."""
 
+import io
 import os
 import signal
+import stat
 import subprocess
+import sys
 import threading
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
+from typing import IO, Final, TextIO
 
+from etcd_component.cli import terminal
 from etcd_component.debug_log import children, handlers
-from etcd_component.debug_log.errors import log_ignored
+from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.message_protocol import Request
 from etcd_component.state import backend
 
 Reader = Callable[[str], None]
+_PipeReader = Callable[[IO[str]], None]
+_STDOUT: Final = 1
+_STDERR: Final = 2
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,7 +35,28 @@ class PulumiExit:
 
 def in_terminal(words: Sequence[str], read_error: Reader | None = None) -> PulumiExit:
     """Run `pulumi` with its own display and questions. Raises ReportedError."""
-    return _run(words, None, read_error)
+    # Pulumi dies at once if it writes to a pipe whose reader has left, even within an update. So
+    # it writes to pipes that this process reads to their end, and never to the caller's.
+    output = partial(_relay, sys.stdout) if _can_break(_STDOUT) else None
+    if read_error:
+        return _run(words, output, partial(_read, read=read_error))
+    if output and _can_break(_STDERR) and os.path.sameopenfile(_STDOUT, _STDERR):
+        return _run(words, output, None, merges_streams=True)  # One pipe keeps the order of lines.
+    return _run(words, output, partial(_relay, sys.stderr) if _can_break(_STDERR) else None)
+
+
+def _can_break(descriptor: int) -> bool:
+    with ignoring(OSError):
+        mode = os.fstat(descriptor).st_mode
+        return stat.S_ISFIFO(mode) or stat.S_ISSOCK(mode)
+    return False
+
+
+def _relay(stream: TextIO, pipe: IO[str]) -> None:
+    """Pass on output as it comes: Pulumi shows its progress with dots on an unfinished line."""
+    while output := os.read(pipe.fileno(), io.DEFAULT_BUFFER_SIZE):
+        with ignoring(OSError):  # A full pipe would halt the update.
+            terminal.pass_on(output, stream)
 
 
 def with_events(
@@ -44,16 +74,23 @@ def with_events(
         handlers.STEPS_VARIABLE: "1",
         **request.environment(),
     }
-    return _run(words, read_event, read_error, **variables)
+    output, errors = (partial(_read, read=each) for each in (read_event, read_error))
+    return _run(words, output, errors, variables)
 
 
 def _run(
-    words: Sequence[str], read_output: Reader | None, read_error: Reader | None, **variables: str
+    words: Sequence[str],
+    read_output: _PipeReader | None,
+    read_error: _PipeReader | None,
+    variables: Mapping[str, str] | None = None,
+    *,
+    merges_streams: bool = False,
 ) -> PulumiExit:
     output, errors = (subprocess.PIPE if each else None for each in (read_output, read_error))
-    with _start(words, output, errors, **variables) as process:
+    errors = subprocess.STDOUT if merges_streams else errors
+    with _start(words, output, errors, **(variables or {})) as process:
         pairs = (process.stdout, read_output), (process.stderr, read_error)
-        readers = [threading.Thread(target=_read, args=pair) for pair in pairs if pair[1]]
+        readers = [threading.Thread(target=read, args=[pipe]) for pipe, read in pairs if read]
         for reader in readers:
             reader.start()
         return _wait(process, readers)
@@ -86,7 +123,7 @@ def _read(lines: Iterable[str], read: Reader) -> None:
             read(line.rstrip("\n"))
         except OSError:
             log_ignored()
-            continue  # The terminal is gone, or the reader of our output, such as `head`.
+            continue  # The terminal is gone, or the disk with our output is full.
         except Exception as error:  # noqa: BLE001 - raised below
             failure = failure or error
     if failure:
