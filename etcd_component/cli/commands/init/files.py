@@ -1,6 +1,7 @@
 """The files of a new project."""
 
 import json
+import math
 import os
 import re
 from collections.abc import Mapping, Sequence
@@ -24,6 +25,13 @@ from etcd_component.ssh.workstation import paths
 
 _EXAMPLES = ("192.0.2.10", "192.0.2.11", "192.0.2.12")
 """Reserved for documentation (RFC 5737), so no real machine has these addresses."""
+
+_SETTINGS = {
+    "--ssh-user": (("config", "etcd:sshUser"), ("SshArgs", "user")),
+    "--ssh-key": (("config", "etcd:sshPrivateKeyFile"), ("SshArgs", "private_key_file")),
+    "--mirror": (("vars", "etcd_archive_url"), ("EtcdClusterArgs", "archive_url")),
+}
+"""The place and the name of each flag's setting, in a stack file and in a typed program."""
 
 _IGNORED = "venv/\n__pycache__/\n*-before-switch-*.json\n"
 """The last pattern matches the state that `switch-transport` saves, which may hold a key."""
@@ -173,16 +181,32 @@ class Blueprint:
             ("--source", "requirements.txt", self.source and _url(self.source)),
         ]
         for flag, file, value in expected:
-            if value and not self._has(file, value):
+            if value and not self._has(file, value, is_name=flag == "--ssh-user"):
                 raise ReportedError(
-                    f"{self.folder / file} exists already, and does not have {value}; edit that"
-                    f" file, or leave out {flag}"
+                    f"{self.folder / file} exists already, and does not have {value}; leave out"
+                    f" {flag}, or {self._advise_edit(flag, value)}"
                 )
 
-    def _has(self, file: str, value: str) -> bool:
+    def _advise_edit(self, flag: str, value: str) -> str:
+        """Return the edit that has the effect of a flag."""
+        if flag not in _SETTINGS:
+            return "edit that file"
+        in_stack_file, in_program = _SETTINGS[flag]
+        if self.is_typed:
+            call, name = in_program
+            place, line = f"inside `{call}(...)`", f"{name}={json.dumps(value)},"
+        else:
+            parent, name = in_stack_file
+            place = f"below `{parent}:`"
+            line = yaml.safe_dump({name: value}, allow_unicode=True, width=math.inf).strip()
+        return f"add this line {place}, in place of any other {name}:\n    {line}"
+
+    def _has(self, file: str, value: str, *, is_name: bool = False) -> bool:
         # Python doubles the backslash in the login of a domain.
         text = init_project.read(self.folder / file).replace("\\\\", "\\")
-        return bool(re.search(rf"(?i)(?<![\w.-]){re.escape(value)}(?![\w.-])", text))
+        # The name of a user is often a directory in the path of a key, too.
+        longer = r"[\w./-]" if is_name else r"[\w.-]"
+        return bool(re.search(rf"(?i)(?<!{longer}){re.escape(value)}(?!{longer})", text))
 
 
 def _typed(

@@ -3,6 +3,7 @@
 import base64
 import json
 import os
+import re
 import subprocess
 from pathlib import Path
 from unittest import mock
@@ -502,3 +503,33 @@ def test_a_server_of_a_client_gets_its_key_recorded_but_fails_nothing(desk, monk
     assert desk.init(*UNTIL_KEYS, "y", "y") == 0
     assert desk.known.read_text() == f"a.invalid {KEY}\nc.invalid {OTHER}\n"
     assert "not ready: b.invalid: no answer" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("form", ["", "--typed"])
+@pytest.mark.parametrize(
+    "flag", ["--ssh-user admin", "--ssh-key admin/key", "--mirror https://mirror.invalid/a.tgz"]
+)
+def test_a_flag_that_the_project_lacks_is_refused_with_the_line_to_add(desk, capsys, form, flag):
+    (desk.home / "admin").mkdir()
+    (desk.home / "admin/key").touch(0o600)
+    assert desk.init(flags=f"{form} --files-only") == 0
+    assert desk.init(flags=flag) == 1
+    error = capsys.readouterr().err
+    line = error.splitlines()[-1].strip()
+    file = Path("site", "__main__.py" if form else "stacks/Pulumi.prod.yaml")
+    place = re.search(r"(?:below|inside) `(.*?)`", error)[1].removesuffix("...)")
+    indent = {"config:": "\n  ", "vars:": "\n        "}.get(place, "")
+    file.write_text(file.read_text().replace(place, place + indent + line, 1))
+    assert desk.init(*UNTIL_KEYS, "y", "y", flags=flag) == 0
+
+    assert desk.init(flags=f"{form} {flag} --files-only", folder="other/site") == 0
+    name = re.split("[:=] ?", line.removeprefix("etcd:"))[0]
+    assert name in Path("other", file).read_text()
+
+
+def test_a_user_in_the_path_of_the_key_is_not_taken_for_the_login(desk, capsys):
+    (desk.home / "admin").mkdir()
+    (desk.home / "admin/key").touch(0o600)
+    assert desk.init(flags="--files-only --ssh-key admin/key") == 0
+    assert desk.init(flags="--ssh-user admin") == 1
+    assert capsys.readouterr().err.endswith("\n    etcd:sshUser: admin\n")
