@@ -121,7 +121,7 @@ def test_the_quickstart_has_four_commands_and_the_last_task_removes_the_stack() 
         "etcd-cluster",
     ]
     assert [command for command in commands if re.search(r"\bmake |activate| login", command)] == []
-    assert commands[-1] == "pulumi stack rm prod --yes --preserve-config"
+    assert commands[-1] == "pulumi stack rm prod --yes --preserve-config --remove-backups"
 
 
 README = (ROOT / "README.md").read_text()
@@ -180,3 +180,13 @@ def test_the_inventory_of_the_reference_has_no_warning(context: BuildContext) ->
         yaml.safe_load(blocks[0])["config"]["etcd:inventory"], context=context
     )
     assert ([cluster.name for cluster in clusters], warnings) == (["etcd"], ())
+
+
+def test_the_quickstart_names_a_login_because_cloud_images_refuse_root() -> None:
+    assert "--ssh-user " in documented.quickstart_and_tasks("10.10.10")[1].command
+
+
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
+def test_a_stack_is_removed_with_the_copies_of_its_state(page: Path) -> None:
+    commands = re.findall(r"pulumi stack rm \w.*", page.read_text())
+    assert [each for each in commands if "--remove-backups" not in each] == []
