@@ -235,6 +235,8 @@ def look_up_logins(
         try:
             login = context.login(instance.node.address, instance, **options)
             builder.instance = replace(instance, node=replace(instance.node, login=login))
+            if not context.offline:
+                builder.ssh_host = context.login_settings.host_name(login)
         except ssh.LoginError as error:
             return error.findings
         return ()

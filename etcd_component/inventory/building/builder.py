@@ -47,6 +47,8 @@ class InstanceBuilder:
     """Arguments of `LoginSettings.login`; None if one of them is invalid."""
     vars: Vars = field(default_factory=dict)
     """All variables that apply to the host, including those of its groups."""
+    ssh_host: str = ""
+    """The host that SSH connects to, after any `HostName`; empty if no login was looked up."""
 
 
 @dataclass(slots=True)

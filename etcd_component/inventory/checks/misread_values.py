@@ -170,7 +170,7 @@ def _is_alias(builder: InstanceBuilder) -> bool:
     """Whether it has a name without a domain, but SSH needs another name or an IP address."""
     instance, ssh_host = builder.instance, builder.vars.get("ansible_host")
     is_short = not instance.node.is_ip and "." not in instance.node.address
-    dialed = str(ssh_host.value) if ssh_host else instance.node.login.host
+    dialed = str(ssh_host.value) if ssh_host else builder.ssh_host or instance.node.login.host
     return (
         is_short and dialed.strip().lower() != instance.node.address and not instance.listen_address
     )

@@ -163,6 +163,12 @@ class LoginSettings:
             bastion=bastion,
         )
 
+    def host_name(self, login: Login) -> str:
+        """Return the host that a login connects to, with either transport. Raises LoginError."""
+        if not login.uses_openssh:
+            return login.host
+        return self._host_config(login.host, login.port or None, login.user or None).host
+
     def hops(self, host: str, port: int | None, user: str | None) -> Iterator[Hop]:
         """The bastion of a machine if it has one, then the machine. Raises LoginError.
 

@@ -10,6 +10,8 @@ from dev.bench.inventories import FILE, load, write
 from etcd_component import inventory
 from etcd_component.inventory import stack_file
 from etcd_component.model.errors import InvalidInventory
+from etcd_component.model.login import Transport
+from etcd_component.ssh.settings.config import HostConfig
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.helpers.program.recording import recorded
 from tests.unit.helpers.state.exported import stack_of, state_after
@@ -267,3 +269,20 @@ def test_lines_that_name_different_clusters_are_not_joined(loaded):
     own = "etcd_cluster: events, etcd_port: 12379, etcd_peer_port: 12380, etcd_data: /srv/events"
     text = HOST % "" + f"\nother: {{hosts: {{10.0.0.1: {{etcd_seq: 1, {own}}}}}}}"
     assert [each.name for each in loaded(text).clusters] == ["etcd", "events"]
+
+
+@pytest.mark.parametrize("transport", ["builtin", "openssh"])
+@pytest.mark.parametrize(("host_name", "warnings"), [("10.0.0.1", 1), ("a", 0)])
+def test_an_alias_of_the_ssh_configuration_gets_a_warning_with_each_transport(
+    context, read, monkeypatch, transport, host_name, warnings
+):
+    def configured(host, **_):
+        return HostConfig(host, host_name, 22, None)
+
+    monkeypatch.setattr("etcd_component.ssh.settings.config.read_host_config", configured)
+    settings = replace(context.login_settings, transport=Transport(transport))
+    if settings.uses_openssh:
+        settings = replace(settings, private_key=None)
+    text = "etcd: {hosts: {a: {etcd_seq: 1}}}"
+    _, found = read(text, context=replace(context, login_settings=settings))
+    assert sum("If it is only an alias" in each for each in found) == warnings
