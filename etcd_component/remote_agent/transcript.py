@@ -5,7 +5,7 @@ Agents of all releases write it, but those up to 0.8 mark no progress and annota
 
 import json
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -43,6 +43,13 @@ def sentences(lines: Iterable[str]) -> list[str]:
         if len(starts) > 1 and kept[first] == refusal:
             del kept[first]
     return kept
+
+
+def split_at_proof(lines: Sequence[str]) -> tuple[Sequence[str], Sequence[str]]:
+    """Return the lines up to the proof, and those that other programs have printed after it."""
+    ends = (number for number, line in enumerate(lines, 1) if _PROOF.fullmatch(line))
+    end = max(ends, default=len(lines))
+    return lines[:end], lines[end:]
 
 
 def paragraphs(lines: Iterable[str]) -> list[list[str]]:

@@ -3,9 +3,9 @@
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
+from etcd_component.cli.engine.notices import Notices
 from etcd_component.cli.engine.running_step import RunningStep
 from etcd_component.model import resource_names, resource_types
-from etcd_component.remote_agent import transcript
 from etcd_component.shared.machine.node_services import SERVICES
 
 
@@ -51,18 +51,21 @@ class Phases:
     def __init__(self) -> None:
         """Begin before the first phase."""
         self._headings: set[str] = set()
+        self._notices = Notices()
         self._is_restore = False
 
     def lines(self, step: RunningStep) -> list[str]:
         """Return what to print for a step that has succeeded."""
         self._is_restore |= step.kind in resource_names.RESTORE_STEPS
-        lines, phase = transcript.without_progress(step.sentences), _phase(step)
-        if not (lines and phase and self._is_routine(step, phase, lines)):
-            return step.named(lines)
-        if phase.heading in self._headings:
-            return []
-        self._headings.add(phase.heading)
-        return [phase.heading]
+        lines, notices = self._notices.separate(step)
+        heading, phase = [], _phase(step)
+        if lines and phase and self._is_routine(step, phase, lines):
+            lines = []
+            if phase.heading not in self._headings:
+                heading = [phase.heading]
+            self._headings.add(phase.heading)
+        self._notices.remember(step, [*lines, *notices])
+        return [*heading, *step.named([*lines, *notices])]
 
     def _is_routine(self, step: RunningStep, phase: _Phase, lines: Sequence[str]) -> bool:
         is_brief, result = len(lines) <= phase.usual_lines, step.result

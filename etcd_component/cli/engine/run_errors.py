@@ -20,6 +20,11 @@ _CONSEQUENCE: Final = re.compile(
 """What Pulumi adds to another error."""
 _REFUSED: Final = frozenset({"Process exited with status 1", "exit status 1", "exit status 255"})
 """The causes that add nothing to the output of the agent or of the launcher."""
+_NO_PLUGIN: Final = re.compile(r"Could not automatically download|failed to download plugin")
+_PLUGIN_ADVICE: Final = (
+    "Pulumi cannot download a plugin. If this machine has no access to the internet, see"
+    " `etcd-cluster help closed-networks/official-plugins-without-the-internet`."
+)
 
 
 class RunErrors:
@@ -33,6 +38,7 @@ class RunErrors:
         self._failures: dict[str, set[str]] = {}
         """The subjects of the failed steps, by the words of their failure."""
         self._has_complained = False
+        self._lacks_plugin = False
 
     def read_error(self, line: str) -> None:
         """Take a line of Pulumi's standard error."""
@@ -40,12 +46,14 @@ class RunErrors:
             self._errors.append(line)
         else:
             self._has_complained |= line.startswith("error: ")
+            self._lacks_plugin |= line.startswith("error: ") and bool(_NO_PLUGIN.search(line))
             advice = backend.missing_access(line)
             terminal.say("error: " + advice if advice else flag_advice.reworded(line, self._stack))
 
     def add(self, text: str) -> None:
         """Take an error that is shown as it is."""
         self._errors.append(f"error: {text}")
+        self._lacks_plugin |= bool(_NO_PLUGIN.search(text))
 
     def explain_connection(self, urn: str, text: str) -> None:
         """Take a step's error, to add advice if the step has lost its connection."""
@@ -72,5 +80,7 @@ class RunErrors:
         for error in dict.fromkeys(causes or self._errors):
             yield flag_advice.reworded(error, self._stack)
         yield from lost_connections.explained(self._step_errors, self._stack)
+        if status and self._lacks_plugin:
+            yield _PLUGIN_ADVICE
         if status and not (causes or self._errors or self._has_complained):
             yield f"error: pulumi has ended with status {status}"

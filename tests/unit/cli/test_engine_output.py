@@ -364,3 +364,23 @@ def test_an_advised_destroy_names_the_stack_because_another_may_be_selected(caps
     report.conclude(1, with_diff=False)
     shown = " ".join(capsys.readouterr().out.split())
     assert "`pulumi destroy --run-program --stack acme/test`" in shown
+
+
+NO_PLUGIN = (
+    "Could not automatically download and install resource plugin 'pulumi-resource-tls' at version"
+    " v5.6.2, install the plugin using `pulumi plugin install resource tls v5.6.2`: error"
+    " downloading provider tls to file: failed to download plugin: tls-5.6.2: 404 HTTP error"
+)
+
+
+@pytest.mark.parametrize("is_event", [True, False])
+@pytest.mark.parametrize(("error", "count"), [(NO_PLUGIN, 1), ("failed to download etcd", 0)])
+def test_a_plugin_that_cannot_be_downloaded_leads_to_the_manual(capsys, is_event, error, count):
+    report = ProgressReport(progress.Progress(""), ShownMessages(), is_preview=True)
+    for text in (error, error.replace("tls", "command")):
+        if is_event:
+            report.read_event(json.dumps(said(text, "error")))
+        else:
+            report.read_error(f"error: {text}")
+    report.conclude(1, with_diff=False)
+    assert capsys.readouterr().out.count("`etcd-cluster help closed-networks/") == count

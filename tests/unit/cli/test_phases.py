@@ -133,3 +133,54 @@ def test_the_progress_line_has_the_oldest_step_with_its_duration_and_its_wait(mo
     assert shown.line == "[50 s] a-1: waiting for: ... - a-3"
     display.fail(f"{STEP}a-1-member", "")
     assert shown.line == "[50 s] a-2: installing certificates"
+
+
+NOTICE = "Your password will expire in 6 days."
+
+
+def with_notice(each, before="", after=""):
+    urn, operation, output = each
+    return urn, operation, "\n".join(filter(None, [before, output, after]))
+
+
+@pytest.mark.parametrize(
+    ("before", "after"), [("", NOTICE), (NOTICE, ""), (f"{NOTICE}\n{NOTICE}", NOTICE)]
+)
+def test_a_notice_of_the_login_is_shown_once_for_each_machine(printed, before, after):
+    steps = [
+        *(step(f"a-{seq}-{kind}", "create", kind) for kind in ("tls", "config") for seq in (1, 2)),
+        step("a-1-rollout", "update", "restarted", restarted=True),
+        step("a-access", "create", "enabled"),
+    ]
+    lines = printed(*(with_notice(each, before, after) for each in steps))
+    assert [line for line in lines if NOTICE in line] == [f"a-1: {NOTICE}", f"a-2: {NOTICE}"]
+    assert lines[-3:] == [
+        "Writing the configuration",
+        "a-1: restarted",
+        "Setting up users and roles",
+    ]
+    if after:
+        assert [line for line in lines if NOTICE not in line] == printed(*steps)
+
+
+def test_a_notice_with_the_time_is_no_new_one_and_another_notice_is(printed):
+    notices = {"tls": "Audited at 10:59", "config": "Audited at 11:00", "binary": "Disk is full"}
+    steps = (with_notice(step(f"a-1-{k}", "create", k), after=v) for k, v in notices.items())
+    shown = [line for line in printed(*steps) if line.startswith("a-1")]
+    assert shown == ["a-1: Audited at 10:59", "a-1: Disk is full"]
+
+
+def test_equal_lines_of_the_agent_are_no_notice(printed):
+    steps = [step(name, "update", "deleted x", "done") for name in ("a-declared", "a-b-declared")]
+    assert printed(*steps) == ["a: deleted x", "a: done", "a-b: deleted x", "a-b: done"]
+    steps = [
+        step(f"a-1-{kind}", "update", "started", restarted=True) for kind in ("tls", "rollout")
+    ]
+    assert printed(*steps) == ["a-1: started"] * 2
+
+
+def test_a_known_notice_on_standard_error_may_overtake_the_proof(printed):
+    urn, operation, output = step("a-1-config", "create", "usual")
+    overtaken = urn, operation, output.replace("\n", f"\n{NOTICE}\n", 1)
+    lines = printed(with_notice(step("a-1-tls", "create", "usual"), after=NOTICE), overtaken)
+    assert lines == ["Installing certificates", f"a-1: {NOTICE}", "Writing the configuration"]

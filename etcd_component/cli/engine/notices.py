@@ -1,0 +1,59 @@
+"""Text that a machine prints with every command, such as PAM's notice of an expiring password."""
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable
+from dataclasses import replace
+
+from etcd_component.cli.engine.running_step import RunningStep, subject_of
+from etcd_component.remote_agent import transcript
+
+
+class Notices:
+    """The lines that were shown for each machine, so that no notice is shown twice."""
+
+    def __init__(self) -> None:
+        """Begin with no line."""
+        self._shown: defaultdict[str, set[str]] = defaultdict(set)
+        self._forms: set[str] = set()
+        """The lines that have followed a proof on any machine, without their numbers."""
+
+    def separate(self, step: RunningStep) -> tuple[list[str], list[str]]:
+        """Return the step's own lines without progress, and the notices that are new.
+
+        Whatever follows the agent's proof is a notice. Text before the agent's first line looks
+        like the agent's own, so it is recognised only when the machine repeats it.
+        """
+        before, after = (
+            replace(step, output=[*part]).sentences
+            for part in transcript.split_at_proof(step.output)
+        )
+        self._forms.update(map(_without_numbers, after))
+        # Standard error is read separately, so a notice may also come among the agent's lines.
+        notices = {_without_numbers(line): line for line in (*before, *after)}
+        shown = self._shown_for(subject_of(step.urn))
+        unseen = self._forms - {*map(_without_numbers, shown)}
+        new = [line for form, line in notices.items() if form in unseen]
+
+        own = [line for line in before if _without_numbers(line) not in self._forms]
+        own = transcript.without_progress(own)
+        # The last line is the agent's conclusion, which two steps may have in common.
+        while len(own) > 1 and own[0] in shown:
+            del own[0]
+        while len(own) > 1 and own[0] == own[1]:  # Each stage of PAM may print the same text.
+            del own[0]
+        return own, new
+
+    def remember(self, step: RunningStep, lines: Iterable[str]) -> None:
+        """Take the lines of a step that are shown."""
+        self._shown[subject_of(step.urn)].update(lines)
+
+    def _shown_for(self, subject: str) -> set[str]:
+        """Return the lines of a subject. The steps of a cluster run on one of its members."""
+        own = re.compile(rf"{re.escape(subject)}(-\d+)?")
+        return {line for name in self._shown if own.fullmatch(name) for line in self._shown[name]}
+
+
+def _without_numbers(line: str) -> str:
+    """Return what stays the same in a notice that has the time or a process ID."""
+    return re.sub(r"\d+", "0", line)
