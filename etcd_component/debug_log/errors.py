@@ -5,23 +5,35 @@ import logging
 import sys
 import traceback
 from types import TracebackType
+from typing import Final
 
 _LOG = logging.getLogger(__name__)
+_ORDINARY: Final = (FileNotFoundError, ProcessLookupError, BlockingIOError)
+"""A file or a process is absent, or a pipe is not ready. Code that goes on has expected that."""
 
 
-def log_ignored() -> None:
-    """Log the type and the place of the error that the calling `except` block handles."""
+def log_ignored(host: str = "") -> None:
+    """Log the type and the place of the error that the calling `except` block handles.
+
+    `host` is the machine that the failed call was for.
+    """
     error = sys.exception()
-    if error is None or not _LOG.isEnabledFor(logging.DEBUG):
+    if error is None or isinstance(error, _ORDINARY) or not _LOG.isEnabledFor(logging.DEBUG):
         return
     frames = traceback.walk_tb(error.__traceback__)
     caught, *below = (f"{frame.f_globals.get('__name__')}:{line}" for frame, line in frames)
     origin = f", raised at {below[-1]}" if below else ""
-    _LOG.debug("continuing after %s at %s%s", type(error).__name__, caught, origin)
+    subject = f"{host}: " if host else ""
+    _LOG.debug("%scontinuing after %s at %s%s", subject, type(error).__name__, caught, origin)
 
 
 class ignoring(contextlib.suppress):  # noqa: N801 - used like a function, as its base is
     """A `contextlib.suppress` that logs the error."""
+
+    def __init__(self, *kinds: type[BaseException], host: str = "") -> None:
+        """`host` is the machine that the calls in the block are for."""
+        super().__init__(*kinds)
+        self._host = host
 
     def __exit__(
         self,
@@ -31,5 +43,12 @@ class ignoring(contextlib.suppress):  # noqa: N801 - used like a function, as it
     ) -> bool:
         """Return whether the error is suppressed."""
         if is_suppressed := super().__exit__(kind, error, trace):
-            log_ignored()
+            log_ignored(self._host)
         return is_suppressed
+
+
+class expecting(contextlib.suppress):  # noqa: N801 - used like a function, as its base is
+    """A `contextlib.suppress` for an error that is an ordinary answer, such as "no number".
+
+    It is not logged, because a reader who looks for a fault would take it for one.
+    """

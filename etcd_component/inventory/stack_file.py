@@ -13,7 +13,7 @@ from typing import Any, Final
 import yaml
 
 from etcd_component.advice.text import Text
-from etcd_component.debug_log.errors import log_ignored
+from etcd_component.debug_log.errors import expecting, log_ignored
 from etcd_component.inventory.reading import yaml_nodes
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import (
@@ -218,11 +218,9 @@ def _reading(text: str) -> Hashable:
         return (text.lower(),)
     if date := _DATE.fullmatch(text):
         return tuple(int(part or 0) for part in date.groups())
-    try:
+    with expecting(ValueError, OverflowError):  # An address or a version is no number.
         return _parse_go_number(text) if re.match(r"[-+]?\.?[0-9]", text) else text
-    except (ValueError, OverflowError):
-        log_ignored()
-        return text
+    return text
 
 
 def _parse_go_number(text: str) -> float:
@@ -230,11 +228,9 @@ def _parse_go_number(text: str) -> float:
     digits = text.replace("_", "").lower()
     bare = digits.lstrip("+-")
     if bare.startswith("0") and bare[1:].isdigit():
-        try:
+        with expecting(ValueError):
             return float(int(digits, 8))
-        except ValueError:
-            log_ignored()
-            return float(digits)
+        return float(digits)
     if bare[:2] in {"0x", "0o", "0b"}:
         return float(int(digits, 0))
     return float(digits)

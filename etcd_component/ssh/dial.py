@@ -37,7 +37,7 @@ def is_unreachable(login: Login, seconds: float) -> bool:
         socket.create_connection(login.first_hop, seconds).close()
     except OSError as error:
         local_failures.raise_if_local(error)
-        log_ignored()
+        log_ignored(login.first_hop[0])
         return True
     return False
 
@@ -77,7 +77,7 @@ def host_key_types(login: Login) -> frozenset[str]:
             with connected.makefile("rb") as stream:
                 return _offered(stream)
     except (OSError, struct.error):
-        log_ignored()
+        log_ignored(login.host)
         return frozenset()
 
 
@@ -87,10 +87,13 @@ def host_keys(login: Login, key_type: str) -> set[str]:
         return set()
     name = key_type.removeprefix("ssh-").partition("-")[0]
     options = ["-T", str(_SCAN_SECONDS), "-t", name, "-p", str(login.port)]
+    purpose = f"host keys of {login.host}"
     try:
-        result = tools.run("ssh-keyscan", *options, login.host, seconds=2 * _SCAN_SECONDS)
+        result = tools.run(
+            "ssh-keyscan", *options, login.host, purpose=purpose, seconds=2 * _SCAN_SECONDS
+        )
     except LoginError:
-        log_ignored()
+        log_ignored(login.host)
         return set()
     lines = (line.split() for line in result.stdout.splitlines() if not line.startswith("#"))
     return {f"{fields[1]} {fields[2]}" for fields in lines if len(fields) >= 3}  # noqa: PLR2004
@@ -106,7 +109,7 @@ class _Port:
     def check(self, deadline: float) -> None:
         """Set `silent`; other problems are not detected here."""
         with (
-            ignoring(OSError),
+            ignoring(OSError, host=self.hop[0]),
             socket.create_connection(self.hop, _CONNECT_SECONDS) as connected,
         ):
             self.silent = True

@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 import yaml
 
 from etcd_component import model
-from etcd_component.debug_log.errors import log_ignored
+from etcd_component.debug_log.errors import expecting
 from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.etcd_keys import key_of
@@ -127,10 +127,8 @@ def clients(record: ClusterRecord, outputs: Any) -> Iterator[model.Client]:
 
 def _kind_in_0_2(outputs: Any, cluster: str, name: str, permission: model.Permission) -> Any:
     """Release 0.2 kept it in the stack's outputs only. Patroni's files include the generic ones."""
-    try:
+    with expecting(KeyError, TypeError):
         return revealed(outputs["clients"])[cluster][name]["kind"]
-    except (KeyError, TypeError):
-        log_ignored()
-        if permission.scope == "key":
-            return "vip-manager"
-        return "patroni" if permission.access == "readwrite" else "generic"
+    if permission.scope == "key":
+        return "vip-manager"
+    return "patroni" if permission.access == "readwrite" else "generic"

@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from etcd_component.debug_log.errors import ignoring
+from etcd_component.debug_log.errors import expecting
 from etcd_component.model import Login, Node, resource_names, resource_types, stored_servers
 from etcd_component.model.login import Transport
 from etcd_component.ssh import DEFAULT_USER, launcher
@@ -152,7 +152,7 @@ def _machine_of(
 
 def _address_of_monitor(owner: str) -> str:
     address = resource_names.address_of_monitor(owner)
-    with ignoring(ValueError):
+    with expecting(ValueError):
         return str(ipaddress.ip_address(address))
     return address
 

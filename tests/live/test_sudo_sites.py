@@ -1,9 +1,11 @@
 """Machines with another `sh`, with PAM modules that print, or with a slow sudo."""
 
 import subprocess
+import sys
 
 import pytest
 
+from dev.driver.stack import CHECKOUT
 from dev.nodes.inspection import FIRST, shell, traces
 from dev.nodes.sudo_passwords import require_password
 from tests.live.conftest import inventory
@@ -63,6 +65,42 @@ def test_a_cluster_is_created_restored_and_destroyed(
     assert "not inspected" not in stack.patient.status().text
     stack.destroy()
     assert not [each for each in traces(nodes, FIRST) if "etcd-node" in each]
+
+
+def test_an_update_shows_a_notice_once_and_outlives_the_reader_of_its_output(
+    nodes, project, connect
+):
+    def typed(line):
+        script = f'etcd-cluster() {{ "{sys.executable}" -m etcd_component "$@"; }}; {line}'
+        environment = project.environment | stack.environment | {"PYTHONPATH": str(CHECKOUT)}
+        done = subprocess.run(
+            ["bash", "-o", "pipefail", "-c", script],
+            cwd=project.program,
+            env=environment,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+        assert (done.returncode, "Traceback" in done.stderr) == (0, False), done
+        return done.stdout, done.stderr
+
+    stack = project.stack({"sshUser": "admin"} | inventory(nodes, 1, etcd_backup=True))
+    shell(nodes, FIRST, NOISE)
+    up = f"etcd-cluster up {stack.name} --yes"
+    screen, log = typed(f"{up} -v")
+
+    connect(stack)("put", "/key", "saved")
+    for count, options in ((20000, "-v"), (30000, "-- --show-sames")):
+        stack.edit(etcd_snapshot_count=count)
+        typed(f"{up} {options} 2>&1 | head -n 1")
+        assert f"snapshot-count: {count}" in shell(nodes, FIRST, "grep -rh snapshot-c /etc/etcd")
+    assert typed(f"etcd-cluster backup {stack.name} | true") == ("", "")
+    assert stack.up().changed == {}
+    assert "saved" in connect(stack)("get", "/key")
+
+    assert screen.count(WARNING) == 1
+    assert "Writing the configuration" in screen
+    assert "continuing after" not in log
 
 
 def test_the_status_names_a_slow_sudo(nodes, project):

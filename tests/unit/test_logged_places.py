@@ -14,6 +14,8 @@ STARTS = re.compile(
 ORDINARY = {
     *("KeyboardInterrupt", "SystemExit", "Empty", "BlockingIOError", "ProcessLookupError"),
     *("FileNotFoundError", "BrokenPipeError", "ExtensionNotFound", "InvalidValue"),
+    "ConnectionRefusedError",  # It is the answer of a port that is free.
+    "IndexError",  # A queue that several threads share is empty.
     "TimeoutError",  # It ends each round of a poll.
 }
 """Exceptions that are expected answers, and not failures."""

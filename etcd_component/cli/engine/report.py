@@ -56,6 +56,8 @@ class ProgressReport:
 
     def read_event(self, line: str) -> None:
         """Take a line of Pulumi's standard output."""
+        if not line.strip():
+            return
         try:
             event = json.loads(line)
         except ValueError:
@@ -80,7 +82,7 @@ class ProgressReport:
                 self._policy(policy)
             case dict():
                 pass
-            case _ if line.strip():
+            case _:
                 terminal.show(line)
 
     def _engine_message(self, text: str) -> None:

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, get_args
 
 from etcd_component.advice.text import Text
-from etcd_component.debug_log.errors import log_ignored
+from etcd_component.debug_log.errors import expecting
 from etcd_component.inventory import stack_config
 from etcd_component.inventory.building import defrag
 from etcd_component.inventory.schema import backup_fields, former_variables, parameters
@@ -148,12 +148,10 @@ def agree(name: str, first: Any, second: Any) -> bool:
     """Whether two values of a variable mean the same, such as `2379` and `"2379"`."""
     if first is second or first == second or name in IGNORED or name in former_variables.NAMES:
         return True
-    try:
+    with expecting(KeyError, InvalidValue):
         parameter = PARAMETERS[name]
         return bool(parameters.read(parameter, first) == parameters.read(parameter, second))
-    except (KeyError, InvalidValue):
-        log_ignored()
-        return False
+    return False
 
 
 def is_foreign(keys: Sequence[str]) -> bool:

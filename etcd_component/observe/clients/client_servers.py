@@ -7,7 +7,6 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import Final
 
-from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import Client, Node, resource_names
 from etcd_component.plan.delivery import early_edits, invalidations
 from etcd_component.plan.types import ClusterPlan, StackPlan
@@ -71,8 +70,7 @@ class PreviewLook:
         while True:
             try:
                 server = self._waiting.popleft()
-            except IndexError:
-                log_ignored()
+            except IndexError:  # No server is left.
                 return
             try:
                 self._look.visit(server)

@@ -38,10 +38,9 @@ def _may_run(instance: Instance) -> bool:
                 (instance.node.address, instance.client_port), _CONNECT_SECONDS
             ).close()
         except ConnectionRefusedError:
-            log_ignored()
             return False
         except OSError:
-            log_ignored()  # A firewall may hide the port.
+            log_ignored(instance.node.address)  # A firewall may hide the port.
         else:
             return True
     return not dial.is_unreachable(login, _CONNECT_SECONDS)

@@ -58,7 +58,7 @@ def opened(
 def _add(control: Path, forwarding: str) -> None:
     request = ("-F", "/dev/null", "-S", str(control), "-O", "forward", "-L", forwarding, "node")
     try:
-        done = tools.run("ssh", *request)
+        done = tools.run("ssh", *request, purpose=f"forward {forwarding}")
     except LoginError as error:
         raise InspectionError(join("; ", error.findings[0])) from None
     if done.returncode:

@@ -219,8 +219,8 @@ def _lock_file(*names: str) -> TextIO:
 def _read(file: TextIO) -> _Result:
     file.seek(0)
     try:
-        return _Result(**json.load(file))
-    except (ValueError, TypeError):  # It is new, half written, or from another release.
+        return _Result(**json.loads(text)) if (text := file.read()) else _Result()
+    except (ValueError, TypeError):  # It is half written, or from another release.
         log_ignored()
         return _Result()
 

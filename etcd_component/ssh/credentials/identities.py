@@ -72,14 +72,15 @@ def agent_answers(path: str) -> bool:
 
 def agent_keys(path: str) -> tuple[str, ...]:
     """The fingerprints of an agent's keys, in its order."""
-    result = tools.run("ssh-add", "-l", SSH_AUTH_SOCK=path)
+    result = tools.run("ssh-add", "-l", purpose="keys of the agent", SSH_AUTH_SOCK=path)
     return tuple(_fingerprints(result.stdout) if result.returncode == 0 else ())
 
 
 def fingerprint(file: Path) -> str | None:
     """The fingerprint of a key file, if that shows without its passphrase."""
     public = file.with_name(f"{file.name}.pub")
-    result = tools.run("ssh-keygen", "-l", "-f", str(public if paths.exists(public) else file))
+    source = str(public if paths.exists(public) else file)
+    result = tools.run("ssh-keygen", "-l", "-f", source, purpose=f"fingerprint of {file}")
     return next(_fingerprints(result.stdout), None)
 
 

@@ -249,7 +249,8 @@ def _ssh_g_with(
         # By itself, `ssh` ignores HOME and reads the configuration of the user in /etc/passwd.
         config.write("".join(f'Include "{file}"\n' for file in files) + end)
         config.flush()
-        return tools.run("ssh", "-G", "-F", config.name, *arguments)
+        purpose = f"configuration of {arguments[-1]}"
+        return tools.run("ssh", "-G", "-F", config.name, *arguments, purpose=purpose)
 
 
 def _run_ssh_g(

@@ -149,7 +149,9 @@ def replace_keys(name: str, file: Path, key: str) -> None:
     lines = _find(name, file).splitlines()
     if any(line.startswith("@revoked") and key in line for line in lines):
         raise LoginError(f"{file} has revoked the new host key of {name}", "give it another one")
-    removed = tools.run("ssh-keygen", "-R", name, "-f", str(file))
+    removed = tools.run(
+        "ssh-keygen", "-R", name, "-f", str(file), purpose=f"remove {name} from {file}"
+    )
     if removed.returncode:
         raise LoginError(
             f"{file} cannot be changed ({' '.join(removed.stderr.split())})",
@@ -166,11 +168,12 @@ def _find(name: str, file: Path) -> str:
     except OSError:
         log_ignored()
         content = b""
+    purpose = f"look up {name} in {file}"
     if content.isascii() and b"\0" not in content:
-        return tools.run("ssh-keygen", "-F", name, "-f", str(file)).stdout
+        return tools.run("ssh-keygen", "-F", name, "-f", str(file), purpose=purpose).stdout
     with tempfile.NamedTemporaryFile("w", encoding="ascii") as copy:
         print(ascii_lines(content), file=copy, flush=True)
-        return tools.run("ssh-keygen", "-F", name, "-f", copy.name).stdout
+        return tools.run("ssh-keygen", "-F", name, "-f", copy.name, purpose=purpose).stdout
 
 
 def _init_fix(command: str) -> str:

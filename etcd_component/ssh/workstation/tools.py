@@ -12,9 +12,9 @@ _SECONDS = 10
 
 
 def run(
-    *command: str, seconds: float = _SECONDS, **environ: str
+    *command: str, purpose: str = "", seconds: float = _SECONDS, **environ: str
 ) -> subprocess.CompletedProcess[str]:
-    """Run a program without standard input.
+    """Run a program without standard input. `purpose` names its host or file in the log.
 
     Raises LoginError if it is missing or takes longer than `seconds`.
     """
@@ -25,7 +25,7 @@ def run(
     try:
         return children.run(
             [program, *command[1:]],
-            label="ssh -G" if command[1:2] == ("-G",) else "",
+            label=purpose and f"{command[0]} ({purpose})",
             capture_output=True,
             text=True,
             errors="replace",

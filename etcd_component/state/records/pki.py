@@ -40,7 +40,9 @@ class CertificateRecord:
         try:
             extensions = x509.load_pem_x509_csr(self.request.encode()).extensions
             names = extensions.get_extension_for_class(x509.SubjectAlternativeName).value
-        except (ValueError, x509.ExtensionNotFound):
+        except x509.ExtensionNotFound:
+            return set()
+        except ValueError:
             log_ignored()
             return set()
         return {str(name.value) for name in names}

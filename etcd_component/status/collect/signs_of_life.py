@@ -53,7 +53,7 @@ def first_to_reach(nodes: Mapping[str, Login], address: str, port: int) -> str:
 
 
 def _accepts(address: str, port: int) -> bool:
-    with ignoring(OSError), socket.create_connection((address, port), _SECONDS):
+    with ignoring(OSError, host=address), socket.create_connection((address, port), _SECONDS):
         return True
     return False
 

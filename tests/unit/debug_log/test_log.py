@@ -5,6 +5,7 @@ import json
 import logging
 import os
 import re
+import socket
 import ssl
 import subprocess
 import sys
@@ -14,16 +15,26 @@ from types import SimpleNamespace
 import pytest
 
 from dev.waiting import eventually
+from etcd_component.advice.message import ShownMessages
 from etcd_component.cli import arguments, main, project, terminal, verbose
 from etcd_component.cli.command_table import COMMANDS
+from etcd_component.cli.engine.report import ProgressReport
+from etcd_component.cli.progress import Progress
 from etcd_component.debug_log import children, handlers
 from etcd_component.debug_log.errors import ignoring
 from etcd_component.etcd_api.call_log import without_url_secrets
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import Unreachable
+from etcd_component.inventory import init_project, stack_file
+from etcd_component.inventory.reading import variables
 from etcd_component.remote_agent import command_line
 from etcd_component.resources.engine import step_log
-from etcd_component.ssh import Login, client
+from etcd_component.ssh import Login, LoginError, client, dial
+from etcd_component.ssh.connections import sharing
+from etcd_component.ssh.credentials import identities
+from etcd_component.ssh.settings import config
+from etcd_component.ssh.trust import host_keys
+from etcd_component.ssh.workstation import processes
 from tests.unit.helpers.source_code import PACKAGE
 
 SECRET = "hunter2hunter2"
@@ -106,6 +117,49 @@ def test_an_ignored_error_has_only_its_type_and_place(root_log):
         "continuing after ParserError at etcd_component.cli.project, raised at yaml.parser",
         f"continuing after ValueError at {__name__}",
     ]
+
+
+def test_an_expected_absence_is_not_logged(root_log, tmp_path):
+    with ignoring(OSError):
+        Path("absent").read_text()
+    assert init_project.read(Path("absent")) == ""
+    assert processes.has_ended(2**22 + 1)
+    with (tmp_path / "new.lock").open("a+") as file:
+        assert not sharing._read(file).socket
+    ProgressReport(Progress(""), ShownMessages(), is_preview=True).read_event("")
+    assert [*map(stack_file._reading, ("3.7.3", "10.0.0.1", "09"))] == ["3.7.3", "10.0.0.1", 9]
+    assert not variables.agree("of_a_playbook", 1, 2)
+    assert root_log.messages == []
+
+
+def test_a_call_of_an_openssh_tool_names_its_host_or_file(root_log, tmp_path):
+    for name in ("ssh-keygen", "ssh-keyscan"):
+        (tmp_path / name).symlink_to("ssh")
+    (tmp_path / ".ssh").mkdir()
+    (tmp_path / ".ssh/config").write_text("User admin\n")
+    (tmp_path / "known_hosts").touch()
+    host_keys.known_keys(config.HostConfig("db", "db", 22, None), tmp_path / "known_hosts")
+    dial.host_keys(Login("db", 22, "admin"), "ssh-ed25519")
+    with pytest.raises(LoginError):
+        config.read_host_config("db", port=None, user=None, home=tmp_path)
+    identities.fingerprint(tmp_path / "key")
+    assert {each.partition(": ")[0] for each in root_log.messages} == {
+        f"ssh-keygen (look up db in {tmp_path}/known_hosts)",
+        "ssh-keyscan (host keys of db)",
+        "ssh (configuration of db)",
+        f"ssh-keygen (fingerprint of {tmp_path}/key)",
+    }
+
+
+def test_a_failed_connection_names_its_host(root_log):
+    with socket.socket() as unused:
+        unused.bind(("127.0.0.1", 0))
+        login = Login(*unused.getsockname(), "admin")
+        assert dial.is_unreachable(login, 5)
+        assert dial.lacks_server(login)
+        assert not dial.silent_hops([login], 5)
+    assert len(root_log.messages) == 3
+    assert all(each.startswith("127.0.0.1: continuing after") for each in root_log.messages)
 
 
 def test_the_values_of_pulumis_flags_are_omitted(root_log):
