@@ -16,6 +16,7 @@ from etcd_component.cli import installation, terminal
 from etcd_component.cli.commands.init import transport
 from etcd_component.cli.prompts import dialog
 from etcd_component.cli.stack import inventory_of
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.inventory import init_project
 from etcd_component.model import releases, tested_versions
 from etcd_component.model.errors import ReportedError
@@ -242,10 +243,16 @@ def _write(folder: Path, files: dict[str, str]) -> None:
     if taken := [name for name in (*files, "Pulumi.yml") if lexists(folder / name)]:
         raise ReportedError(f"{folder} has {', '.join(taken)} already; choose another directory")
     ignored = {} if lexists(folder / ".gitignore") else {".gitignore": _IGNORED}
+    created = []
     try:
         (folder / "stacks").mkdir(parents=True, exist_ok=True)
         for name, text in (files | ignored).items():
             with (folder / name).open("x", encoding="utf-8") as stream:
+                created.append(folder / name)
                 stream.write(text)
     except OSError as error:
+        # The command would refuse a directory with a part of a project.
+        for path in created:
+            with ignoring(OSError):
+                path.unlink()
         raise ReportedError(f"cannot write to {folder}: {error.strerror}") from None

@@ -1,5 +1,6 @@
 """`etcd-cluster init` writes a whole project or nothing. A live test runs what it writes."""
 
+import errno
 from pathlib import Path
 
 import pytest
@@ -102,3 +103,17 @@ def test_a_mirror_is_a_folder_or_the_url_of_the_archive(tmp_path, given, written
     assert run("init", tmp_path, "--mirror", f"https://a.invalid{given}")[0] == 0
     stack = (tmp_path / "stacks/Pulumi.prod.yaml").read_text()
     assert f"etcd_archive_url: https://a.invalid{written}\n" in stack
+
+
+def test_it_can_be_repeated_after_the_disk_was_full(tmp_path, monkeypatch):
+    open_file = Path.open
+
+    def fill_up(path, *arguments, **options):
+        if path.name == "requirements.txt" and "x" in arguments:
+            raise OSError(errno.ENOSPC, "No space left on device")
+        return open_file(path, *arguments, **options)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Path, "open", fill_up)
+        assert run("init", tmp_path)[0] != 0
+    assert run("init", tmp_path)[0] == 0
