@@ -13,7 +13,7 @@ from etcd_component.advice.text import render
 from etcd_component.cli import advised_commands, verbose
 from etcd_component.cli.arguments import UNREADABLE, parse
 from etcd_component.cli.project import selected_namesake, selected_stack
-from etcd_component.cli.terminal import say
+from etcd_component.cli.terminal import replace_closed_streams, say
 from etcd_component.debug_log.errors import log_ignored
 from etcd_component.etcd_api.call_log import logged
 from etcd_component.model.errors import InvalidInventory, ReportedError
@@ -21,12 +21,17 @@ from etcd_component.model.errors import InvalidInventory, ReportedError
 
 def main() -> int:
     """Run the command of the command line; return the exit status."""
+    replace_closed_streams()
     if "_ARGCOMPLETE" in os.environ:
         from etcd_component.cli.commands import completion
 
         completion.answer()
     try:
-        arguments = parse(sys.argv[1:])
+        with _reporting_local_failures():
+            arguments = parse(sys.argv[1:])
+    except ReportedError as error:
+        say(str(error))
+        return UNREADABLE
     except SystemExit as end:
         return UNREADABLE if end.code else 0
     # `init` selects its stack, so the commands after it need no name.

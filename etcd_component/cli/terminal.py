@@ -25,6 +25,15 @@ class _Screen:
     discarded: Final[set[TextIO]] = set()
 
 
+def replace_closed_streams() -> None:
+    """Open the null device for each standard stream that was closed at the start, as by `>&-`."""
+    for name, mode in (("stdin", "r"), ("stdout", "w"), ("stderr", "w")):
+        if getattr(sys, name) is None:
+            null = open(os.devnull, mode, encoding="utf-8")  # noqa: PTH123, SIM115 - it stays open
+            setattr(sys, name, null)
+            _Screen.discarded.add(getattr(sys, name))
+
+
 def is_dumb() -> bool:
     """Return whether the terminal can neither show colours nor overwrite a line."""
     return os.environ.get("TERM", "").lower() == "dumb"
@@ -95,9 +104,7 @@ def _for_a_person(message: str) -> str:
     return printable_message(advised_commands.typed().render(message))
 
 
-def _write(text: str, stream: TextIO | None) -> None:
-    if stream is None:  # Python has no stream for a descriptor that was closed at its start.
-        return
+def _write(text: str, stream: TextIO) -> None:
     with _writing(stream):
         stream.write(text)
 

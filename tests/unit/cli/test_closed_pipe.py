@@ -1,12 +1,15 @@
 """A command whose reader has left, as `head` does, finishes its work and keeps its exit status."""
 
+import errno
 import os
+import re
 import subprocess
 import sys
 from unittest import mock
 
 import pytest
 
+from etcd_component.cli import main
 from etcd_component.cli.commands import status
 from tests.unit.helpers.source_code import PACKAGE
 
@@ -105,3 +108,23 @@ def test_a_dumb_terminal_gets_no_colours(monkeypatch, variables, has_colour):
         monkeypatch.setenv(name, value)
     status.run("prod", print_json=False, no_ssh=True)
     assert as_text.call_args.kwargs["colour"] is has_colour
+
+
+@pytest.mark.parametrize("words", ["help >&-", "help nothing-like-this 2>&-", "help <&- >&- 2>&-"])
+def test_a_stream_that_is_closed_from_the_start_changes_no_exit_status(words):
+    def run_shell(line):
+        command = ["sh", "-c", f'"$0" -m etcd_component {line}', sys.executable]
+        return subprocess.run(command, cwd=PACKAGE.parent, capture_output=True, check=False)
+
+    ended = run_shell(words)
+    assert b"Traceback" not in ended.stderr
+    assert ended.returncode == run_shell(re.sub(r" 2?[<>]&-", "", words)).returncode
+
+
+def test_usage_that_meets_a_full_disk_gets_an_error_and_no_traceback(monkeypatch, capsys):
+    monkeypatch.setattr(sys, "argv", ["etcd-cluster", "--help"])
+    full = OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
+    with mock.patch.object(sys, "stdout", mock.Mock(**{"write.side_effect": full})):
+        sys.stdout.fileno.return_value, sys.stdout.isatty.return_value = 1, False
+        assert main.main()
+    assert "Fix: " in capsys.readouterr().err
