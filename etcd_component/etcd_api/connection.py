@@ -75,7 +75,7 @@ def dial(
         addresses = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
     except (OSError, UnicodeError) as error:
         reason = getattr(error, "strerror", None) or error
-        raise Unresolved(f"{host} cannot be resolved: {reason}") from None
+        raise Unresolved(f"{host} cannot be resolved: {reason}") from error
     errors: list[OSError] = []
     for family, kind, protocol, _, address in addresses:
         plain = None
@@ -97,7 +97,7 @@ def dial(
         raise ConnectionRefused("connection refused")
     if isinstance(others[0], (TimeoutError, socket.timeout)):
         raise ConnectTimeout(f"no connection within {seconds:g} s")
-    raise Unreachable((others[0].strerror or str(others[0])).lower())
+    raise Unreachable((others[0].strerror or str(others[0])).lower()) from others[0]
 
 
 @dataclass

@@ -170,6 +170,8 @@ class DriftObserver:
                 # Those that answer are asked again, so that the positions in their logs compare.
                 seen, status = query_members(cluster, tls, relays, _REQUEST_SECONDS, unreached)
                 self._observations[cluster.name] = Observation(cluster, seen, status, {}, 0)
+        except WorkstationError as error:
+            self._local_error = str(error)
         except ReportedError as error:
             self._error = str(error)
         except OSError as error:

@@ -14,7 +14,6 @@ from functools import partial
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from etcd_component.etcd_api import connection
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.patroni import reader
@@ -97,7 +96,7 @@ def _inspect_cluster(
         )
     # Former members have no login, so they are reached through a node if the members were.
     urls = [each.client_url for each in cluster.members if isinstance(facts.get(each.name), Facts)]
-    dial = next((tunnels[url] for url in urls if statuses[url].via_node), connection.dial)
+    dial = next((tunnels[url] for url in urls if statuses[url].via_node), members.dial_directly)
     former = query_former(cluster, facts.values(), tls, dial)
     seen = Observation(
         cluster,
@@ -236,7 +235,7 @@ def query_members(
         url for url, status in statuses.items() if status.has_leader and not status.is_learner
     ]
     voters.sort(key=lambda url: not statuses[url].is_leader)
-    ways = [(url, used.get(url, connection.dial)) for url in voters]
+    ways = [(url, used.get(url, members.dial_directly)) for url in voters]
 
     def ask(endpoints: Sequence[tuple[str, Dial]]) -> ClusterStatus:
         return members.query_cluster(endpoints, tls, cluster.root_passwords, read_scopes)

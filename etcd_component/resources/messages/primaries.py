@@ -24,6 +24,7 @@ from etcd_component.resources.review.result import PatroniBaseline
 from etcd_component.shared.io import crashes
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.patroni.scope import ScopesReading
+from etcd_component.ssh.errors import WorkstationError
 from etcd_component.status.collect import renewals, scopes
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
 from etcd_component.status.output.primaries import compared, protection, uncompared, unproven
@@ -115,6 +116,8 @@ def _compare(before: ScopesReading, cluster: DesiredCluster, *, waits: bool) -> 
             after, stopped = (
                 renewals.awaited(read, before) if waits else (renewals.confirmed(read), None)
             )
+    except WorkstationError as error:
+        after, stopped = ScopesReading(error=str(error)), set()
     except Exception as error:  # noqa: BLE001 - a report must not fail a finished update
         after, stopped = ScopesReading(error=crashes.described(error)), set()
     return compared(cluster.name, before, after, stopped)

@@ -25,7 +25,9 @@ from etcd_component.resources.engine import run
 from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.messages import display
 from etcd_component.resources.messages.shown_warnings import ShownWarnings
+from etcd_component.ssh.errors import WorkstationError
 from etcd_component.ssh.settings import route
+from etcd_component.ssh.workstation import local_failures
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.collect import signs_of_life
 
@@ -51,8 +53,7 @@ def report(
 
     @functools.cache
     def unreachable() -> asyncio.Future[dict[str, Message]]:
-        # Beside the event loop, which has other resources to register.
-        return asyncio.get_running_loop().run_in_executor(None, silent, cluster)
+        return asyncio.ensure_future(_find_silent(cluster))
 
     async def check(name: str, known: Sequence[str | None]) -> None:
         # The output of a join Command is known once the member has joined.
@@ -68,6 +69,16 @@ def report(
             continue
         checked: Callable[[list[Any]], Awaitable[Any]] = functools.partial(check, name)
         pulumi.Output.all(member.stdout, *done).apply(checked)
+
+
+async def _find_silent(cluster: Cluster) -> dict[str, Message]:
+    """Return the warnings of `silent`. A local failure gets its own, and fails no update."""
+    try:
+        # Beside the event loop, which has other resources to register.
+        return await asyncio.get_running_loop().run_in_executor(None, silent, cluster)
+    except WorkstationError as error:
+        display.warn(f"the members' client ports were not checked, because {error}")
+        return {}
 
 
 def before_update(previous: ClusterRecord, cluster: Cluster) -> Cluster:
@@ -145,6 +156,7 @@ def _connect(instance: Instance) -> OSError | None:
     try:
         socket.create_connection((instance.node.address, instance.client_port), _SECONDS).close()
     except OSError as error:
+        local_failures.raise_if_local(error)
         return error
     return None
 

@@ -7,6 +7,7 @@ that machine, and raise a WorkstationError, which no observer turns into a resul
 import contextlib
 import errno
 import os
+import socket
 import tempfile
 import threading
 from collections.abc import Iterator
@@ -72,6 +73,12 @@ def temporary_directory() -> Path:
 
 def raise_if_local(error: OSError, directory: Path | None = None) -> None:
     """Raise WorkstationError if this machine has caused an error. `directory` was in use."""
+    if isinstance(error, socket.gaierror):
+        # A resolver that can open neither a file nor a socket says that the name is not known.
+        with reported():
+            for end in socket.socketpair():
+                end.close()
+        return
     if error.errno in _OF_OPEN_FILES:
         raise WorkstationError(TOO_MANY_FILES) from None
     if error.errno not in _OF_DISK:

@@ -40,6 +40,7 @@ from etcd_component.etcd_api.members import (
 from etcd_component.model.errors import ReportedError
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.patroni.scope import ScopesReading
+from etcd_component.ssh.workstation import local_failures
 from etcd_component.status.collect import access
 from etcd_component.status.collect.access import UsersAndRoles
 from etcd_component.status.collect.desired import DesiredCluster
@@ -99,8 +100,18 @@ def client_context(cluster: DesiredCluster, directory: Path) -> ssl.SSLContext:
         pair.unlink()
 
 
+def dial_directly(host: str, port: int, seconds: float) -> socket.socket:
+    """Connect from this machine. Raises Unreachable, or WorkstationError if it is the cause."""
+    try:
+        return connection.dial(host, port, seconds)
+    except Unreachable as error:
+        if isinstance(error.__cause__, OSError):
+            local_failures.raise_if_local(error.__cause__)
+        raise
+
+
 def query_member(
-    url: str, tls: ssl.SSLContext, dial: Dial = connection.dial, seconds: float = SECONDS
+    url: str, tls: ssl.SSLContext, dial: Dial = dial_directly, seconds: float = SECONDS
 ) -> ObservedMember:
     """The status of the member at a client URL; each request may take `seconds`."""
     session = Connection(url, tls, dial)

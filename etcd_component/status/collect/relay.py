@@ -14,6 +14,7 @@ from etcd_component.remote_agent import command_line
 from etcd_component.ssh import client
 from etcd_component.ssh.client import SshClient
 from etcd_component.ssh.errors import InspectionError, NoLoginError
+from etcd_component.ssh.workstation import local_failures
 
 _LOGIN_SECONDS: Final = 7
 _MARK: Final = "etcd-relay:"
@@ -32,7 +33,8 @@ class NoRelayError(Unreachable):
 def dial(node: SshClient, host: str, port: int, seconds: float) -> socket.socket:
     """A TCP connection that the node opens within `seconds`. Raises Unreachable, OSError."""
     command, script = command_line.script("relay", [_MARK, host, str(port), str(seconds)])
-    local, remote = socket.socketpair()
+    with local_failures.reported():
+        local, remote = socket.socketpair()
     with remote:
         # `ssh` ends when the connection is closed.
         try:

@@ -12,7 +12,6 @@ from pathlib import Path
 
 from etcd_component.advice.text import Text
 from etcd_component.debug_log.errors import ignoring, log_ignored
-from etcd_component.etcd_api import connection
 from etcd_component.etcd_api.caller import Caller
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import ApiError, Unreachable, WrongPassword
@@ -165,7 +164,7 @@ def _attempts(
 def _attempt(
     tls: ssl.SSLContext, passwords: Sequence[str], url: str, node: Login | None, keys: Path
 ) -> Caller:
-    dial = partial(relay.dial, client.prepare(node, keys)) if node else connection.dial
+    dial = partial(relay.dial, client.prepare(node, keys)) if node else members.dial_directly
     line = Connection(url, tls, dial)
     try:
         return Caller(line, members.log_in(line, passwords), members.SECONDS)

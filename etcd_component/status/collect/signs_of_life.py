@@ -12,6 +12,7 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.settings import route
+from etcd_component.ssh.workstation import local_failures
 from etcd_component.state.records.stack import StackRecord
 from etcd_component.status.collect import relay
 from etcd_component.status.collect.relay import NoRelayError
@@ -53,7 +54,11 @@ def first_to_reach(nodes: Mapping[str, Login], address: str, port: int) -> str:
 
 
 def _accepts(address: str, port: int) -> bool:
-    with ignoring(OSError, host=address), socket.create_connection((address, port), _SECONDS):
+    with (
+        ignoring(OSError, host=address),
+        local_failures.reported(),
+        socket.create_connection((address, port), _SECONDS),
+    ):
         return True
     return False
 

@@ -1,13 +1,16 @@
 """A failure of the workstation ends a run with one error, and says nothing about a machine."""
 
+import asyncio
 import errno
 import os
 import socket
 import subprocess
 import sys
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from types import SimpleNamespace
+from unittest import mock
 
 import pulumi
 import pytest
@@ -19,12 +22,13 @@ from etcd_component.model.login import Login, Transport
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.remote_agent import agent_file, calls
 from etcd_component.resources import sdk
+from etcd_component.resources.messages import reachability
 from etcd_component.resources.steps import agent_delivery
 from etcd_component.ssh import dial
 from etcd_component.ssh.diagnosis.plugin_errors import explanation
 from etcd_component.state.editing import Uninstall
 from etcd_component.state.records.stack import StackRecord
-from etcd_component.status.collect import scopes
+from etcd_component.status.collect import members, relay, scopes, signs_of_life
 
 LOGIN = Login("127.0.0.1", 1, "root")
 
@@ -113,3 +117,44 @@ def test_a_preview_blames_no_node_if_the_disk_fills_during_its_check(monkeypatch
     assert observer.reports() == []
     assert "this machine cannot write to " in observer.problem
     observer.clean_up()
+
+
+@pytest.mark.parametrize("call", ["socket", "getaddrinfo"])
+def test_too_many_open_files_make_no_member_unreachable(monkeypatch, call):
+    monkeypatch.setattr(socket, call, failing(errno.EMFILE))
+    with pytest.raises(ReportedError, match="ulimit -n"):
+        members.query_member("https://127.0.0.1:1", None)
+    with pytest.raises(ReportedError, match="ulimit -n"):
+        scopes._attempt(None, ["x"], "https://127.0.0.1:1", None, Path())
+
+
+def test_too_many_open_files_hide_no_sign_of_life(monkeypatch):
+    monkeypatch.setattr(socket, "create_connection", failing(errno.EMFILE))
+    monkeypatch.setattr(socket, "socketpair", failing(errno.EMFILE))
+    with pytest.raises(ReportedError, match="ulimit -n"):
+        signs_of_life._accepts("127.0.0.1", 1)
+    with pytest.raises(ReportedError, match="ulimit -n"):
+        relay.dial(None, "127.0.0.1", 1, 1)
+
+
+def test_the_check_of_client_ports_warns_of_this_machine_and_fails_no_update(monkeypatch):
+    node, warnings = SimpleNamespace(login=LOGIN, address="127.0.0.1"), []
+    cluster = SimpleNamespace(present=[SimpleNamespace(node=node, client_port=1)])
+    monkeypatch.setattr(socket, "create_connection", failing(errno.EMFILE))
+    monkeypatch.setattr(reachability.display, "warn", warnings.append)
+    with ThreadPoolExecutor() as pool:  # `asyncio.run` removes the event loop of its thread.
+        assert pool.submit(asyncio.run, reachability._find_silent(cluster)).result() == {}
+    (warning,) = warnings
+    assert "ulimit -n" in warning
+
+
+def test_too_many_open_files_are_found_behind_an_unknown_name(monkeypatch):
+    """With no descriptor left, glibc says only that the name is not known."""
+    unknown = socket.gaierror(socket.EAI_NONAME, "Name or service not known")
+    monkeypatch.setattr(socket, "getaddrinfo", mock.Mock(side_effect=unknown))
+    assert members.query_member("https://localhost:1", None).is_unresolved
+    monkeypatch.setattr(socket, "socketpair", failing(errno.EMFILE))
+    with pytest.raises(ReportedError, match="ulimit -n"):
+        members.query_member("https://localhost:1", None)
+    with pytest.raises(ReportedError, match="ulimit -n"):
+        dial.is_unreachable(Login("localhost", 1, "root"), 1)
