@@ -15,13 +15,13 @@ pytestmark = pytest.mark.feature("settings", "defrag")
 
 HOLD = """\
 import os, time
-from etcd_component.agent.lifecycle.rollout import Rollout
+from etcd_component.agent.lifecycle import peer_port
 def _hold(*_):
     with open("/run/looked", "w") as file:
         file.write(str(os.getpid()))
     while os.path.exists("/run/looked"):
         time.sleep(0.1)
-Rollout._announce_peer_url = _hold
+peer_port.announce = _hold
 """
 
 
