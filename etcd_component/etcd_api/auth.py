@@ -6,26 +6,26 @@ NO_END = b"\0"
 """The end of a range without an upper limit."""
 
 CERT_SUFFIX = "+cert"
-"""Ends the name of each user that logs in by certificate, and so that certificate's common name.
+"""The suffix of each user that logs in by certificate, and of its common name.
 
-No declared name has a `+`. So a certificate never becomes the login of a user with a password,
-even if its client changes to a password, or is removed and its name is used again.
+No declared name has a `+`. So a certificate never becomes the login of a user with a password, even
+if its client changes to a password, or is removed and its name is used again.
 """
 
 
 def declared_name(user: str) -> str:
-    """The name under which a user of etcd is declared: without the suffix of a certificate."""
+    """Return the name under which an etcd user is declared, without `CERT_SUFFIX`."""
     return user.removesuffix(CERT_SUFFIX)
 
 
 def prefix_end(prefix: bytes) -> bytes:
-    """The first key after all keys with this prefix."""
+    """Return the first key after all keys with this prefix."""
     stem = prefix.rstrip(b"\xff")
     return stem[:-1] + bytes([stem[-1] + 1]) if stem else NO_END
 
 
 def key_range(scope: str, first: bytes, end: bytes = b"") -> tuple[bytes, bytes]:
-    """`key` and `range_end` of etcd's API for a `key`, a `prefix` or a `range`."""
+    """Return etcd's `key` and `range_end` for the scope `key`, `prefix` or `range`."""
     if scope == "prefix":
         # etcd represents all keys as the range from the byte 0 without an upper limit.
         return first or b"\0", prefix_end(first)

@@ -16,7 +16,11 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
 _BATCH = 100
-"""So many short answers fit into a socket's buffer while the requests are still being sent."""
+"""The requests per round trip.
+
+Their short answers must fit into the socket's buffer, because none is read until the whole batch is
+sent.
+"""
 
 
 @dataclass(frozen=True)
@@ -32,9 +36,10 @@ class Caller:
         return self.connection.call(method, body, self.token, self.seconds)
 
     def pipelined(self, method: str, bodies: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
-        """Call a method that changes nothing with each body, by HTTP pipelining. Raises ApiError.
+        """Call a read-only method once for each body, by HTTP pipelining. Raises ApiError.
 
-        After a failure it sends the rest one by one, which reports the error if it lasts.
+        After a failure, the remaining requests are sent one by one, so a lasting error is raised as
+        for a single call.
         """
         answers: list[dict[str, Any]] = []
         if len(bodies) > 1:
@@ -68,7 +73,10 @@ class Caller:
 
 
 class _SharedBuffer(io.BufferedReader):
-    """Each response takes this for its socket, so none discards the start of the next one."""
+    """A read buffer that all pipelined responses use in place of the socket.
+
+    With a buffer of its own, a response would read ahead and discard the start of the next one.
+    """
 
     def makefile(self, _: str) -> _SharedBuffer:
         return self

@@ -47,10 +47,10 @@ _CLOSED = (ConnectionError, http.client.IncompleteRead, ssl.SSLEOFError, ssl.SSL
 
 
 def client_context(ca: Path, certificate: Path, key: Path) -> ssl.SSLContext:
-    """A TLS context for a member or a client of the cluster. Raises OSError, ssl.SSLError.
+    """Return a TLS context for a member or a client. Raises OSError, ssl.SSLError.
 
-    Like Go, and unlike Python's default, it accepts any certificate in the bundle as a root, and
-    does not reject CAs that violate RFC 5280.
+    Like Go, and unlike Python's default, the context accepts any certificate in the bundle as a
+    root, and does not reject CAs that violate RFC 5280.
     """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.minimum_version = ssl.TLSVersion.TLSv1_2
@@ -79,7 +79,7 @@ def dial(
     errors: list[OSError] = []
     for family, kind, protocol, _, address in addresses:
         plain = None
-        try:  # It fails if the machine has no addresses of that family.
+        try:  # Creating the socket fails if the machine lacks that address family.
             plain = socket.socket(family, kind, protocol)
             for option in options:
                 plain.setsockopt(*option)
@@ -110,7 +110,7 @@ class Connection:
     _http: http.client.HTTPConnection | None = field(default=None, init=False, repr=False)
 
     def get(self, path: str, seconds: float = ANSWER_SECONDS) -> bytes:
-        """The body of a GET response, whatever its status. Raises Unreachable."""
+        """Return the body of a GET response, whatever its status. Raises Unreachable."""
         return self._request("GET", path, None, {}, seconds)[1]
 
     def get_json(
@@ -119,7 +119,7 @@ class Connection:
         seconds: float = ANSWER_SECONDS,
         body: Mapping[str, Any] | None = None,
     ) -> Any:
-        """The JSON of a GET response. Raises Unreachable, UnexpectedAnswer.
+        """Return the JSON of a GET response. Raises Unreachable, UnexpectedAnswer.
 
         `body` is sent as JSON with the request.
         """
@@ -127,7 +127,7 @@ class Connection:
         return decoded(self._request("GET", path, content, {}, seconds)[1])
 
     def get_with_header(self, path: str, name: str, seconds: float) -> tuple[Any, str]:
-        """The JSON of a GET response, and one of its headers or an empty text. Raises ApiError."""
+        """Return the JSON of a GET response and its header `name`, or "". Raises ApiError."""
         response, content = self._request("GET", path, None, {}, seconds)
         return decoded(content), response.getheader(name, "")
 
@@ -153,13 +153,17 @@ class Connection:
                 str(answer.get("message") or answer.get("error") or f"HTTP status {status}")
             )
             if isinstance(error, PermissionDenied) and not token:
-                # With logins by certificate, one without a name is a user without rights.
+                # If etcd accepts logins by certificate, it treats a certificate without a common
+                # name as a user without permissions.
                 raise NoLogin(str(error))
             raise error
         return answer
 
     def log_in(self, login: Mapping[str, str], seconds: float = ANSWER_SECONDS) -> str:
-        """A token for `name` and `password`; empty if authentication is off. Raises ApiError."""
+        """Return a token for `name` and `password`, or "" if authentication is off.
+
+        Raises ApiError.
+        """
         try:
             token = self.call("auth/authenticate", login, "", seconds).get("token")
         except AuthNotEnabled:
@@ -171,7 +175,7 @@ class Connection:
     def stream(
         self, method: str, body: Mapping[str, Any], token: str, seconds: float
     ) -> Iterator[dict[str, Any]]:
-        """The records of a streaming call, as they arrive. Raises ApiError.
+        """Yield the records of a streaming call as they arrive. Raises ApiError.
 
         `seconds` is the timeout for each record. The connection is closed afterwards.
         """
@@ -191,7 +195,7 @@ class Connection:
             self.close()
 
     def served_certificate(self, seconds: float = ANSWER_SECONDS) -> tuple[bytes, float]:
-        """The server's certificate as DER, and its expiry in seconds since 1970.
+        """Return the server's certificate as DER, and its expiry in seconds since 1970.
 
         Raises Unreachable.
         """
@@ -267,7 +271,7 @@ class Connection:
 
 
 def whole(response: http.client.HTTPResponse) -> bytes:
-    """The body of a response. Raises HTTPException if incomplete, OSError if too long."""
+    """Read a response's body. Raises HTTPException if incomplete, OSError if too long."""
     content = bytearray()
     while piece := response.read(_PIECE):
         content += piece
@@ -292,7 +296,7 @@ def _host_and_port(url: str) -> tuple[str, int]:
 
 
 def headers(token: str) -> dict[str, str]:
-    """The headers for a call of the gRPC gateway."""
+    """Return the headers for a call of the gRPC gateway."""
     login = {"Authorization": token} if token else {}
     return {"Content-Type": "application/json", **login}
 
@@ -306,7 +310,7 @@ def decoded(text: bytes) -> Any:
 
 
 def _refusal(answer: Any, record: bytes) -> ApiError:
-    """The error that a stream returns instead of a record."""
+    """Return the exception for an error that a stream sent instead of a record."""
     detail = answer.get("error", answer) if isinstance(answer, dict) else None
     message = detail.get("message") if isinstance(detail, dict) else detail
     if not message:
@@ -315,12 +319,12 @@ def _refusal(answer: Any, record: bytes) -> ApiError:
 
 
 def shortened(text: bytes) -> str:
-    """The beginning of a response on one line, for messages."""
+    """Return the beginning of a response on one line, for messages."""
     return " ".join(text[:600].decode(errors="replace").split())[:200] or "nothing"
 
 
 def reason(error: Exception, *, connected: bool) -> ApiError:
-    """Convert an error of a socket, of TLS or of HTTP."""
+    """Convert an error of a socket, of TLS or of HTTP to an ApiError."""
     if isinstance(error, (TimeoutError, socket.timeout)):
         return AnswerTimeout("no answer in time") if connected else ConnectTimeout("no connection")
     if isinstance(error, ConnectionRefusedError):

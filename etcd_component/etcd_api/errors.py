@@ -151,7 +151,7 @@ _PROMOTED = "can only promote a learner member"
 
 
 def etcd_error(message: str) -> EtcdError:
-    """The exception for an error message of etcd."""
+    """Return the exception for an error message of etcd."""
     # The message for a learner that is not ready contains the same words, followed by more.
     if message.rstrip().endswith(_PROMOTED):
         return NotALearner(message)
@@ -162,5 +162,5 @@ def etcd_error(message: str) -> EtcdError:
 
 
 def may_pass(error: ApiError) -> bool:
-    """Whether the same request may succeed a moment later, perhaps after another login."""
+    """Return whether the request may succeed if retried, perhaps after another login."""
     return isinstance(error, (Unreachable, TokenInvalid, Passing))

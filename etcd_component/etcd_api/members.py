@@ -54,7 +54,7 @@ class Member:
 
     @property
     def is_voter(self) -> bool:
-        """Whether it counts for the quorum."""
+        """Whether the member counts for the quorum."""
         return not self.is_learner
 
     @property
@@ -78,7 +78,7 @@ class Member:
         return self.name or f"member-{self.id:x}"
 
     def is_at(self, peer_urls: Iterable[str]) -> bool:
-        """Whether it has one of these peer URLs."""
+        """Return whether the member has one of these peer URLs."""
         return any(url in self.peer_urls for url in peer_urls)
 
 
@@ -188,15 +188,15 @@ def parse_alarms(answer: Mapping[str, Any]) -> tuple[Alarm, ...]:
 
 
 def at_peer_url(members: Iterable[Member], urls: Sequence[str]) -> Member | None:
-    """The member with one of these peer URLs."""
+    """Return the member with one of these peer URLs, or None."""
     return next((member for member in members if member.is_at(urls)), None)
 
 
 def voter_urls(members: Iterable[Member], excluding: Sequence[str] = ()) -> list[str]:
-    """The client URLs of the started voters, except those with a peer URL in `excluding`.
+    """Return the started voters' client URLs, except those with a peer URL in `excluding`.
 
-    Low numbers come first. The last members may be about to leave, or may have just joined, and a
-    member rejects membership changes during its first five seconds.
+    Members with low numbers in their names come first. The last members may be about to leave, or
+    may have just joined, and a member rejects membership changes during its first five seconds.
     """
     voters = [member for member in members if member.is_voter and member.started]
     voters.sort(key=lambda voter: (len(voter.name), voter.name))

@@ -8,25 +8,25 @@ _NUMBER = r"([-+]?\d[-+.e\d]*)"
 
 
 def metric_in(metrics: str, name: str) -> float | None:
-    """The value of a metric without labels; None if it is missing."""
+    """Return the value of a metric without labels, or None if it is missing."""
     # With `^`, the search would try the pattern at each character of a long text.
     match = re.search(rf"\n{name} {_NUMBER}$", f"\n{metrics}", re.MULTILINE)
     return float(match[1]) if match else None
 
 
 def total_in(metrics: str, series: str) -> float:
-    """The sum of all series that begin with this regular expression."""
+    """Return the sum of all series that begin with this regular expression."""
     return sum(map(float, re.findall(rf"\n{series}.* {_NUMBER}$", metrics, re.MULTILINE)))
 
 
 def is_serving(metrics: str, method: str) -> bool:
-    """Whether a gRPC call of this method has started and not ended."""
+    """Return whether a gRPC call of this method has started and not ended."""
     labels = f'_total{{[^}}]*grpc_method="{method}"'
     started = total_in(metrics, f"grpc_server_started{labels}")
     return started > total_in(metrics, f"grpc_server_handled{labels}")
 
 
 def server_id_in(metrics: str) -> int:
-    """The ID of the member; 0 if it is missing."""
+    """Return the ID of the member, or 0 if it is missing."""
     match = re.search(r'^etcd_server_id\{[^}]*server_id="([0-9a-f]+)"', metrics, re.MULTILINE)
     return int(match[1], 16) if match else 0

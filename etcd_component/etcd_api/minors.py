@@ -10,9 +10,10 @@ from typing import NamedTuple
 
 
 class Minor(NamedTuple):
-    """What differs between minor versions. No field has a default, so each one must be looked up.
+    """What differs between minor versions. No field has a default, so each must be looked up.
 
-    The keys of its configuration file, which no node needs, are in `data/options/NAME.json`.
+    The keys of each version's configuration file, which no node needs, are in
+    `data/options/NAME.json`.
     """
 
     name: str
@@ -24,7 +25,7 @@ class Minor(NamedTuple):
     tested_release: str
     """The release that the lab builds from `dev/lab/etcd`."""
     refused_before: dict[str, str]
-    """Releases in ascending order, each with the reason why those before it are not supported."""
+    """Releases in ascending order, each with the reason why older releases are not supported."""
     adoptable_from: str
     """The first release with `/readyz`, by which the gate checks the members that keep running.
 
@@ -34,8 +35,8 @@ class Minor(NamedTuple):
     Source: https://github.com/etcd-io/etcd/pull/17039
     """
 
-    # The first release for which the function of that name in `versions` is false. That is NAME.0
-    # if this minor version never had the fault.
+    # For each function of that name in `versions`, the first release without the fault. That is
+    # NAME.0 if this minor version never had the fault.
     leaks_watch_events_before: str
     reads_beyond_permission_before: str
     forgets_learner_in_update_before: str
@@ -43,12 +44,13 @@ class Minor(NamedTuple):
     defragments_without_flush_before: str
     lists_members_without_login_before: str
 
-    # The first and the last release for which that function is true; None if there is none.
+    # For each function of that name in `versions`, the first and the last affected release; None if
+    # no release is affected.
     lists_members_for_root_only: tuple[str, str] | None
     reports_status_to_root_only: tuple[str, str] | None
 
     feature_gates: tuple[str, ...]
-    """Those in etcd's `server/features`."""
+    """The feature gates in etcd's `server/features`."""
     snapshot_count: int
     """etcd's own default: `DefaultSnapshotCount` in `server/etcdserver/server.go`."""
     defrag_at_start_key: str
@@ -56,9 +58,9 @@ class Minor(NamedTuple):
     starts_from_snap_file: bool
     """Whether a start reads a `.snap` file: `recoverSnapshot` in `etcdserver/bootstrap.go`."""
     learner_traps_patroni: bool
-    """Whether a learner refuses a login with FailedPrecondition, after which Patroni stays with it.
+    """Whether a learner refuses a login with FailedPrecondition.
 
-    After Unavailable, Patroni tries the next member.
+    After that error, Patroni keeps using the learner. After Unavailable, it tries the next member.
     """
     has_api_v2: bool
     """Whether `enable-v2` has an effect."""
@@ -68,7 +70,7 @@ class Minor(NamedTuple):
     Otherwise it names any member that differs from the leader, which may be the corrupt one.
     """
     upgrade_meets_old_entries: bool
-    """Whether an upgrade to it can find entries in the WAL that it cannot read.
+    """Whether this version may be unable to read entries that it finds in the WAL after an upgrade.
 
     `agent/upgrade/old_entries.py` says which entries those are.
     """
@@ -80,7 +82,10 @@ class Minor(NamedTuple):
 
 
 def checked(*records: Minor) -> dict[str, Minor]:
-    """The records by name. Raises ValueError for releases that a copy of another record kept."""
+    """Return the records by name. Raises ValueError for a release of the wrong version.
+
+    The check catches values that were left unchanged when a record was copied from another one.
+    """
     problems = [
         f"In the record of etcd {record.name}, set {field} to a release of {record.name}."
         for record in records
@@ -99,7 +104,7 @@ def checked(*records: Minor) -> dict[str, Minor]:
 
 
 def _own_releases(record: Minor) -> list[tuple[str, object]]:
-    """Each value that must be a release of this minor version, with the name of its field."""
+    """Return each value that must be a release of this minor version, with its field's name."""
     found: list[tuple[str, object]] = []
     for field, value in record._asdict().items():
         if field == "refused_before" or field.endswith("_root_only"):
@@ -207,20 +212,24 @@ SUPPORTED = checked(
         upgrade_meets_old_entries=True,
     ),
 )
-"""By name, oldest first."""
+"""The records by name, oldest first."""
 
 OLDEST, *_, NEWEST = SUPPORTED.values()
 
 DEFAULT = SUPPORTED["3.6"]
-"""Its newest release with a checksum is the default of `etcd_version`."""
+"""The minor version whose newest release with a checksum is the default of `etcd_version`."""
 
 RECOMMENDED = SUPPORTED["3.7"]
-"""New projects name its newest release with a checksum, which must have no known vulnerability."""
+"""The minor version for new projects.
+
+They name its newest release with a checksum, which must have no known vulnerability.
+"""
 
 
 def like(name: str) -> Minor:
-    """The record of a minor version. An etcd without one is assumed to behave like the newest.
+    """Return the record of a minor version, or the newest record if it has none.
 
-    The releases in that record then do not apply; `SUPPORTED` tells whether they do.
+    An unknown version is assumed to behave like the newest. The releases in the record then do not
+    apply, so check `SUPPORTED` before using them.
     """
     return SUPPORTED.get(name, NEWEST)

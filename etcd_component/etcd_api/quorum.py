@@ -8,26 +8,26 @@ from __future__ import annotations
 
 
 def quorum(voters: int) -> int:
-    """The number of voters that must agree. Raises ValueError without voters."""
+    """Return the number of voters that must agree. Raises ValueError without voters."""
     if voters < 1:
         raise ValueError("a cluster without voters has no quorum")
     return voters // 2 + 1
 
 
 def may_add(voters: int, healthy: int) -> bool:
-    """Whether etcd adds a member to `voters`: it wants the quorum of the larger cluster."""
+    """Return whether etcd would add a member. It requires the quorum of the larger cluster."""
     return healthy >= min(voters, quorum(voters + 1))
 
 
 def may_remove(voters: int, healthy_others: int) -> bool:
-    """Whether a voter that is down may be removed.
+    """Return whether a voter that is down may be removed.
 
-    It still counts while the others vote on its removal, so they need a quorum of all current
-    voters. A cluster of one or two voters cannot remove any.
+    The voter still counts while the others vote on its removal, so they need a quorum of all
+    current voters. A cluster of one or two voters cannot remove any.
     """
     return healthy_others >= quorum(voters)
 
 
 def may_leave(voters: int, healthy_others: int) -> bool:
-    """Whether a healthy voter may be removed: the remaining ones need a quorum of their own."""
+    """Return whether a healthy voter may be removed. The others need a quorum of their own."""
     return voters > 1 and healthy_others >= quorum(voters - 1)

@@ -12,33 +12,36 @@ if TYPE_CHECKING:
 
 
 def minor_of(version: str) -> str:
-    """The minor version, such as 3.6 for 3.6.16; empty if this is not a version."""
+    """Return the minor version, such as 3.6 for 3.6.16, or "" if the text is not a version."""
     match = re.match(r"(\d+\.\d+)\.", version)
     return match[1] if match else ""
 
 
 def older(first: str, second: str) -> bool:
-    """Whether the first version is older than the second. Accepts minor versions too."""
+    """Return whether the first version is older than the second. Accepts minor versions too."""
     return numbers(first) < numbers(second)
 
 
 def numbers(version: str) -> list[int]:
-    """The first three numbers of a version, for sorting releases."""
+    """Return the first three numbers of a version, for sorting releases."""
     return [int(number) for number in re.findall(r"\d+", version)[:3]]
 
 
 def leaks_watch_events(version: str) -> bool:
-    """Whether a user who may read one key gets the events of others (GHSA-xg4h-6gfc-h4m8)."""
+    """Return whether a user who may read one key can get the watch events of other keys.
+
+    Source: GHSA-xg4h-6gfc-h4m8
+    """
     return _is_before(version, lambda minor: minor.leaks_watch_events_before)
 
 
 def lists_members_without_login(version: str) -> bool:
-    """Whether a release lists members and renews leases for anybody, with authentication on."""
+    """Return whether anybody can list members and renew leases, with authentication on."""
     return _is_before(version, lambda minor: minor.lists_members_without_login_before)
 
 
 def lists_members_for_root_only(version: str) -> bool:
-    """Whether the member list needs the role root, with authentication on.
+    """Return whether the member list needs the role root, with authentication on.
 
     Source: https://github.com/etcd-io/etcd/pull/21549
     """
@@ -46,7 +49,7 @@ def lists_members_for_root_only(version: str) -> bool:
 
 
 def reports_status_to_root_only(version: str) -> bool:
-    """Whether the call `Status` needs the role root, with authentication on.
+    """Return whether the call `Status` needs the role root, with authentication on.
 
     Source: https://github.com/etcd-io/etcd/pull/21811
     """
@@ -54,7 +57,7 @@ def reports_status_to_root_only(version: str) -> bool:
 
 
 def reads_beyond_permission(version: str) -> bool:
-    """Whether a user who may read one key can read all keys that sort after it.
+    """Return whether a user who may read one key can read all keys that sort after it.
 
     For a range end that is present but empty, etcd checks the permission for the first key alone,
     and then reads without an end. Source: `mkGteRange` in etcd's server.
@@ -63,7 +66,7 @@ def reads_beyond_permission(version: str) -> bool:
 
 
 def forgets_learner_in_update(version: str) -> bool:
-    """Whether `member update` lists a learner as a voter, which Raft does not make it.
+    """Return whether `member update` lists a learner as a voter, although Raft does not.
 
     Source: https://github.com/etcd-io/etcd/pull/21736
     """
@@ -71,7 +74,7 @@ def forgets_learner_in_update(version: str) -> bool:
 
 
 def defragments_unsafely(version: str) -> bool:
-    """Whether a member can corrupt its data if it receives a snapshot while it defragments.
+    """Return whether receiving a snapshot during a defragmentation can corrupt a member's data.
 
     Source: https://github.com/etcd-io/etcd/pull/20650
     """
@@ -79,7 +82,7 @@ def defragments_unsafely(version: str) -> bool:
 
 
 def defragments_without_flush(version: str) -> bool:
-    """Whether a power cut after a defragmentation can bring back the former database file.
+    """Return whether a power cut after a defragmentation can bring back the old database file.
 
     Source: `defrag` in etcd's `backend/backend.go`, which does not sync the directory.
     """
@@ -87,13 +90,13 @@ def defragments_without_flush(version: str) -> bool:
 
 
 def alarm_names_corrupt_member(version: str) -> bool:
-    """Whether the alarm CORRUPT names the right member. Accepts a minor version too."""
+    """Return whether the alarm CORRUPT names the right member. Accepts a minor version too."""
     record = minors.like(minor_of(version) or version)
     return not older(version, minors.OLDEST.name) and record.alarm_names_corrupt_member
 
 
 def _is_before(version: str, fixed: Callable[[minors.Minor], str]) -> bool:
-    """No fault is known of a minor version without a record."""
+    """Return whether a release precedes the fix; False for a minor version without a record."""
     minor = minors.SUPPORTED.get(minor_of(version))
     return minor is not None and older(version, fixed(minor))
 
