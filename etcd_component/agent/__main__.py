@@ -8,16 +8,18 @@ import sys
 
 
 def main() -> int:
-    """Run the program. Returns its exit status."""
+    """Run the program and return its exit status."""
     if sys.argv[1:3] == ["serve-metrics", "--cluster"] and len(sys.argv) == 4:  # noqa: PLR2004
-        # A process is started for each scrape; the frame would make it seven times slower.
+        # Each scrape starts a process. Skip `runtime.frame`, which would make it seven times
+        # slower.
         from etcd_component.agent.report import serve_metrics
 
         serve_metrics.serve(sys.argv[3])
         return 0
-    # Until the frame has imported the command, which is an eighth faster without the collector.
+    # The frame enables the garbage collector again after it has imported the command. The import is
+    # an eighth faster without the collector.
     gc.disable()
-    # More modules are loaded later, and nothing needs to be collected at the end.
+    # Collect rarely, since more modules are loaded later, and skip the collection at exit.
     gc.set_threshold(20_000)
     atexit.register(gc.freeze)
     # If a standard stream is closed, the next opened file would take its descriptor.

@@ -220,7 +220,7 @@ COMMANDS = {
         "defrag.by_rule",
         "defragment the member if its rule says so; called by its timer",
         limit=_DEFRAG_SECONDS,
-        locks=(),  # It does not wait for them.
+        locks=(),  # The command does not wait for locks.
     ),
     "space": Subcommand(
         "defrag.on_request:space",

@@ -1,4 +1,4 @@
-"""What a running member says about itself and its cluster. Only its own ports are asked."""
+"""What a running member reports about itself and its cluster. Only its own ports are queried."""
 
 from __future__ import annotations
 
@@ -33,12 +33,12 @@ if TYPE_CHECKING:
 
 PIGSTY_PASSWORD = Path("/etc/etcd/etcd.pass")
 _SECONDS = 8.0
-"""Longer than etcd's own wait for a quorum, so that its reason arrives."""
+"""A timeout longer than etcd's own wait for a quorum, so that etcd's error message arrives."""
 _LOOPBACK = {"0.0.0.0": "127.0.0.1", "::": "127.0.0.1"}  # noqa: S104
 
 
 def ask(found: Found, request: InspectionRequest) -> Found:
-    """The member with what its API says; `unhealthy` has the reason if that is not all."""
+    """Return the member with what its API reports. `unhealthy` says why that is incomplete."""
     with contextlib.ExitStack() as stack:
         try:
             peer = stack.enter_context(contextlib.closing(connect(found, found.peer)))
@@ -55,14 +55,14 @@ def ask(found: Found, request: InspectionRequest) -> Found:
 
 
 def connect(found: Found, port: Port) -> Connection:
-    """A connection to a port, with a certificate of the member. Raises Unreachable."""
+    """Return a connection to a port, with one of the member's certificates. Raises Unreachable."""
     url = next((url for url in port.listens if url.startswith("https://")), "")
     if not url or not port.ca:
         raise Unreachable("a port has no TLS with a trusted CA")
     pair = next((each for each in (port, found.peer) if each.is_for_clients), port)
     try:
         context = client_context(Path(port.ca), Path(pair.cert), Path(pair.key))
-        # The certificate need not have the address that it listens on.
+        # The certificate need not name the address that the member listens on.
         context.check_hostname = False
         parts = urlsplit(url)
         local = _LOOPBACK.get(parts.hostname or "")
@@ -72,7 +72,7 @@ def connect(found: Found, port: Port) -> Connection:
 
 
 def _with_members(found: Found, peer: Connection) -> Found:
-    """The peer port answers without a login and without a quorum."""
+    """Add the versions and the member list from the peer port, which needs no login or quorum."""
     versions = parse_versions(peer.get_json("/version", _SECONDS))
     members, cluster_id = peer.get_with_header("/members", "X-Etcd-Cluster-ID", _SECONDS)
     return replace(
@@ -96,14 +96,15 @@ def _with_health(found: Found, client: Connection) -> Found:
             answer = client.call("maintenance/alarm", {"action": "GET"})
             alarms.update(alarm.kind for alarm in parse_alarms(answer))
     if found.installed and alarms == {NOSPACE}:
-        # The adoption itself cures that alarm, which hides all other faults from the first check.
+        # The adoption itself clears NOSPACE. That alarm hides all other faults from the health
+        # check, so check again without it.
         reason = _health_fault(client, f"/health?exclude={NOSPACE}")
     unhealthy = reason and f"its health check fails ({reason})"
     return replace(found, unhealthy=unhealthy, alarms=tuple(sorted(alarms)))
 
 
 def _health_fault(client: Connection, path: str) -> str:
-    """Why a health check fails; empty if it passes. Raises ApiError."""
+    """Return why a health check fails, or "" if it passes. Raises ApiError."""
     health = client.get_json(path, _SECONDS)
     if not isinstance(health, dict):
         raise UnexpectedAnswer("the health check cannot be read")
@@ -144,7 +145,7 @@ def _access(found: Found, client: Connection, request: InspectionRequest) -> Acc
         access = replace(access, login=ACCEPTED, root_password=password if request.reveal else "")
         return _listed(access, client, token)
     except ApiError as error:
-        # So the gateway answers where the names of certificates are logins.
+        # The gateway returns this error if etcd takes the common names of certificates as logins.
         if "CommonName of client" in str(error):
             return Access(enabled=True)
         return replace(access, problem=str(error))
@@ -158,7 +159,7 @@ def _requires_login(client: Connection) -> bool:
 
 
 def _login(client: Connection, name: str, password: str) -> str:
-    """A token; empty if the password is wrong."""
+    """Return a token, or "" if the password is wrong."""
     try:
         return client.log_in({"name": name, "password": password})
     except WrongPassword:
@@ -179,9 +180,10 @@ def _listed(access: Access, client: Connection, token: str) -> Access:
 
 
 def _completed(found: Found, access: Access, client: Connection) -> Access:
-    """What a member of etcd-node tells about its users when root's password is lost.
+    """Complete the access of a member of etcd-node whose users could not be listed as root.
 
-    With the users and roles in its database, and whether the user of a timer can act as root.
+    The users and roles are then read from the database file. The result also says whether the user
+    of a timer can act as root. This serves an adoption after root's password is lost.
     """
     if found.installed is None or not access.enabled or access.is_listed:
         return access

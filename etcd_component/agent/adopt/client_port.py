@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from etcd_component.shared.adoption.found import Found
 
 _SECONDS = 9.0
-"""Longer than etcd's own wait for a quorum, so that its reason arrives."""
+"""A timeout longer than etcd's own wait for a quorum, so that etcd's error message arrives."""
 
 
 class NotServed(ApiError):
@@ -46,7 +46,10 @@ class ClientPort(connection.Connection):
     def ask(
         self, path: str, body: Mapping[str, Any] | None = None, login: str = ""
     ) -> dict[str, Any]:
-        """POST a body, or GET without one. `login` is a token or `basic`. Raises ApiError."""
+        """POST a body, or GET without one, and return the JSON answer. Raises ApiError.
+
+        `login` is a token or the result of `basic`.
+        """
         verb, content = ("GET", None) if body is None else ("POST", json.dumps(body).encode())
         response, text = self._request(verb, path, content, connection.headers(login), _SECONDS)
         if response.status == http.client.NOT_FOUND:
@@ -58,7 +61,7 @@ class ClientPort(connection.Connection):
         except UnexpectedAnswer:
             if response.status != http.client.OK:
                 raise
-            answer = None  # Do not quote it: it may have the values of keys.
+            answer = None  # Do not quote the answer: it may hold the values of keys.
         if not isinstance(answer, dict):
             raise UnexpectedAnswer("its answer is not one of etcd's")
         if response.status != http.client.OK:
@@ -76,12 +79,12 @@ class ClientPort(connection.Connection):
 
 
 def basic(user: str, password: str) -> str:
-    """A login of the API v2."""
+    """Return the Authorization header for a login to the API v2."""
     return "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
 
 
 def connect(found: Found) -> ClientPort:
-    """A connection to a member, with its own certificate if it needs one. Raises Unreachable."""
+    """Return a connection to a member, with its own certificate if needed. Raises Unreachable."""
     apart = found.settings.get("listen-client-http-urls")
     listens = apart.split(",") if apart else found.client.listens
     urls = sorted(url for url in listens if url.startswith(("http://", "https://")))

@@ -1,4 +1,4 @@
-"""Command `contents`: Patroni's scopes in the etcds here, and what a new cluster cannot have."""
+"""Command `contents`: Patroni's scopes in the etcds here, and the ports and names in use."""
 
 from __future__ import annotations
 
@@ -45,7 +45,10 @@ def run(run: Run) -> None:
 
 
 def _with_own_files(found: Found) -> Found:
-    """With the configuration and the certificates as a process without a service sees them."""
+    """Reread the configuration and certificates of a process that runs without a service.
+
+    Paths are resolved below the process's own root directory, which may be that of a container.
+    """
     if found.unit or not processes.is_from_root(found):
         return found
     root, values = processes.root(found.pid), found.settings

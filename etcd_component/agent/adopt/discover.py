@@ -23,11 +23,17 @@ if TYPE_CHECKING:
 
 _PIGSTY_FILES = ("/etc/etcd/ca.crt", "/etc/etcd/server.crt", "/etc/etcd/server.key")
 _IN_DATA = {"", "member", "lost+found"}
-"""What precedes the first dot in the names of hidden files, of the data, and of its copies."""
+"""The expected names in a data directory, up to the first dot.
+
+The empty name matches hidden files, and `member` also matches copies of the data.
+"""
 
 
 def run(run: Run) -> None:
-    """Print what runs here and what is left, as JSON. Stdin may have an `InspectionRequest`."""
+    """Print the running etcds, the installed clusters and the final snapshots as JSON.
+
+    Standard input may have an `InspectionRequest`.
+    """
     text = "" if sys.stdin.isatty() else run.stdin
     try:
         request = InspectionRequest(**json.loads(text or "{}"))
@@ -38,14 +44,14 @@ def run(run: Run) -> None:
 
 
 def _final_snapshots() -> list[str]:
-    """Their file names. They show that a destroy has erased a member here."""
+    """Return the file names of final snapshots, which show that a destroy erased a member."""
     if mounts.missing(FINAL_SNAPSHOTS, seconds=mounts.BRIEF):
         return []
     return sorted(file.name for file in FINAL_SNAPSHOTS.glob("*.db"))
 
 
 def members(request: InspectionRequest | None = None) -> list[Found]:
-    """Every running etcd, by process ID. `request` has the logins to try."""
+    """Return every running etcd, ordered by process ID. `request` has the logins to try."""
     return [
         _with_version(api.ask(found, request or InspectionRequest()))
         if found.unit and not found.unreadable
@@ -55,7 +61,7 @@ def members(request: InspectionRequest | None = None) -> list[Found]:
 
 
 def configured() -> list[Found]:
-    """The same without what their API says, so that nothing is waited for."""
+    """Return every running etcd with its configuration, without querying its API."""
     running = [_configured(each) for each in processes.running()]
     return [found for found in running if not processes.has_ended(found.pid)]
 
@@ -87,7 +93,10 @@ def _configured(found: Found) -> Found:
 
 
 def _beside_data(data: Path) -> tuple[str, ...]:
-    """Hidden files do not count: the directory is often the home of etcd's user."""
+    """Return the names of unexpected entries in a data directory.
+
+    Hidden files do not count, because the directory is often the home of etcd's user.
+    """
     try:
         names = sorted(path.name for path in data.iterdir())
     except OSError:
@@ -96,7 +105,7 @@ def _beside_data(data: Path) -> tuple[str, ...]:
 
 
 def _settings(found: Found, directory: str) -> tuple[dict[str, str], str, str]:
-    """The settings of a process, their file if there is one, and why that cannot be read."""
+    """Return a process's settings, their file if any, and why that file cannot be read."""
     values = settings.of_process(processes.arguments(found.pid), processes.environment(found.pid))
     if "config-file" not in values:
         return values, "", ""
@@ -114,9 +123,10 @@ def _settings(found: Found, directory: str) -> tuple[dict[str, str], str, str]:
 
 
 def _original_of_copy(found: Found) -> Path | None:
-    """The configuration of a member of ours that runs with a changed copy of it.
+    """Return the configuration file of a member of ours that runs with a changed copy of it.
 
-    It does so after a move, where the copy has no name, and while root's password is reset.
+    A member runs with a copy after a move, when the copy is an unnamed file, and while root's
+    password is reset.
     """
     arguments = processes.arguments(found.pid)
     has_moved = any(word.startswith("--config-file=/proc/self/fd/") for word in arguments)
@@ -127,7 +137,10 @@ def _original_of_copy(found: Found) -> Path | None:
 
 
 def _with_version(found: Found) -> Found:
-    """Ask the program if the API has not answered. Not as root: etcd's user may own the file."""
+    """Add the version from `etcd --version` if the API has not reported it.
+
+    The program does not run as root, because etcd's user may own the file.
+    """
 
     def printed() -> str:
         return process.run(found.program, "--version", seconds=10, cwd="/").out

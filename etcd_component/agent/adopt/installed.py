@@ -27,7 +27,7 @@ PUBLIC_FIELDS = frozenset({
 
 
 def read(config_file: str) -> Installed | None:
-    """The instance that has this configuration file; None if it is not one of etcd-node's."""
+    """Return the instance with this configuration file, or None if etcd-node has none."""
     paths = next((p for p in map(Paths, clusters()) if str(p.configuration) == config_file), None)
     if paths is None:
         return None
@@ -46,9 +46,9 @@ def read(config_file: str) -> Installed | None:
 
 
 def timer_logins(paths: Paths) -> Iterator[dict[str, str]]:
-    """`name` and `password` of the users of backups and defragmentations, if the node has them.
+    """Yield `name` and `password` of the users for backups and defragmentation on this node.
 
-    They have root's role, and outlast a stack's state.
+    These users have the role root, and their passwords survive the loss of a stack's state.
     """
     for settings in (paths.backup_settings, paths.defrag_settings):
         with contextlib.suppress(ValueError, TypeError, KeyError):

@@ -30,7 +30,7 @@ _MALFORMED = (KeyError, TypeError, ValueError, AttributeError)
 
 
 def read(store: ClusterKeys, port: ClientPort, passwords: Sequence[str]) -> ClusterKeys:
-    """The store with what the member says; `error` has the reason if that is not all."""
+    """Return `store` with the members and keys. Its `error` says why they are incomplete."""
     try:
         version = str(port.ask("/version").get("etcdserver"))
     except ApiError as error:
@@ -58,7 +58,7 @@ def read(store: ClusterKeys, port: ClientPort, passwords: Sequence[str]) -> Clus
 
 
 def _logged_in(api: _V2 | _V3, passwords: Sequence[str]) -> dict[str, str]:
-    """The keys, with the first login that may read all of them. Raises ApiError."""
+    """Return the keys, read with the first login that may read all of them. Raises ApiError."""
     for password in (None, *passwords):
         with contextlib.suppress(NoLogin, WrongPassword, PermissionDenied):
             if password is not None:
@@ -115,7 +115,7 @@ class _V3:
         self._token = self._port.ask(f"{self._path}/auth/authenticate", login)["token"]
 
     def values(self) -> dict[str, str]:
-        """All keys. Only those that may be Patroni's have their values."""
+        """Return all keys. Only keys that may be Patroni's come with their values."""
         return search.all_keys(self._call)
 
     def membership(self) -> tuple[int, tuple[Member, ...]]:

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 def urls(settings: Mapping[str, str]) -> tuple[Port, Port]:
-    """The client port and the peer port without their files."""
+    """Return the client port and the peer port with their URLs, but without their files."""
 
     def listed(name: str, port: int) -> tuple[str, ...]:
         text = settings.get(name, f"http://localhost:{port}")
@@ -30,9 +30,9 @@ def urls(settings: Mapping[str, str]) -> tuple[Port, Port]:
 
 
 def read(settings: Mapping[str, str], directory: str, root: str = "") -> tuple[Port, Port]:
-    """The client port and the peer port. Relative paths begin in `directory`.
+    """Return the client port and the peer port, with their certificates.
 
-    `root` is the path of a container's root directory.
+    Relative paths begin in `directory`. `root` is the path of a container's root directory.
     """
 
     def with_files(port: Port, prefix: str, crl_flag: str) -> Port:
@@ -63,5 +63,5 @@ def read(settings: Mapping[str, str], directory: str, root: str = "") -> tuple[P
 
 
 def _certificates(path: str) -> str:
-    """Only the certificates of a file, which may have the private key too."""
+    """Return only the certificates of a file, which may hold the private key too."""
     return "".join(certificates_in(files.read_text(Path(path))))

@@ -29,7 +29,7 @@ _DATABASE = "/member/snap/db"
 
 
 def running() -> list[Found]:
-    """The processes of etcd's members, by ID, with what runs them but without their settings."""
+    """Return the etcd servers by process ID, with what runs each but without their settings."""
     pids = sorted(int(path.name) for path in host.PROC.iterdir() if path.name.isdigit())
     servers = []
     for pid in pids:
@@ -42,33 +42,36 @@ def running() -> list[Found]:
 
 
 def has_ended(pid: int) -> bool:
-    """Whether a process has ended, so that what was read about it may be incomplete."""
+    """Return whether a process has ended, so that what was read about it may be incomplete."""
     return not _words(pid, "cmdline")
 
 
 def arguments(pid: int) -> tuple[str, ...]:
-    """The command line of a process, without the program."""
+    """Return the command line of a process, without the program."""
     return _words(pid, "cmdline")[1:]
 
 
 def environment(pid: int) -> dict[str, str]:
-    """The variables of a process, which may have secrets."""
+    """Return the environment of a process, which may hold secrets."""
     pairs = (word.partition("=") for word in _words(pid, "environ"))
     return {name: value for name, _, value in pairs}
 
 
 def directory(pid: int) -> str:
-    """The working directory of a process."""
+    """Return the working directory of a process."""
     return files.link_target(_path(pid, "cwd"))
 
 
 def root(pid: int) -> str:
-    """The path below which the files appear as a process sees them."""
+    """Return the path below which the files appear as a process sees them."""
     return str(_path(pid, "root"))
 
 
 def is_from_root(found: Found) -> bool:
-    """Whether only root can have started it: as a service, as root, or in a container of root's."""
+    """Return whether only root can have started the process.
+
+    That holds for a service, a process of root, and a process in a container that root runs.
+    """
     if found.unit or found.user == "root":
         return True
     own, first = (files.link_target(_path(pid, "ns/user")) for pid in (found.pid, 1))
@@ -76,7 +79,7 @@ def is_from_root(found: Found) -> bool:
 
 
 def _is_scratch(found: Found) -> bool:
-    """Whether it is the temporary etcd with which a backup or a restore opens a copy of data."""
+    """Return whether this is the temporary etcd of a backup or a restore."""
     words = _words(found.pid, "cmdline")
     own = (paths.Paths(cluster).current / "bin" / "etcd" for cluster in paths.clusters())
     if found.unit or not words or Path(words[0]) not in own:
@@ -91,7 +94,7 @@ def _path(pid: int, name: str) -> Path:
 
 
 def _program(pid: int) -> str:
-    """The path of a process's program, which a package upgrade may have replaced since."""
+    """Return the path of a process's program, even if a package upgrade has replaced it."""
     return files.link_target(_path(pid, "exe")).removesuffix(" (deleted)")
 
 
@@ -105,7 +108,7 @@ def _status(pid: int, name: str) -> int:
 
 
 def open_data(pid: int) -> str:
-    """The data directory whose database a process has open; empty if there is none."""
+    """Return the data directory whose database a process has open, or "" if there is none."""
     targets = host.open_files(pid)
     return next((each.removesuffix(_DATABASE) for each in targets if each.endswith(_DATABASE)), "")
 
@@ -129,7 +132,10 @@ def _container(pid: int) -> str:
 
 
 def _with_service(found: Found) -> Found:
-    """With the service that runs it. Only root can have made one, so its files may be read."""
+    """Add the systemd service that runs the process, if there is one.
+
+    Only root can have created a service, so the files that its process names are safe to read.
+    """
     units = [part for part in _cgroup(found.pid).split("/") if part.endswith(".service")]
     if not units:
         return found
@@ -150,7 +156,10 @@ def _with_service(found: Found) -> Found:
 
 
 def _is_run_by(pid: int, main: int) -> bool:
-    """Whether only shells lie between: cron and sshd are services that run anybody's programs."""
+    """Return whether the process is `main`, or descends from it through `_WRAPPERS` only.
+
+    The cgroup alone proves nothing: cron and sshd are services that run any user's programs.
+    """
     while pid != main:
         pid = _status(pid, "PPid")
         if Path(_program(pid)).name not in _WRAPPERS:

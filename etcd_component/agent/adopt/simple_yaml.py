@@ -24,7 +24,7 @@ _WORDS = {
 
 
 def parse(text: str) -> dict[str, Any]:
-    """The mapping of a file. Raises ValueError with a line's number, never its content."""
+    """Parse a file's mapping. Raises ValueError with a line's number, never its content."""
     lines = []
     for number, line in enumerate(text.lstrip("\ufeff").splitlines(), 1):
         match = _CONTENT.match(line)
@@ -44,7 +44,7 @@ def parse(text: str) -> dict[str, Any]:
 
 class _Reader:
     def __init__(self, lines: list[tuple[int, int, str]]) -> None:
-        """`lines` have number, indentation and content."""
+        """Start at the first of `lines`, each of which has number, indentation and content."""
         self.lines = lines
         self.number = 1
 
@@ -53,7 +53,7 @@ class _Reader:
         return content
 
     def block(self, least: int) -> Any:
-        """The value of the next lines, if they are indented at least so far."""
+        """Take the value on the next lines, if they are indented by at least `least`."""
         if not self.lines:
             return ""
         _, indent, content = self.lines[0]
@@ -89,7 +89,7 @@ class _Reader:
 
 
 def _opened(tokens: list[str]) -> int:
-    """How many more brackets and braces open than close."""
+    """Return how many more brackets and braces open than close."""
     return sum(map(tokens.count, "[{")) - sum(map(tokens.count, "]}"))
 
 

@@ -20,22 +20,22 @@ if TYPE_CHECKING:
 
 _PART = ".part"
 _NO_HARD_LINKS = {errno.EPERM, errno.EOPNOTSUPP, errno.ENOSYS, errno.EMLINK}
-"""What exFAT, SMB and mounted buckets answer."""
+"""The errors with which exFAT, SMB and mounted buckets refuse a hard link."""
 
 
 @dataclass(frozen=True)
 class DirectoryStore:
-    """Only root can enter the directory."""
+    """A store in a directory that only root can enter."""
 
     directory: Path
 
     @property
     def where(self) -> str:
-        """For people."""
+        """The store's description in messages."""
         return f"directory {self.directory}"
 
     def files(self) -> dict[str, int]:
-        """All complete files; none where there is no directory yet."""
+        """Return the sizes of all complete files by name; none if the directory is missing."""
         self._require_disk()
         sizes = {}
         with failing(self.directory, "cannot be read"), contextlib.suppress(FileNotFoundError):
@@ -47,7 +47,7 @@ class DirectoryStore:
         return sizes
 
     def put(self, name: str, source: Path) -> None:
-        """By way of a temporary file, so that an interrupted copy is not taken for a backup."""
+        """Store a file. A temporary name keeps an interrupted copy from counting as a backup."""
         self._require_disk()
         part = self.directory / f"{name}{_PART}"
         with failing(self.directory, "does not take the backup"):
@@ -61,7 +61,7 @@ class DirectoryStore:
             files.synchronize(self.directory)
 
     def get(self, name: str, target: Path) -> None:
-        """A copy: the caller may change it."""
+        """Copy a file to `target`, where the caller may change it."""
         self._require_disk()
         with failing(self.directory, "cannot be read"):
             try:
@@ -70,7 +70,7 @@ class DirectoryStore:
                 raise StoreError(f"there is no {self.directory / name}") from None
 
     def remove(self, name: str) -> None:
-        """Delete it."""
+        """Delete a file."""
         self._require_disk()
         with failing(self.directory, "does not let a backup be deleted"):
             files.remove(self.directory / name)
@@ -85,13 +85,17 @@ class DirectoryStore:
                         part.unlink()
 
     def _require_disk(self) -> None:
-        """Also for reading: a directory that seems empty would make an older backup the latest."""
+        """Raise StoreError if the directory's disk is not mounted.
+
+        Reading needs the disk too: if the directory seemed empty, an older backup would count as
+        the latest.
+        """
         if missing := mounts.missing(self.directory):
             raise StoreError(str(missing))
 
 
 def _rename_unless_taken(part: Path, target: Path) -> None:
-    """Raises AlreadyThere, OSError."""
+    """Give `part` the name `target`, unless that exists. Raises AlreadyThere, OSError."""
     try:
         # Unlike renaming, this never replaces a file.
         os.link(part, target)

@@ -22,7 +22,7 @@ def encrypt(source: Path, target: Path, recipients: Iterable[str]) -> None:
 
 
 def ensure_installed() -> None:
-    """Have the program age, from the distribution's package. Raises Refusal."""
+    """Install the distribution's package age if the program is missing. Raises Refusal."""
     if process.exists("age"):
         return
     doing("installing the package age")

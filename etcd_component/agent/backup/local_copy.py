@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def narrowed(settings: BackupSettings) -> BackupSettings:
-    """The settings with only those targets that are lost together with this machine."""
+    """Return the settings with only the targets on this machine's own disks."""
     local = (name for name, path in settings.directories.items() if not disks.is_remote(Path(path)))
     return replace(settings, targets={name: settings.targets[name] for name in local})
 

@@ -50,7 +50,7 @@ class BackupRecord:
 
     @classmethod
     def load(cls, path: Path) -> BackupRecord:
-        """An empty one where there is none, or where it cannot be read."""
+        """Read the record. Return an empty one if the file is missing or malformed."""
         try:
             document = json.loads(files.read_text(path) or "{}")
             targets = {
@@ -61,7 +61,7 @@ class BackupRecord:
             return cls()
 
     def save(self, path: Path) -> None:
-        """Raises OSError."""
+        """Write the record. Raises OSError."""
         files.make_directory(path.parent, files.PRIVATE)
         document = asdict(self)
         for target in document["targets"].values():
@@ -70,7 +70,7 @@ class BackupRecord:
         files.atomic_write(path, f"{json.dumps(document)}\n", 0o600)
 
     def of(self, name: str) -> TargetRecord:
-        """What is known of a target."""
+        """Return what is known of a target."""
         return self.targets.get(name, TargetRecord())
 
     def note_listing(self, name: str, held: Listing) -> None:

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 def _read(paths: Paths) -> tuple[BackupSettings, BackupRecord] | None:
-    """None without backups, or if their settings cannot be read: a backup says so."""
+    """Return the settings and the record, or None if the settings are missing or unreadable."""
     settings = BackupSettings.find(paths)
     if settings is None:
         return None
@@ -34,12 +34,12 @@ def _read(paths: Paths) -> tuple[BackupSettings, BackupRecord] | None:
 
 
 def has_unreadable_settings(paths: Paths) -> bool:
-    """Whether backups are declared, but this machine cannot take any."""
+    """Return whether backups are declared, but their settings cannot be read."""
     return paths.backup_settings.exists() and BackupSettings.find(paths) is None
 
 
 def lines(paths: Paths, now: float) -> Iterator[str]:
-    """A line for each target; `now` in seconds since 1970."""
+    """Yield the status lines of each target. `now` is in seconds since 1970."""
     known = _read(paths)
     if known is None:
         reason = ": their settings cannot be read" if has_unreadable_settings(paths) else ""
@@ -56,7 +56,7 @@ def lines(paths: Paths, now: float) -> Iterator[str]:
 
 
 def _local_directory(settings: BackupSettings, name: str) -> str:
-    """Empty unless the target is on a disk of this machine."""
+    """Return the target's directory if it is on a disk of this machine, else ""."""
     directory = settings.directories.get(name, "")
     return "" if not directory or disks.is_remote(Path(directory)) else directory
 
@@ -64,7 +64,10 @@ def _local_directory(settings: BackupSettings, name: str) -> str:
 def _ahead(
     paths: Paths, settings: BackupSettings, record: BackupRecord, name: str
 ) -> tuple[str, ...]:
-    """The backups of a target that are dated in the future. A server may hang, so none is asked."""
+    """Return the names of a target's backups that are dated in the future.
+
+    Only a local directory is listed. For other targets the record is used, since a server may hang.
+    """
     if directory := _local_directory(settings, name):
         with contextlib.suppress(StoreError):
             held = directory_store.DirectoryStore(Path(directory)).files()
@@ -73,7 +76,7 @@ def _ahead(
 
 
 def facts(paths: Paths) -> tuple[BackupFacts, ...]:
-    """The facts about each target."""
+    """Return the facts about each target."""
     known = _read(paths)
     if known is None:
         return ()

@@ -60,7 +60,10 @@ _PAUSE = 0.3
 
 
 def run(run: Run[BackupOptions]) -> None:
-    """Now, or with --scheduled where one is due. Raises Refusal if a target got none."""
+    """Take a backup now, or with --scheduled where one is due.
+
+    Raises Refusal if a target failed.
+    """
     paths, state = run.paths, node_state.read(run.paths)
     instance = as_it_runs(Instance.load(paths), state, EtcdClient(paths.pki, SHORT))
     options, settings = run.options, BackupSettings.load(paths)
@@ -80,9 +83,9 @@ def run(run: Run[BackupOptions]) -> None:
 
 
 def before_change(run: Run[BackupFirstOptions]) -> None:
-    """Take one before an edit that is hard to undo, if the cluster has backups.
+    """Take a backup before an edit that is hard to undo, if the cluster has backups.
 
-    Raises Refusal if no target got it, except with --local.
+    Raises Refusal if no target got the backup, except with --local.
     """
     paths, number = run.paths, run.options.restored
     instance = Instance.find(paths)
@@ -117,7 +120,7 @@ def before_change(run: Run[BackupFirstOptions]) -> None:
 def _take_local(
     run: Run, instance: Instance, *, before_edit: bool = False
 ) -> tuple[bool, list[str]]:
-    """Like `BackupJob.do`, for the targets on this machine's disks."""
+    """Back up to the targets on this machine's disks. The result is that of `BackupJob.do`."""
     paths = instance.paths
     try:
         settings = local_copy.narrowed(BackupSettings.load(paths))
@@ -134,7 +137,7 @@ def _take_local(
 
 
 def _take_required(run: Run, instance: Instance, client: EtcdClient) -> None:
-    """The first voter's backup before an edit. Raises Refusal if no target got it."""
+    """Take the first voter's backup before an edit. Raises Refusal if no target got it."""
     if not _serves(instance, client):
         if _may_have_leader(instance):
             refuse(
@@ -165,7 +168,7 @@ def _take_required(run: Run, instance: Instance, client: EtcdClient) -> None:
 
 @dataclass(frozen=True)
 class SnapshotOrigin:
-    """Where a snapshot comes from. A member's file does not tell its cluster."""
+    """The member and the cluster that a snapshot comes from. The file does not name them."""
 
     member: str
     cluster_id: int = 0
@@ -194,7 +197,7 @@ def _serves(instance: Instance, client: EtcdClient) -> bool:
 
 
 def _may_have_leader(instance: Instance) -> bool:
-    """Whether etcd runs, but does not say in time whether it has a leader."""
+    """Return whether etcd runs, and either has a leader or does not answer in time."""
     if not systemd.is_active(instance.paths.unit):
         return False
     answer = EtcdClient(instance.paths.pki).metric(instance.client_url, "etcd_server_has_leader")
@@ -202,10 +205,10 @@ def _may_have_leader(instance: Instance) -> bool:
 
 
 class BackupJob:
-    """The backup of one run. With `save_replaced`, of the data that a restore replaces.
+    """The backup of one run. With `save_replaced`, it saves the data that a restore replaces.
 
-    That one, and one `before_edit`, may use the disk space that is reserved for etcd's growth: the
-    update waits for them, so it could not lower the retention first.
+    Such a backup, and one with `before_edit`, may use the disk space that is reserved for etcd's
+    growth. The update waits for these backups, so it could not lower the retention first.
     """
 
     def __init__(
@@ -234,14 +237,16 @@ class BackupJob:
         """The targets that have another snapshot under the name of the last attempt."""
 
     def do(self, *, scheduled: bool = False) -> tuple[bool, list[str]]:
-        """Look, take, store, verify, prune, and note how it went. If `scheduled`, only where due.
+        """Take, store, verify and prune backups, and record the outcome.
 
-        Returns whether a target has a new backup, and what failed.
+        With `scheduled`, only targets that are due get a backup. Returns whether any target has a
+        new backup, and the errors.
         """
-        # Members come first, also when a person requests a backup.
+        # etcd has priority over a backup, even one that a person has requested.
         os.nice(_NICENESS)
         instance, record = self._instance, self._record
-        # A killed run leaves unencrypted copies, and the next backups may be up to other members.
+        # A killed run leaves unencrypted copies. Delete them even if nothing is due, because other
+        # members may take all further backups.
         files.discard(self._work)
         remove_leftovers(instance.paths)
         targets = [
@@ -261,11 +266,12 @@ class BackupJob:
             say(f"{instance.name}: no backup is due")
         if self._errors:
             record.failures += 1
-        # If nothing was due, what failed before was not tried again.
+        # Keep the count if nothing was due and a target still has an error: it was not retried.
         elif due or not any(target.error for target in record.targets.values()):
             record.failures = 0
         try:
-            # The removal of the backups, or of the node, does not wait for a backup on request.
+            # The backup service or the node may have been uninstalled meanwhile, which does not
+            # wait for a backup on request. Do not write the record again then.
             if self._before_restore or instance.paths.backup_settings.exists():
                 record.save(instance.paths.backup_record)
         except (Refusal, OSError) as error:
@@ -274,32 +280,39 @@ class BackupJob:
         return is_stored, self._errors
 
     def _is_paused(self, state: NodeState) -> bool:
-        """Whether the member does not serve because of an operation, such as a restore.
+        """Return whether the member does not serve because of an operation, such as a restore.
 
-        The timers of all nodes meet that at once, and it is no fault of the backups. If it lasts,
-        their age is reported.
+        The timers of all nodes would fail at once, through no fault of the backups, so such a run
+        does not count as a failure. If the pause lasts, the age of the backups is reported.
         """
         is_busy = bool(state.under_way) or not state.has_joined
         return is_busy and not self._client.has_leader(self._instance.client_url)
 
     def _prune_first(self, targets: list[Target]) -> None:
-        """Pruning after a success never frees a target that is too full for one."""
+        """Prune the targets that may be full, before the backup.
+
+        Pruning normally follows a successful backup, so it would never free a full target.
+        """
         for target in targets:
-            # A full disk cannot record its failure, and a directory is cheap to look at.
+            # Always prune a directory: that is cheap, and a full disk cannot record its failure.
             may_be_full = self._record.failures or target.name in self._settings.directories
             if may_be_full and self._may_prune(target):
                 target.prune_first(self._settings.keep)
 
     def _may_prune(self, target: Target) -> bool:
-        """Pruning might delete the source of a restore, which each attempt fetches again."""
+        """Return whether the target may be pruned now.
+
+        During a restore, pruning might delete its source, which each attempt fetches again.
+        """
         under_way = node_state.read(self._instance.paths).under_way
         is_restoring = self._before_restore or Operation.RESTORE in under_way
         return not is_restoring and is_pruned(self._settings.targets[target.name])
 
     def _back_up(self, targets: list[Target]) -> bool:
-        """Whether any of the targets has got a new backup."""
+        """Back up to the targets, and return whether any of them has stored the backup."""
         is_stored = self._attempt(targets)
-        # Names count seconds, and another member may have taken a backup in the same one.
+        # Names are precise to the second, and another member may have taken a backup in the same
+        # second. Retry once with a new name.
         if again := [each for each in targets if self._name_taken.pop(each.name, None)]:
             local_copy.await_new_name()
             is_stored |= self._attempt(again)
@@ -327,7 +340,10 @@ class BackupJob:
     # ---- what is due
 
     def _needs_one(self, target: Target) -> bool:
-        """What was seen last is enough to know that nothing is due, and spares a request."""
+        """Return whether the target is due for a backup.
+
+        The target is not listed if the record already shows a backup that is recent enough.
+        """
         known = self._record.of(target.name)
         if known.newest and not self._is_due(known.newest):
             return False
@@ -357,7 +373,10 @@ class BackupJob:
     # ---- the snapshot
 
     def _save_own(self, snapshot: Path) -> SnapshotOrigin:
-        """Outlasts an election: the voter whose backup this takes over may have led."""
+        """Save this member's snapshot, and retry during an election.
+
+        This member may be taking over the backup from a leader that has just failed.
+        """
         split_brain.check_backup(self._instance)
         url, waits = self._instance.client_url, self._run.waits
         end = time.monotonic() + waits.login
@@ -372,11 +391,12 @@ class BackupJob:
                 time.sleep(_PAUSE)
 
     def _take(self) -> tuple[StoredBackup, Manifest]:
-        """Raises Refusal."""
+        """Take, check and perhaps encrypt the snapshot, and describe it. Raises Refusal."""
         instance, settings = self._instance, self._settings
         snapshot, stored = self._snapshot, self._stored
         doing("taking a snapshot")
-        # Names count seconds, and this run may have waited for the timer's backup.
+        # Names are precise to the second, and this run may have waited for the timer's backup,
+        # which was taken in the current second.
         if any(known.newest == int(time.time()) for known in self._record.targets.values()):
             local_copy.await_new_name()
         taken = int(time.time())
@@ -411,7 +431,10 @@ class BackupJob:
     # ---- storing
 
     def _store(self, target: Target, backup: StoredBackup, manifest: Manifest) -> bool:
-        """Whether the target has the backup now, even if old ones cannot be pruned."""
+        """Store, verify and prune, and return whether the target has the backup.
+
+        A failed verification gives False; a failure to prune does not.
+        """
         try:
             self._require_room(target, manifest.stored_size)
             copy = target.add(backup, self._stored, manifest, self._work)
@@ -424,7 +447,7 @@ class BackupJob:
             self._name_taken[target.name] = error
             return False
         except (StoreError, NotRestorable, Refusal, OSError) as error:
-            # One target's failure is not that of the others.
+            # The other targets still get the backup.
             self._fail(target.name, error)
             return False
         if not self._may_prune(target):
@@ -437,7 +460,7 @@ class BackupJob:
         return True
 
     def _require_room(self, target: Target, size: int) -> None:
-        """Raises Refusal if a directory's disk lacks the space for a backup of `size` bytes."""
+        """Raise Refusal if a directory's disk lacks the space for a backup of `size` bytes."""
         directory = Path(self._settings.directories.get(target.name, ""))
         # A server has no member on its disk, and may not report its free space.
         if target.name not in self._settings.directories or disks.is_remote(directory):
@@ -464,9 +487,10 @@ class BackupJob:
         return bool(every) and is_due(newest.name.taken if newest else 0, time.time(), every, 0)
 
     def _verify(self, target: Target, backup: StoredBackup, copy: Path) -> None:
-        """Restore what was read back; where it is encrypted, what was encrypted. Raises StoreError.
+        """Restore the copy that was read back, and record the verification. Raises StoreError.
 
-        The private key is never on a node, so `etcd-cluster backup-verify` does the rest.
+        For an encrypted backup, the snapshot from before the encryption is restored instead. The
+        private key is never on a node, so only `etcd-cluster backup-verify` tests the decryption.
         """
         is_encrypted = backup.is_encrypted
         keys = verify(self._run, self._snapshot if is_encrypted else copy, backup.name.revision)

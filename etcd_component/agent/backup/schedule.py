@@ -53,9 +53,9 @@ def install(run: Run[RemovableOptions]) -> None:
 
 
 def _service(instance: Instance, settings: BackupSettings) -> str:
-    """The text of the service."""
+    """Return the text of the backup service's unit."""
     unit, directories = BACKUP.unit(instance.paths), settings.directories.values()
-    # One that is missing must not keep backups from other targets.
+    # The `-` lets the service start without a directory, so the other targets still get backups.
     writable = " ".join(f"-{directory}" for directory in sorted(directories))
     return f"""\
 # Written by etcd-node. Changes will be overwritten: use `systemctl edit {unit}.service`.
@@ -77,9 +77,10 @@ CapabilityBoundingSet=CAP_CHOWN CAP_DAC_OVERRIDE CAP_DAC_READ_SEARCH CAP_KILL CA
 
 
 def _needs_no_trial(paths: Paths, settings: BackupSettings) -> bool:
-    """Whether only the voters or the retention change, so the targets have passed their trial.
+    """Return whether only the voters or the retention change.
 
-    A target that stays full after pruning must not refuse the retention.
+    The targets have then passed their trial already. Another trial would let a target that is still
+    full after pruning block the change of the retention.
     """
     before = BackupSettings.find(paths)
     if before is None:
@@ -92,7 +93,7 @@ def _needs_no_trial(paths: Paths, settings: BackupSettings) -> bool:
 
 
 def _apply_retention(instance: Instance, settings: BackupSettings) -> None:
-    """Prune the targets in use by a new retention: a full one would fail the trial."""
+    """Prune the current targets by a changed retention, since a full one would fail the trial."""
     before = BackupSettings.find(instance.paths)
     if before is None or before.keep == settings.keep or before.stack != settings.stack:
         return
@@ -106,7 +107,7 @@ def _apply_retention(instance: Instance, settings: BackupSettings) -> None:
 
 
 def _prepare_directories(settings: BackupSettings) -> Iterator[str]:
-    """Create the directories of targets; yields why one cannot be used."""
+    """Create the directories of targets, and yield the reason for each that cannot be used."""
     for name, directory in settings.directories.items():
         doing(f"looking at the backup target {name}")
         if problem := _problem(Path(directory)):
@@ -115,17 +116,18 @@ def _prepare_directories(settings: BackupSettings) -> Iterator[str]:
         if mounts.missing(Path(directory)):
             continue  # The trial of the target reports it, and so does each backup.
         try:
-            # The sandbox of the unit lets backups be written to what exists.
+            # The unit's sandbox only allows writes to directories that already exist.
             files.make_directory(Path(directory), files.PRIVATE)
         except OSError as error:
             yield f"target {name}: {error}"
 
 
 def _problem(directory: Path) -> str:
-    """Why backups would be lost in this directory, and the fix; empty if they are safe."""
+    """Return why backups would be lost in this directory, with the fix; "" if they are safe."""
     unusable = {os.path.realpath(path): reason for path, reason in _unusable().items()}
     real, *bound = host.names_of(directory)
-    # What deletes a directory does so under all its names, but a sandbox hides only one name.
+    # Bind mounts give a directory several paths. A deletion affects all of them, but the sandbox
+    # hides only one, so ignore a bind path that is merely hidden.
     sandboxed = backup_directory.UNUSABLE
     names = [real, *(name for name in bound if not backup_directory.conflict(name, sandboxed))]
     # A link on the way can be hidden or deleted, too.
@@ -137,7 +139,10 @@ def _problem(directory: Path) -> str:
 
 
 def _unusable() -> dict[str, str]:
-    """Includes the clusters and the monitor of other stacks."""
+    """Return the directories that must not hold backups, each with its description.
+
+    The directories of other stacks' clusters and of their monitor are included.
+    """
     unusable = dict(backup_directory.UNUSABLE)
     for cluster in clusters():
         if claimed := claim_file.read(Paths(cluster)):

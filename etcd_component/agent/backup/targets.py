@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 def open_store(target: Mapping[str, Any]) -> Store:
-    """The store that a target describes; nothing is created or connected yet. Raises StoreError."""
+    """Return the store that a target describes, without connecting to it. Raises StoreError."""
     if target.get("kind") == "directory":
         return directory_store.DirectoryStore(Path(target["directory"]))
     return open_off_site(target)

@@ -50,7 +50,7 @@ class TrialResult:
 
 
 def faults(instance: Instance, settings: BackupSettings, service: str) -> Iterator[str]:
-    """Why targets cannot be used: better said now than by the first backup.
+    """Try the targets and yield why any cannot be used, before a backup depends on them.
 
     `service` is the text of the backup service. Directories must exist. Raises Refusal, OSError.
     """
@@ -58,7 +58,8 @@ def faults(instance: Instance, settings: BackupSettings, service: str) -> Iterat
     work = instance.paths.backup_trial
     test_file = _file_name(instance.cluster, settings.stack)
     with files.scratch_directory(work), contextlib.ExitStack() as cleanup:
-        # Writes to a private copy of a directory succeed, but that copy lacks this file.
+        # The sandbox may replace a directory with a private one, where writes succeed but are lost.
+        # The trial detects that, because the private directory lacks this test file.
         for name, directory in settings.directories.items():
             if missing := mounts.missing(Path(directory)):
                 yield f"target {name}: {missing}"
@@ -103,7 +104,7 @@ def _run_service(instance: Instance, text: str) -> None:
 
 
 def _unit(cluster: str, texts: Iterable[str]) -> str:
-    """A service that tries the targets in the same sandbox, given the unit and each drop-in."""
+    """Return the trial's unit, with the sandbox of `texts`: the backup unit and its drop-ins."""
     sandbox = _NOT_IN_TRIAL.sub("", "\n".join(texts))
     return f"""\
 {sandbox}
@@ -116,7 +117,7 @@ ExecStart={PROGRAM} backup-trial --cluster {cluster}
 
 
 def run(run: Run) -> None:
-    """Command `backup-trial`: the part inside the sandbox."""
+    """Try each target inside the sandbox, and write the results (command `backup-trial`)."""
     cluster = run.options.cluster
     work = run.paths.backup_trial
     request = json.loads((work / "request").read_text(encoding="utf-8"))
@@ -165,5 +166,8 @@ def _try(
 
 
 def _file_name(cluster: str, stack: str) -> str:
-    """A note without a backup: if it is locked or left behind, a later backup prunes it."""
+    """Return a name for a test file that looks like the note of a missing backup.
+
+    If the file is locked or left behind, a later backup then prunes it.
+    """
     return f"{BackupName(int(time.time()), secrets.randbits(62), cluster, stack)}{TESTED}"

@@ -35,16 +35,16 @@ if TYPE_CHECKING:
 _NAME = "verification"
 _PAUSE = 0.05
 _COPIES = 4
-"""A snapshot, its encrypted copy, what is read back, and the restored database."""
+"""The copies on disk: the snapshot, encrypted, read back, and restored as a database."""
 _RESTORED = "restored"
 _DATABASES = 2
-"""The restored one, and as much for what etcd writes into it."""
+"""The space in databases: the restored one, and as much again for what etcd writes."""
 _LOGS = 3 * 64 * 1024 * 1024
 """Bytes that etcd reserves for its log."""
 
 
 def run(run: Run[BackupVerifyOptions]) -> None:
-    """`backup-verify`: restore a snapshot that another machine fetched and decrypted.
+    """Restore a snapshot that another machine fetched and decrypted (`backup-verify`).
 
     Prints the verification. Raises Refusal if the snapshot cannot be restored.
     """
@@ -68,9 +68,9 @@ def require_space(work: Path, size: int) -> None:
 
 
 def verify(run: Run, snapshot: Path, revision: int, options: Sequence[str] = ()) -> int:
-    """Restore a snapshot and start it; how many keys it has.
+    """Restore a snapshot, start etcd with it, and return the number of keys.
 
-    Raises NotRestorable, OSError, and Refusal without the space for it.
+    Raises NotRestorable, OSError, and Refusal if there is not enough space.
 
     It uses a scratch directory below `backup_work`, or a tmpfs if enough memory is free. The
     restored database must be at `revision` and serve within the wait `start`. `options` are passed
@@ -107,10 +107,10 @@ def _memory_for(work: Path) -> Path:
 
 
 def _in_memory(work: Path, size: int) -> Path | None:
-    """A directory in memory for a database of that many bytes; None if memory is scarce.
+    """Return a directory in memory for a database of `size` bytes; None if memory is scarce.
 
-    Members would wait for the disk while it writes what is deleted at once. `work` names it, so
-    that the next run removes what a killed one has left.
+    Writing a throwaway database to disk would slow the members down. The name is derived from
+    `work`, so that the next run removes what a killed run has left.
     """
     scratch = _memory_for(work)
     shutil.rmtree(scratch, ignore_errors=True)
@@ -131,7 +131,7 @@ def _count(etcd: ScratchEtcd, revision: int, seconds: float) -> int:
             text = ""
         if metric_in(text, "etcd_server_has_leader") == 1:
             actual = int(metric_in(text, "etcd_debugging_mvcc_current_revision") or -1)
-            # That of an empty database is 1, and etcdutl says 0.
+            # An empty database is at revision 1, but etcdutl reports 0.
             if actual != max(revision, 1):
                 raise NotRestorable(f"it is at revision {actual}, and should be at {revision}")
             return int(metric_in(text, "etcd_debugging_mvcc_keys_total") or 0)

@@ -21,9 +21,13 @@ _PAUSE = 0.001
 _PAUSE_PER_LISTING = 2
 """After a slow listing, the pause is this many times as long, so that no other program starves."""
 _RECONNECT_SECONDS = 1.0
-"""A connection that has no successor after this time was idle."""
+"""If a client does not reconnect within this time after a reset, its connection was idle."""
 _RETURN_SECONDS = 0.7
-"""A client of gRPC, such as vip-manager, uses all members, and returns after 0.8 s or more."""
+"""How long to watch for a client that comes straight back.
+
+A gRPC client, such as vip-manager, uses all members and always returns, but only after 0.8 s or
+more.
+"""
 _SECONDS = 60
 
 
@@ -47,7 +51,7 @@ class Diversion:
     """A diversion of all addresses at once, and of each one's connections one after another."""
 
     def __init__(self, connections: Callable[[], list[sockets.Socket]]) -> None:
-        """`connections` lists those that are to be diverted, including new ones."""
+        """Take a function that lists the connections to divert, including new ones."""
         self._list = connections
         self._present = connections()
         self._known = {each.identity for each in self._present}

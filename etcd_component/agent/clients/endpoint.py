@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
 
 _ELECTION_SECONDS = 4.0
-"""A member is asked again for so long, so that an election does not pass for an outage."""
+"""How long a health check is retried, so that an election is not taken for an outage."""
 
 
 def run(run: Run) -> None:

@@ -1,4 +1,4 @@
-"""The command `handshakes` tells how hosts fare at this member, and can make them reconnect."""
+"""Command `handshakes`: the failed TLS handshakes of some hosts; it can make them reconnect."""
 
 from __future__ import annotations
 

@@ -41,7 +41,10 @@ def run(run: Run) -> None:
 def await_renewals(
     read: Callable[[], ScopesReading], seconds: Mapping[str, float]
 ) -> tuple[ScopesReading, set[str]]:
-    """Wait for each prefix at most its seconds. Return the last reading, and those that renewed."""
+    """Wait until the leader of each prefix renews its lease, for at most its `seconds`.
+
+    Returns the last reading, and the prefixes whose leaders have renewed.
+    """
     first = last = read()
     began = time.monotonic()
     renewing: set[str] = set()

@@ -36,7 +36,7 @@ class AccessStep:
 def role_steps(
     name: str, desired: Sequence[RangePermission], present: Sequence[RangePermission] | None
 ) -> list[AccessStep]:
-    """The steps that give a role exactly the declared permissions.
+    """Return the steps that give a role exactly the declared permissions.
 
     `present` is None if the role does not exist. New permissions are granted before old ones are
     revoked, so clients never lose access in between.
@@ -59,7 +59,7 @@ def role_steps(
 
 
 def user_steps(name: str, desired: Sequence[str], present: Sequence[str]) -> list[AccessStep]:
-    """The steps that give a user exactly the declared roles; new roles are granted first."""
+    """Return the steps that give a user exactly the declared roles, with the grants first."""
     grants = [
         AccessStep("auth/user/grant", {"user": name, "role": role}, f"role {role} granted")
         for role in excluding(desired, present)
@@ -73,20 +73,20 @@ def user_steps(name: str, desired: Sequence[str], present: Sequence[str]) -> lis
 
 
 def drop_user(name: str) -> AccessStep:
-    """The step that deletes a user."""
+    """Return the step that deletes a user."""
     return AccessStep("auth/user/delete", {"name": name}, "removed", NotFound)
 
 
 def drop_role(name: str) -> AccessStep:
-    """The step that deletes a role, which also revokes it from its users."""
+    """Return the step that deletes a role, which also revokes it from its users."""
     return AccessStep("auth/role/delete", {"role": name}, "removed", NotFound)
 
 
 def unmanaged(present: Names, desired: Names, former: Names, *, remove: bool) -> Names:
-    """Users and roles that the stack does not declare.
+    """Return the users and roles that the stack does not declare.
 
-    Those of the previous update are only included with `remove`: they are deleted by steps of their
-    own, so they need no report.
+    The names of the previous update (`former`) are only included with `remove`. Steps of their own
+    delete them, so they need no report.
     """
     names = present.excluding(Names((ROOT,), (ROOT,))).excluding(desired)
     return names if remove else names.excluding(former)
@@ -99,7 +99,10 @@ def removed_by_update(
     desired: Names,
     former: Names,
 ) -> list[str]:
-    """What later steps of this update remove, for which they need root's previous password."""
+    """List the members, users and roles that later steps of this update remove.
+
+    Those steps need root's previous password.
+    """
     names = [member.name for member in members if member.name]
     gone = former.excluding(desired)
     return [

@@ -32,7 +32,7 @@ class Admission(Enum):
 
 
 def decide_admission(seen: Observed, own: Member | None) -> Admission | Refuse:
-    """How the cluster admits the instance; `own` is its entry in the member list, if any."""
+    """Decide how the cluster admits the instance. `own` is its entry in the member list."""
     if own is not None and own.started:
         if seen.rejoin_is_requested:
             return Admission.REMOVE_FORMER
@@ -50,8 +50,8 @@ def decide_admission(seen: Observed, own: Member | None) -> Admission | Refuse:
             )
         )
     if own is not None:
-        # A learner receives data before it announces itself. If that data is lost, so is its member
-        # ID.
+        # A learner receives data before it announces itself, so it may have lost data although it
+        # is listed as not started. Its member ID cannot be reused then.
         may_be_lost = own.is_learner and seen.rejoin_is_requested
         return Admission.REMOVE_FORMER if may_be_lost else Admission.COMPLETE
     # etcd_repair restores files, but does not add members; an instance that has left may return.
@@ -79,13 +79,13 @@ class RoleChange(Enum):
 
 
 def names_corrupt_member(seen: Observed, own: Member | None) -> bool:
-    """Whether a person has decided, with etcd_rejoin, that this instance had the wrong data."""
+    """Return whether a person has set etcd_rejoin to say that this member's data is wrong."""
     was_member = own is not None or seen.has_copy or not seen.is_new
     return seen.rejoin_is_requested and was_member
 
 
 def decide_role(name: str, role: str, *, wants_learner: bool) -> RoleChange | Refuse:
-    """Whether to promote a running member, whose role is voter, learner or unknown."""
+    """Decide whether to promote a running member, whose role is voter, learner or unknown."""
     if not wants_learner:
         return RoleChange.NONE if role == VOTER else RoleChange.PROMOTE
     if role == VOTER:
@@ -102,9 +102,9 @@ def decide_role(name: str, role: str, *, wants_learner: bool) -> RoleChange | Re
 
 
 def abandoned_learners(members: Sequence[Member], peers: str) -> list[Member]:
-    """Learners that never started and are not in the inventory: failed joins.
+    """Return the learners of failed joins: they never started and are not in the inventory.
 
-    etcd does not accept another learner while one exists. Empty if `peers` is empty.
+    Such a learner keeps etcd from accepting another one. The result is empty if `peers` is empty.
     """
     return [
         member
@@ -114,19 +114,19 @@ def abandoned_learners(members: Sequence[Member], peers: str) -> list[Member]:
 
 
 def blocking_learners(others: Sequence[Member], peers: str, allowed: int) -> list[Member]:
-    """The learners among the other members if etcd accepts no further one; otherwise empty."""
+    """Return the learners among the other members if etcd accepts no further one, else []."""
     abandoned = abandoned_learners(others, peers)
     learners = [each for each in others if each.is_learner and each not in abandoned]
     return learners if len(learners) >= allowed else []
 
 
 def is_unmanaged(member: Member, peers: str) -> bool:
-    """Whether the inventory lacks another member. False if `peers` is empty."""
+    """Return whether a member is missing from the declared `peers`; False if there are none."""
     return bool(peers) and not member.is_at(peer.url for peer in parse_peers(peers))
 
 
 def no_room_to_rejoin(name: str, learner: Member, peers: str) -> str:
-    """The refusal of a rejoin that a learner blocks."""
+    """Return the refusal message for a rejoin that a learner blocks."""
     if is_unmanaged(learner, peers):
         fix = Text(
             "That learner is unmanaged: run `etcdctl member remove {id}` on a healthy member",
@@ -148,13 +148,13 @@ def no_room_to_rejoin(name: str, learner: Member, peers: str) -> str:
 
 
 def joining_ahead(members: Sequence[Member], peers: str, own_url: str) -> int:
-    """How many of the declared `peers` are not members yet, and come first by their URL."""
+    """Count the declared `peers` that are not members yet and whose URL sorts before ours."""
     listed = {url for member in members for url in member.peer_urls}
     return sum(url < own_url for url in {peer.url for peer in parse_peers(peers)} - listed)
 
 
 def initial_cluster(members: Sequence[Member], name: str, own_urls: Sequence[str]) -> str:
-    """The `initial-cluster` of a joining member: etcd compares it with the current member list."""
+    """Return a joining member's `initial-cluster`, which etcd compares with the member list."""
     pairs = []
     for member in members:
         label = name if member.is_at(own_urls) else member.name or f"unstarted-{member.id}"
@@ -163,10 +163,10 @@ def initial_cluster(members: Sequence[Member], name: str, own_urls: Sequence[str
 
 
 def objection_to_removal(name: str, voters: int, healthy: int, absent: Sequence[str]) -> str:
-    """Why a member cannot be removed to join again; empty if it can.
+    """Return why a member cannot be removed to join again, or "" if it can.
 
     The removal needs a quorum of all current voters, and the remaining members must have a quorum
-    without it. `healthy` is the number of the other healthy voters.
+    without this member. `healthy` is the number of the other healthy voters.
     """
     if voters < 1:
         return Coded(
@@ -199,7 +199,7 @@ def objection_to_removal(name: str, voters: int, healthy: int, absent: Sequence[
 def writes_only_here(
     own_cluster: str, their_cluster: str, highest: int, theirs: int, crash: str
 ) -> str:
-    """Why the data that is moved aside may contain writes that the others lack; empty if not.
+    """Return why the data that is moved aside may hold writes that the others lack, or "".
 
     `highest` and `theirs` are raft indexes; the clusters are IDs, empty if unknown.
     """

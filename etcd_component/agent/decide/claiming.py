@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Held:
-    """The instance of a cluster on a machine. If the claim is lost, the name is etcd's."""
+    """The instance of a cluster on a machine. If the claim is lost, the name comes from etcd."""
 
     cluster: str
     name: str = ""
@@ -30,11 +30,11 @@ class Held:
     """The stack that claimed the machine; empty if none did."""
 
     def is_of_another(self, owner: str) -> bool:
-        """Whether another stack claimed it."""
+        """Return whether a stack other than `owner` has claimed the machine."""
         return bool(owner and self.owner and self.owner != owner)
 
     def described(self, owner: str) -> str:
-        """A description for messages, from the view of stack `owner`: `holds ...`."""
+        """Return a description for messages, `holds ...`, from the view of stack `owner`."""
         if not self.name:
             return f"holds no instance of cluster {self.cluster}"
         if not self.owner:
@@ -50,7 +50,7 @@ class Held:
 def authorization(
     held: Held, instance: str, owner: str, *, removes: bool, may_finish: bool = False
 ) -> Verdict:
-    """Whether a command for this instance may run on the machine.
+    """Decide whether a command for this instance may run on the machine.
 
     A command always applies to an instance, never just to a machine. `instance` and `owner` are
     empty if not specified; commands typed by people have no owner. `removes`: whether the command
@@ -78,7 +78,7 @@ def authorization(
 
 def _refusal(held: Held, instance: str, owner: str) -> str:
     if not held.name:
-        # Each has another cure, and only the cluster shows which it was.
+        # Each cause needs a different fix, and only the state of the cluster shows which applies.
         fix = Remedy(
             "run {status}, which tells whether it was wiped, reinstalled or handed back",
             status=Command("etcd-cluster status"),
@@ -122,20 +122,20 @@ class MachineUse(Enum):
     NEVER_JOINED = auto()
     """A former instance with another name claimed the machine, but has no data here."""
     REMOVED = auto()
-    """Its cluster has removed it: all peers that answer confirm it, and at least one answers."""
+    """The cluster has removed the former instance: a peer answers, and all that do confirm it."""
     TAKES_PART = auto()
     UNKNOWN = auto()
     """A machine whose former instance may still matter."""
 
 
 def holding(held: Held, name: str, owner: str, occupant: MachineUse) -> MachineUse | MachineFinding:
-    """Whether the machine is free for the instance `name` of a stack.
+    """Decide whether the machine is free for the instance `name` of a stack.
 
     `owner` is empty for commands typed by people. An instance of another stack may have the same
     name, and an instance with another number must not replace a running member.
 
-    Returns FREE or OURS; NEVER_JOINED or REMOVED if it is free once the files of that `occupant`
-    are removed; or a finding if another instance uses the machine.
+    Returns FREE or OURS; NEVER_JOINED or REMOVED if the machine is free once the files of that
+    `occupant` are removed; or a finding if another instance uses the machine.
     """
     if not held.name:
         return MachineUse.FREE
@@ -183,14 +183,14 @@ def holding(held: Held, name: str, owner: str, occupant: MachineUse) -> MachineU
 
 
 def another_directory(instance: str = "") -> Remedy:
-    """The fix for a data directory that cannot be used."""
+    """Return the fix for a data directory that cannot be used."""
     return Remedy("set {data} to another directory", data=Edit("etcd_data", EditKind.SET, instance))
 
 
 def port_conflicts(
     other: str, claimed: Iterable[int], ports: Container[int]
 ) -> list[MachineFinding]:
-    """The ports that the instance `other` has already claimed."""
+    """Return a finding for each of `ports` that the instance `other` has already claimed."""
     return [
         MachineFinding(
             Coded(
@@ -207,7 +207,10 @@ def port_conflicts(
 
 
 def data_conflicts(other: str, claimed: str, data: str, real: str) -> Iterator[MachineFinding]:
-    """The same for its data directory. If its claim does not record one, none conflicts."""
+    """Yield a finding if the data directory overlaps that of the instance `other`.
+
+    There is no conflict if the other claim records no directory.
+    """
     if claimed and overlap(real, claimed):
         yield MachineFinding(
             Coded(
@@ -227,7 +230,7 @@ def data_conflicts(other: str, claimed: str, data: str, real: str) -> Iterator[M
 def foreign_data(
     record: dict[str, str], *, has_member: bool, real: str, owner: str
 ) -> MachineFinding:
-    """The finding for a data directory with files that are not this instance's."""
+    """Return the finding for a data directory with files that are not this instance's."""
     if not has_member or not record.get("name"):
         return MachineFinding(
             Coded(

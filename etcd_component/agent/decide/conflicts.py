@@ -1,4 +1,4 @@
-"""The table's refusals on a node, as far as the node's own markers show the situation."""
+"""Refusals by the table of operations, as far as a node's own markers show the situation."""
 
 from __future__ import annotations
 
@@ -17,12 +17,13 @@ if TYPE_CHECKING:
 def objection(
     state: NodeState, asked: Operation, denial: str, ending: Collection[Operation] = ()
 ) -> str:
-    """Why an operation must wait for another one, and what to do; empty if it may go on.
+    """Return why an operation must wait for another one, and what to do; "" if it may go on.
 
     `denial` begins the sentence, like "etcd-1 cannot move". `ending` are the operations that the
     same update finishes or takes back, although this node still has their markers.
     """
-    # An earlier step may have marked the asked operation, and the table lets a begun one go on.
+    # Leave out the requested operation. An earlier step may have set its marker, and the table
+    # would let it pass as already begun.
     decision = table.decide(Situation(state.under_way - {asked, *ending}), asked)
     if not decision.is_refused:
         return ""

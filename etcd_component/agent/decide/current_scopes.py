@@ -17,22 +17,22 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class MemberReading:
-    """What a stopped member has of Patroni. It has only a name if its data cannot be read."""
+    """Patroni's data in a stopped member. Only the name is set if the data cannot be read."""
 
     name: str
     member: int = 0
-    """Its ID, which like the next two fields is as its own database has it."""
+    """The member's ID. Like `voters` and `learners`, it comes from the member's own database."""
     voters: Sequence[int] = ()
     learners: Sequence[int] = ()
     restored: int = 0
     """The number of its last restore."""
     revision: int = 0
     index: int = 0
-    """Of the last Raft entry that its database has."""
+    """The index of the last Raft entry that its database has."""
     unapplied: Mapping[str, int] = field(default_factory=dict)
     """The keys that later entries of its WAL write, each with the index of the last one."""
     scopes: Scopes = field(default_factory=dict, repr=False)
-    """A member also sends unproven ones, because only the seed knows the source."""
+    """Patroni's keys by prefix. Unproven scopes are included: only the seed knows the backup."""
     logins: Sequence[Mapping[str, Any]] = field(default=(), repr=False)
     """The fields of an `EtcdLogin` for each user that may write to a scope, or is held."""
 
@@ -44,13 +44,13 @@ class Current(NamedTuple):
     is_confirmed: bool
     """Whether most voters were read, so that no committed write can have been missed."""
     doubtful: tuple[str, ...]
-    """The keys that were taken out: a WAL or a side of a split brain may have a newer value."""
+    """The keys left out, since a WAL or a side of a split brain may have a newer value."""
 
 
 def choose(
     readings: Sequence[MemberReading], expected: int, source_revision: int
 ) -> Current | None:
-    """The newest data; None if there is none, or reason to believe that it is outdated.
+    """Choose the newest reading. Return None if there is none, or if it may be outdated.
 
     `expected` is the number of members that should have sent a reading.
     """
@@ -66,10 +66,11 @@ def choose(
     is_confirmed = 2 * sum(each.member in newest.voters for each in cluster) > len(newest.voters)
     if not is_confirmed and (len(readings) < expected or newest.revision < source_revision):
         return None
-    # Only etcd could tell whether such an entry was committed, and permitted.
+    # An unapplied WAL entry makes its key doubtful: only etcd could tell whether the entry was
+    # committed and permitted.
     later = {key for each in cluster for key, at in each.unapplied.items() if at > newest.index}
     doubtful = later & {prefix + name for prefix in newest.scopes for name in DECISIVE}
-    # Patroni may have gone on with any side.
+    # Patroni may have continued with any side of a split, so keys that differ are doubtful.
     doubtful.update(*(_differences(newest.scopes, _newest(other).scopes) for other in split))
     scopes = {prefix: _without(doubtful, prefix, keys) for prefix, keys in newest.scopes.items()}
     return Current(replace(newest, scopes=scopes), is_confirmed, tuple(sorted(doubtful)))
@@ -81,7 +82,7 @@ def _listed_by(reading: MemberReading, readings: Sequence[MemberReading]) -> lis
 
 
 def _since_last_restore(readings: Sequence[MemberReading]) -> list[MemberReading]:
-    """Without the members of a cluster that an earlier restore has replaced."""
+    """Drop the readings of members whose cluster an earlier restore has replaced."""
     last = max((each.restored for each in readings), default=0)
     return [
         reading
@@ -91,7 +92,7 @@ def _since_last_restore(readings: Sequence[MemberReading]) -> list[MemberReading
 
 
 def _account(reading: MemberReading) -> sides.Account:
-    """A reading has no peer URLs, so the member IDs take their place."""
+    """Convert a reading for `sides.find`. Member IDs stand in for the peer URLs that it lacks."""
     members = tuple(
         Member(each, "", (str(each),), (), is_learner=each in reading.learners)
         for each in (*reading.voters, *reading.learners)

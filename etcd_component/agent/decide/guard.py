@@ -11,7 +11,7 @@ from etcd_component.shared.operations.verdict import Proceed, Refuse
 
 @dataclass(frozen=True)
 class Guarded:
-    """What stands against the removal of an instance."""
+    """The facts that can forbid the removal of an instance."""
 
     name: str
     is_member: bool
@@ -20,13 +20,13 @@ class Guarded:
     """Whether its stack still has it: neither its line nor the cluster is being deleted."""
     safeguard: bool
     file: str
-    """The file that records the last two."""
+    """The file that records `is_in_use` and `safeguard`."""
     is_listed: bool = False
     """Whether a running cluster has it as a started member, whatever its own files say."""
 
 
 def may_leave(seen: Guarded) -> Proceed | Refuse:
-    """Whether the member may leave, or its stack may give it up."""
+    """Decide whether the member may leave, or its stack may give it up."""
     if not (seen.is_member and seen.safeguard):
         return Proceed()
     return Refuse(
@@ -42,7 +42,10 @@ def may_leave(seen: Guarded) -> Proceed | Refuse:
 
 
 def may_uninstall(seen: Guarded, *, confirmed: bool) -> Proceed | Refuse:
-    """Whether the instance may be uninstalled. `confirmed`: by a person on this machine."""
+    """Decide whether the instance may be uninstalled.
+
+    `confirmed` says that a person has confirmed the uninstall on this machine.
+    """
     if (seen.is_member or seen.is_listed) and seen.is_in_use and not confirmed:
         return Refuse(
             Coded(
@@ -63,8 +66,9 @@ def may_uninstall(seen: Guarded, *, confirmed: bool) -> Proceed | Refuse:
 
 
 def may_go_alone(seen: Guarded) -> Proceed | Refuse:
-    """Whether a deletion that keeps the cluster may go on to the uninstall of the instance."""
-    # While it is in use, the uninstall refuses by itself. Then only this step is being replaced.
+    """Decide whether a deletion that keeps the cluster may go on to uninstall the instance."""
+    # If the instance is still in use, Pulumi is only replacing this step. An uninstall would then
+    # be refused by `may_uninstall`.
     if seen.is_in_use or not seen.is_listed:
         return Proceed()
     return Refuse(

@@ -50,7 +50,7 @@ class Observed:
     was_reset: bool = False
     """Its data was moved aside for a restore of the cluster, which it joins as a new member."""
     restore_is_open: bool = False
-    """The stack has counted a restore that this member has neither finished nor given up."""
+    """The stack has requested a restore that this member has neither finished nor given up."""
     was_switching: bool = False
     """That restore has begun to switch here, and may have set the former data aside."""
     has_copy: bool = False
@@ -59,7 +59,10 @@ class Observed:
     founders: str = ""
     """Comma-separated `name=peer-url` pairs."""
     is_new: bool = False
-    """Whether it is new to the stack, so its counters are inherited, and were not raised for it."""
+    """Whether the instance is new to the stack.
+
+    Its counters, such as `rejoin`, are then inherited, and were not raised for this instance.
+    """
     names_peers: bool = False
     rejoin: int = 0
     repair: int = 0
@@ -75,7 +78,7 @@ class Observed:
     began_with_others: bool = False
     """Whether it started with other founders than are declared now, and has not joined."""
     objection: str | None = None
-    """Why a cluster may depend on that attempt, empty if none does; None if not checked yet."""
+    """Why a cluster may depend on that earlier start; empty if none does, None if unchecked."""
     verdict: str | None = None
     """Why it cannot run with its data, empty if it can; None if not tried yet."""
 
@@ -106,7 +109,7 @@ class JoinStep(Enum):
     DISCARD_BLANK = auto()
     """Begin again: with a blank WAL, etcd knows no voters and never calls an election."""
     GIVE_UP_RESTORE = auto()
-    """Go on with the former data: a restore that is wanted would have replaced it by now."""
+    """Continue with the former data. If the restore were still wanted, it would have run by now."""
     BOOTSTRAP = auto()
     """Form the cluster with the other founders."""
 
@@ -137,10 +140,11 @@ Decision = Union[Refuse, JoinStep, SetAside, Resume, Join]
 
 
 def decide(seen: Observed) -> Decision:
-    """What an instance must do to become a running member."""
+    """Decide what an instance must do to become a running member."""
     if seen.holds_member and not seen.has_left:
         return JoinStep.DISCARD_BLANK if seen.is_blank else _with_data(seen)
-    # After a rejoin has set the data aside, the former data must not take its place.
+    # Giving up the restore brings the former data back. That must not happen once a rejoin has set
+    # the data aside.
     if seen.was_switching and not (seen.rejoin_is_requested and seen.has_copy):
         return JoinStep.GIVE_UP_RESTORE
     if seen.reports is None:
@@ -158,7 +162,7 @@ def decide(seen: Observed) -> Decision:
 
 
 def _may_bootstrap(seen: Observed) -> bool:
-    """Whether it is a founder, and nothing indicates that the cluster already exists."""
+    """Return whether the instance is a founder, and nothing shows that the cluster exists."""
     knows_of_one = seen.has_joined or seen.has_left or seen.has_begun or seen.was_joining
     return seen.is_founder and not knows_of_one
 
@@ -189,7 +193,7 @@ def _with_data(seen: Observed) -> Decision:
 
 
 def _objection_to_bootstrap(seen: Observed, reports: PeerReports) -> str:
-    """Why this instance must not bootstrap the cluster; empty if it may."""
+    """Return why this instance must not bootstrap the cluster, or "" if it may."""
     if not _may_bootstrap(seen):
         return _never_bootstraps(seen, _lines([*reports.unreachable, *reports.idle]))
     if reports.unreachable:
@@ -222,7 +226,7 @@ def _objection_to_bootstrap(seen: Observed, reports: PeerReports) -> str:
 
 
 def _never_bootstraps(seen: Observed, lines: str) -> str:
-    """The reason for an instance that must never bootstrap; `lines` are the states of its peers."""
+    """Return why this instance must never bootstrap. `lines` are the states of its peers."""
     if seen.has_left:
         return Coded(
             "bootstrap-after-leaving",
@@ -298,10 +302,10 @@ def _never_bootstraps(seen: Observed, lines: str) -> str:
 
 
 def founders_to_come(founders: str, reports: PeerReports) -> tuple[str, ...]:
-    """The names of the founders that have not started, if nothing else is missing.
+    """Return the names of the founders that have not started, if nothing else is missing.
 
-    Empty if a cluster is formed or a founder is unreachable: then the run waits for something else,
-    or reports an error.
+    The result is empty if a cluster is formed or a founder is unreachable. The run then waits for
+    something else, or reports an error.
     """
     if reports.formed or reports.unreachable:
         return ()
@@ -313,10 +317,10 @@ def founders_to_come(founders: str, reports: PeerReports) -> tuple[str, ...]:
 def may_be_a_member(
     formed: Sequence[Peer], unreachable: Sequence[Peer], voters: int, *, runs: bool
 ) -> str:
-    """Why a cluster may depend on an instance that has started; empty if none does.
+    """Return why a cluster may depend on an instance that has started, or "" if none does.
 
-    `voters` is the number of founders it started with, itself included. `formed` are those in a
-    formed cluster, and `unreachable` are those that do not answer. If `unreachable` could be a
+    `voters` is the number of founders it started with, itself included. `formed` are the founders
+    in a formed cluster, and `unreachable` are those that do not answer. If `unreachable` could be a
     quorum, they may have formed the cluster; this instance counts as one of them unless it `runs`
     and is still waiting.
     """

@@ -32,28 +32,30 @@ class Lineage:
     """The number of the last restore that the member has finished or given up; 0 without one."""
 
     def token(self, number: int, variant: int) -> str:
-        """The cluster token of a restore that begins on this member.
+        """Return the cluster token of a restore that begins on this member.
 
-        A number beyond the reach of the other members is understated, which stops no later cluster.
+        The number is capped at `REACH` past this member's last restore, so that the other members
+        still recognise the ID. A number that is too low cannot make them stop a later cluster.
         """
         stated = min(number, self.restored + REACH)
         return f"{self.cluster}-{self.owner}-restore-{stated}-{variant}"
 
 
 def cluster_id(peer_url: str, token: str) -> int:
-    """The ID of a cluster that begins with one member."""
+    """Return the ID that etcd gives a cluster that begins with one member."""
     member = hashlib.sha1(f"{peer_url}{token}".encode(), usedforsecurity=False).digest()[:8]
     return int.from_bytes(hashlib.sha1(member, usedforsecurity=False).digest()[:8], "big")
 
 
 def later_restore(lineage: Lineage, own: int, theirs: int, urls: frozenset[str]) -> int:
-    """The number of the restore by which cluster `theirs` has replaced `own`; 0 if it has not.
+    """Return the number of the restore by which cluster `theirs` has replaced `own`, or 0.
 
-    `urls` are the peer URLs on which either may have begun.
+    `urls` are the peer URLs on which either cluster may have begun.
     """
     if not own or not lineage.owner or theirs == own:
         return 0
-    # A member has restored data before it records the number, so its own ID counts too.
+    # A member gets the restored data before it records the restore's number. So `own` may itself be
+    # the ID of a later restore than `lineage` says.
     number = _number_of(lineage, theirs, urls)
     return number if number and number > _number_of(lineage, own, urls) else 0
 

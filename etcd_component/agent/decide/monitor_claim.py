@@ -27,7 +27,7 @@ class Holding:
 def decide(
     holding: Holding, *, owner: str, removes: bool, remove_data: bool, confirmed: bool
 ) -> Verdict:
-    """What a command may do here; `owner` is its stack, empty for commands typed by people."""
+    """Decide what a command may do here. `owner` is its stack; empty if a person typed it."""
     if not owner:
         if removes and holding.there and not confirmed:
             return Refuse(_what_would_go(holding, remove_data=remove_data))

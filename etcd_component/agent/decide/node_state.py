@@ -26,17 +26,17 @@ class Prepared(NamedTuple):
     """A restored database that is ready to be switched to."""
 
     number: int
-    """Of the restore, as `etcd_restore` counts them."""
+    """The number of the restore, as `etcd_restore` counts them."""
     source: str
     """What was restored, for people."""
     revision: int
-    """Of the backup, before it was raised."""
+    """The revision of the backup, before the restore raised it."""
     taken: int
     """Seconds since 1970."""
     uploaded: str = ""
     """The file that it was uploaded as; empty for a backup of a target."""
     is_switching: bool = False
-    """Whether the data in place may be the restored ones already."""
+    """Whether the data directory may already hold the restored data."""
 
 
 class RestoreRequest(NamedTuple):
@@ -44,18 +44,18 @@ class RestoreRequest(NamedTuple):
 
     number: int
     digest: str
-    """Of `from` in `etcd_restore`."""
+    """The digest of `from` in `etcd_restore`."""
 
 
 class Replaced(NamedTuple):
-    """The knowledge that a restore has replaced a cluster."""
+    """A peer has shown that this member missed a restore, which replaced its cluster."""
 
     cluster_id: int
-    """Of the former cluster."""
+    """The ID of the former cluster."""
     number: int
-    """Of the restore."""
+    """The number of the restore."""
     peer: str
-    """The name of the member that served it."""
+    """The name of the member that served the restored cluster."""
 
     def __str__(self) -> str:
         return f"the cluster was restored without this member, and {self.peer} serves the new data"
@@ -92,7 +92,7 @@ class BootstrapPermit(NamedTuple):
 class NodeState:
     """The marker files of an instance at one moment. The defaults are those of an empty machine.
 
-    It is a snapshot: read it again after an action or a wait that may change what you ask.
+    Read the state again after an action or a wait that may change the markers.
     """
 
     # ---- membership
@@ -103,7 +103,10 @@ class NodeState:
     initial_state: str = ""
     """NEW while it bootstraps, otherwise EXISTING; empty without a membership."""
     initial_cluster: str = ""
-    """The members that it bootstraps with or joins, as `name=peer-url` pairs; then only itself."""
+    """The members that it bootstraps with or joins, as `name=peer-url` pairs.
+
+    After the join, only the member itself is listed.
+    """
     has_written_data: bool = False
     """Whether etcd has written data here, so that the member may have voted."""
     data_ids: str = ""
@@ -111,7 +114,10 @@ class NodeState:
     joined_at: float = 0
     """When those IDs were recorded, in seconds since 1970; 0 if they were not."""
     knows_peers: bool = False
-    """Whether `known_peers` were recorded. If so, none means that it is the only member."""
+    """Whether `known_peers` was recorded.
+
+    If so, an empty tuple means that it is the only member.
+    """
     known_peers: tuple[Peer, ...] = ()
     """The other members when this one was last ready."""
     has_left: bool = False
@@ -144,7 +150,7 @@ class NodeState:
     """Whether the machine has a new address, which the cluster does not know yet."""
     moved_from: str = ""
     moved_peers: tuple[Peer, ...] = ()
-    """Meanwhile, the new peer URLs of all members that have moved."""
+    """During a move, the new peer URLs of all members that have moved."""
     endpoint_changed_at: float = 0
     """When the last change of its client URL began or ended; 0 without one."""
     is_changing_endpoint: bool = False
@@ -171,20 +177,23 @@ class NodeState:
     """The number of the last restore that it has finished or given up."""
     has_prepared_restore: bool = False
     prepared_restore: Prepared | None = None
-    """None also if its record cannot be read."""
+    """The prepared restore; None if there is none, or if its record cannot be read."""
     restore_request: RestoreRequest | None = None
-    """Of the last restore that was prepared here."""
+    """The request of the last restore that was prepared here."""
     is_stopped_for_restore: bool = False
     replaced: Replaced | None = None
     """The restore that it has missed; None once it has finished or given up that restore."""
     members_seen: tuple[Seen, ...] = ()
     """The member list when etcd last ran, and the members that restores left behind."""
     left_behind: tuple[Peer, ...] = ()
-    """Those that the stack remembers, which this node may never have seen."""
+    """The members that restores left behind, as the stack remembers them.
+
+    This node may never have seen them.
+    """
 
     # ---- adoptions
     adoption_record: NodeAdoption | None = None
-    """None also if it is damaged, so decisions use `adoption`."""
+    """The record; None if it is missing or damaged. Decisions use `adoption`, which tells which."""
     adoption_fault: str = ""
     """Why the record cannot be read; empty if it can, or if there is none."""
     accepts_any_peer_name: bool = False
@@ -200,7 +209,8 @@ class NodeState:
     def under_way(self) -> frozenset[Operation]:
         """The operations that have begun on this node and not ended.
 
-        Only the cluster as a whole shows the others, such as an upgrade between two members.
+        Some operations show only in the cluster as a whole, such as an upgrade that has finished on
+        one member and not begun on the next.
         """
         is_founding = self.is_entering and self.initial_state == NEW
         is_restoring = self.has_prepared_restore or self.is_stopped_for_restore
@@ -242,7 +252,7 @@ class NodeState:
         return not self.has_joined and self.initial_state == EXISTING
 
     def stage(self, *, holds_member: bool) -> str:
-        """The state of its membership; `holds_member` is whether its data has a WAL."""
+        """Return the stage of the membership. `holds_member` is whether the data has a WAL."""
         return lifecycle.stage(
             has_membership=self.has_membership,
             holds_member=holds_member,
@@ -256,11 +266,11 @@ class NodeState:
         return first.rpartition("/")[2] if "/" in first else ""
 
     def is_past_restore(self, number: int) -> bool:
-        """Whether it has finished or given up that restore, or a later one."""
+        """Return whether the member has finished or given up that restore, or a later one."""
         return self.restore_done >= number
 
     def is_switching_to_restore(self, number: int) -> bool:
-        """Whether the data in place may be those of that restore already."""
+        """Return whether the data directory may already hold the data of that restore."""
         prepared = self.prepared_restore
         return prepared is not None and prepared.number == number and prepared.is_switching
 
@@ -278,7 +288,7 @@ class NodeState:
 
     @property
     def awaits_switch(self) -> bool:
-        """Whether a former unit has the member, or may have it. Raises Refusal like `adoption`."""
+        """Whether the former unit runs the member, or may. Raises Refusal like `adoption`."""
         return self.adoption is not None and self.adoption.awaits_switch
 
 

@@ -10,7 +10,10 @@ MOST_SECONDS = 900
 
 @dataclass(frozen=True)
 class LeaderSeen:
-    """The leader when a member checked before an upgrade; its node took the snapshot."""
+    """The leader that a member saw in its check before an upgrade.
+
+    The leader's node took the snapshot.
+    """
 
     version: str
     """The version to upgrade to."""
@@ -34,9 +37,10 @@ class LeaderSeen:
 
 
 def is_due(noted: LeaderSeen | None, now: LeaderSeen) -> bool:
-    """Whether a snapshot must be taken at the first restart.
+    """Return whether a snapshot must be taken at the first restart.
 
-    Not if the leader is unchanged since all members checked, because its node has the snapshot.
+    None is due if the leader and its term are unchanged since the recent check, because the
+    leader's node has the snapshot.
     """
     if noted is None:
         return True
@@ -45,5 +49,5 @@ def is_due(noted: LeaderSeen | None, now: LeaderSeen) -> bool:
 
 
 def outdated(snapshots: list[tuple[float, str]]) -> list[str]:
-    """The names of all snapshots but the newest three, so that the disk does not fill up."""
+    """Return the names of all snapshots except the newest three, for deletion."""
     return [name for _, name in sorted(snapshots, reverse=True)[3:]]

@@ -36,7 +36,7 @@ class Timing(NamedTuple):
 
 
 def advised(timing: Timing, round_trip: float) -> Timing:
-    """Settings that allow this round trip. Neither is lower than it is now."""
+    """Return settings that allow this round trip. Neither is lower than its current value."""
     heartbeat = min(math.ceil(round_trip * _MARGIN / _STEP) * _STEP, _LONGEST_HEARTBEAT)
     return Timing(
         max(timing.heartbeat_interval, heartbeat),
@@ -45,7 +45,7 @@ def advised(timing: Timing, round_trip: float) -> Timing:
 
 
 def objection(timing: Timing, round_trips: Mapping[str, float]) -> str:
-    """The warning about the round trips from one member to the named others; empty if none."""
+    """Return a warning if the round trips from one member to others are too long, else ""."""
     slow = {peer: trip for peer, trip in round_trips.items() if trip > timing.longest_round_trip}
     if not slow:
         return ""

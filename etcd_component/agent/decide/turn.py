@@ -18,7 +18,10 @@ if TYPE_CHECKING:
 EXPIRY = 20.0
 """Seconds after which others ignore a flag that is not renewed. All releases must agree on it."""
 VALIDITY = 15.0
-"""Seconds for which the holder relies on a renewal. Its member stops in the rest of `EXPIRY`."""
+"""Seconds for which the holder relies on a renewal.
+
+The rest of `EXPIRY` is the time that its member has for stopping.
+"""
 
 
 class Flag(NamedTuple):
@@ -38,12 +41,12 @@ class FlagsReading(NamedTuple):
 
     url: str
     flags: Mapping[str, Flag]
-    """By holder."""
+    """The flags by holder."""
     asked: float
     answered: float
 
     def shows(self, holder: str) -> bool:
-        """Whether the holder's flag is raised."""
+        """Return whether the holder's flag is raised."""
         return self.flags.get(holder, Flag()).is_raised
 
 
@@ -51,12 +54,12 @@ class Rivals:
     """The raised flags of other holders, and since when one run has seen each unchanged."""
 
     def __init__(self, own: str) -> None:
-        """`own` is the holder that looks."""
+        """Start without observations. `own` is this run's holder, whose flag is ignored."""
         self._own = own
         self._seen: dict[str, dict[tuple[str, Flag], float]] = {}
 
     def alive(self, reading: FlagsReading) -> list[str]:
-        """The other holders whose flags are raised in this reading, and have not expired."""
+        """Note a reading, and return the other holders whose flags are raised and not expired."""
         before = self._seen.get(reading.url, {})
         seen = self._seen[reading.url] = {
             (holder, flag): before.get((holder, flag), reading.answered)

@@ -18,10 +18,10 @@ _VENDORS = ("/lib/systemd/", "/usr/lib/systemd/")
 
 
 class NameUse(Enum):
-    """What somebody else does with a name."""
+    """Whether a unit that is not ours uses a name."""
 
     NONE = auto()
-    """No unit has it, or ours, or one that is stopped and masked."""
+    """No unit has the name, or only ours, or one that is stopped and masked."""
     DORMANT = auto()
     """A package has a unit of that name, which is stopped and disabled."""
     TAKEN = auto()
@@ -38,11 +38,11 @@ class LoadedUnit:
     enablement: str = ""
     """systemd's `UnitFileState`: enabled, disabled, static, generated, transient ..."""
     runs: bool = False
-    """Whether it runs something that is not ours. It may do so behind a file of ours."""
+    """Whether the unit runs a program that is not ours, which is possible even with our file."""
 
     @property
     def use(self) -> NameUse:
-        """What somebody else does with the name."""
+        """Whether a unit that is not ours uses the name."""
         if self.runs or self.alias_of:
             return NameUse.TAKEN
         if not self.file:
@@ -57,7 +57,7 @@ class LoadedUnit:
 
 
 def conflict(unit: LoadedUnit, otherwise: str) -> MachineFinding:
-    """The finding for a name that is not free. `otherwise` is the fix that keeps that unit."""
+    """Return the finding for a name that is taken. `otherwise` is the fix that keeps the unit."""
     if unit.alias_of:
         problem = Coded(
             "unit-name-is-alias",
@@ -87,7 +87,7 @@ def conflict(unit: LoadedUnit, otherwise: str) -> MachineFinding:
 
 
 def command_that_frees(unit: LoadedUnit) -> str:
-    """The command line after which the unit's name is no longer taken."""
+    """Return the command line that frees the unit's name."""
     if unit.alias_of:
         return f"ln -sf /dev/null {_ADMINISTRATORS}{unit.name}; systemctl daemon-reload"
     if not unit.file or unit.enablement == "transient":

@@ -31,7 +31,7 @@ _DISABLED = "# Not for this start: "
 
 
 def with_threshold(configuration: str, version: str) -> str:
-    """A configuration with which etcd defragments at its start, if that reclaims 1 MiB."""
+    """Return a configuration with which etcd defragments at start, if that reclaims 1 MiB."""
     key = minors.like(minor_of(version)).defrag_at_start_key
     plain = key.removeprefix("experimental-")
     others = re.sub(rf"(?m)^(?=(experimental-)?{plain}:)", _DISABLED, configuration)
@@ -39,18 +39,18 @@ def with_threshold(configuration: str, version: str) -> str:
 
 
 def without_threshold(configuration: str) -> str:
-    """The configuration that `with_threshold` was given."""
+    """Undo `with_threshold`, and return the original configuration."""
     return configuration.partition(_ADDED)[0].replace(_DISABLED, "")
 
 
 def changes_nothing_else(paths: Paths, state: NodeState) -> bool:
-    """Whether a restart would apply no edit by hand, and no step of an unfinished operation."""
+    """Return whether a restart would apply no manual edit and advance no open operation."""
     is_changing = _decision(state).is_refused or not config_file.is_composed(paths, state)
     return not is_changing and state.started_with.rstrip() == start.start_inputs(paths)
 
 
 def _decision(state: NodeState) -> table.Decision:
-    """The decision on a restart, given the operations whose next step is this member's restart."""
+    """Decide on a restart, given the operations whose next step is this member's restart."""
     waits = {
         Operation.MOVE: state.is_moving,
         Operation.PORT_CHANGE: bool(state.former_peer_url),
@@ -92,13 +92,14 @@ def restart(instance: Instance, client: EtcdClient, seconds: float) -> None:
 
 
 def clean_up(paths: Paths) -> None:
-    """Take the setting out again, also after a run that was killed."""
+    """Remove the threshold from the configuration, also after a run that was killed."""
     text = files.read_text(paths.configuration)
     if _ADDED not in text:
         return
     text, state = without_threshold(text), node_state.read(paths)
     inputs = f"{start.start_inputs(paths)}\n"
-    # The start has recorded an edited configuration, for which the next update would restart it.
+    # etcd's start was recorded with the edited configuration. Correct that record, or the next
+    # update would restart the member.
     if config_file.would_be_final(text, paths, state) and state.started_with.startswith(inputs):
         markers.note_start(paths, inputs)
     # This comes last, because only the setting tells the next run that there is work left.

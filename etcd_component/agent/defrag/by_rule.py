@@ -35,7 +35,8 @@ if TYPE_CHECKING:
 def run(run: Run) -> None:
     """Apply the rule, and record how it went. Raises Refusal."""
     paths = run.paths
-    # Both timers start at once, and a backup that fails is repeated without a pause.
+    # Wait a while for the backup lock, but go on without it: both timers start at once, and a
+    # failing backup is repeated without a pause.
     backs_up = not _holds(run, locking.BACKUP.format(cluster=paths.cluster), run.waits.gate)
     if not _holds(run, paths.cluster, 1):
         say("postponed: an update or a defragmentation runs on this machine")
@@ -61,6 +62,7 @@ def run(run: Run) -> None:
 
 
 def _holds(run: Run, lock: str, seconds: float) -> bool:
+    """Take a lock within `seconds`, and return whether that succeeded."""
     try:
         locking.hold(run.program.directory, lock, run.program.name, seconds)
     except Refusal:
@@ -111,7 +113,10 @@ def _observe(job: DefragJob, rule: Rule) -> DefragSituation:
 
 
 def _log_in(job: DefragJob) -> None:
-    """Raises Refusal. The session's own message is about root's password."""
+    """Log in as the timer's user. Raises Refusal.
+
+    The session's own refusal is about root's password, so it is replaced with one about this user.
+    """
     try:
         job.log_in()
     except Refusal:
@@ -163,7 +168,7 @@ def _defragment(job: DefragJob, settings: DefragSettings, situation: DefragSitua
         return
     _log_in(job)
     revision = situation.own.revision if decide.compacts(rule, situation.own) else 0
-    # The node's locks are held meanwhile, and the next run is near.
+    # Wait only briefly: this run holds the node's locks, and the timer soon runs again.
     job.defragment(revision, waits.gate, check, by_restart=settings.by_restart)
 
 

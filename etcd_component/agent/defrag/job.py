@@ -40,14 +40,14 @@ if TYPE_CHECKING:
     from etcd_component.etcd_api.members import Member
 
 _SECONDS = 3000
-"""For a compaction, and for a defragmentation."""
+"""The timeout of a compaction or a defragmentation."""
 
 
 class DefragJob:
     """The work of one run."""
 
     def __init__(self, instance: Instance, session: Session, record: DefragRecord) -> None:
-        """Reads the member list, and does not log in yet. Raises Refusal if etcd is down."""
+        """Read the member list, without logging in. Raises Refusal if etcd is down."""
         self.instance, self.session, self.record = instance, session, record
         self.client = session.client
         advice = "`etcd-cluster status` shows the fix"
@@ -66,39 +66,42 @@ class DefragJob:
         self.own = own
 
     def look(self) -> ObservedMember:
-        """The activity of this member. Raises Refusal if it does not answer."""
+        """Observe this member's metrics. Raises Refusal if it does not answer."""
         seen = observe.metrics(self.client, self.own)
         if seen.error:
             refuse(f"{seen.name} does not answer: {seen.error}. `etcd-cluster status` shows why")
         return seen
 
     def look_at_all(self) -> list[ObservedMember]:
-        """The activity of all members."""
+        """Observe the metrics of all members."""
         return observe.metrics_of_all(self.client, self.members)
 
     def await_voters(self) -> list[ObservedMember]:
-        """The same, once enough voters take part, or an election or a restart would be over."""
+        """Observe all members until enough voters take part, and return the last observation.
+
+        It gives up after the time that an election or a restart would take.
+        """
         for _ in attempts(self.session.waits.gate / 4):
             if not decide.objection(seen := self.look_at_all()):
                 break
         return seen
 
     def log_in(self) -> None:
-        """Raises Refusal."""
+        """Choose an endpoint and log in, unless that is done already. Raises Refusal."""
         if not self.session.endpoint:
-            # A run that was killed may have left etcd at work.
+            # etcd may still be defragmenting for a run that was killed.
             defrag_wait.await_defragmentation(self.client, [self.own], self.session.waits.busy)
             self.session.choose_near(self.instance)
 
     def disarm(self) -> str:
-        """Disarm NOSPACE if all members have room. Returns why it stays raised; else empty.
+        """Disarm NOSPACE if all members have room. Return why it stays raised, or "".
 
         Raises ApiError, Refusal.
         """
         return space.disarm(self.session, self.look_at_all)
 
     def explain(self, own: ObservedMember) -> str:
-        """Why this member stays full after its defragmentation, and what to do."""
+        """Return why this member stays full after its defragmentation, and what to do."""
         quotas = [space.desired_quota(self.instance), *(each.quota for each in self.look_at_all())]
         return decide.missed_quota(own, max(quotas)) or usage.explain(self.instance.real, own)
 
@@ -141,7 +144,12 @@ class DefragJob:
             self._run(before, needs_restart=needs_restart)
 
     def _needs_restart(self, state: NodeState, *, is_preferred: bool) -> bool:
-        """A member that is starting receives no snapshot, and neither does the only voter."""
+        """Return whether to defragment by a restart instead of a request.
+
+        etcd refuses the request to a learner. In some releases, a snapshot that arrives during the
+        request corrupts the data; a starting member receives none, and neither does the only voter.
+        Otherwise a restart is only used where it is preferred and safe.
+        """
         if self.own.is_learner:
             return True
         if sum(each.is_voter for each in self.members) == 1:
@@ -155,7 +163,7 @@ class DefragJob:
                 " address have changed since its start. Requests to it wait meanwhile"
             )
             return False
-        # Without a restart, it still frees space on a member that could not start again.
+        # If the member could not start again, use the request, which still frees space.
         return is_preferred and not next_start.look(self.instance)
 
     def _require_no_other_work(self, state: NodeState) -> None:
@@ -169,10 +177,11 @@ class DefragJob:
             )
 
     def _load_into_memory(self, members: Sequence[Member]) -> None:
-        """Have the voters among them read their databases, while they serve. Raises ApiError.
+        """Have the voters among `members` read their databases while they serve.
 
-        A compaction and a defragmentation read all pages and block writes meanwhile, the former on
-        all members at once. From a disk, that takes longer than Patroni's lease.
+        A compaction and a defragmentation read all pages and block writes meanwhile, a compaction
+        on all members at once. From a disk, that takes longer than Patroni's lease. Raises
+        ApiError.
         """
         doing("reading the database into memory")
 
@@ -185,7 +194,7 @@ class DefragJob:
         for_each(load, [member for member in members if member.is_voter])
 
     def _compact(self, revision: int) -> None:
-        """Return when this member has freed the pages, also if another one began the compaction."""
+        """Compact, and wait until this member has freed the pages, whoever began the compaction."""
         doing("compacting the history")
         body = {"revision": str(revision), "physical": True}
         url = self.own.client_url if self.own.is_voter else ""
@@ -198,13 +207,20 @@ class DefragJob:
             say(f"the history before revision {revision} is dropped")
 
     def _require_space(self, own: ObservedMember) -> None:
-        """A disk that fills up stops etcd. A member that is done knows the new size best."""
+        """Raise Refusal if the disk lacks room for the new file, since a full disk stops etcd.
+
+        The estimate is the smallest size in use among the up-to-date members, because a member that
+        is already defragmented shows the new size best.
+        """
         sizes = [each.in_use for each in self.look_at_all() if each.revision >= own.revision]
         needed = min([own.in_use, *sizes]) * 11 // 10
         host.require_space(f"the defragmentation of {own.name}", self.instance.real, needed)
 
     def _run(self, before: ObservedMember, *, needs_restart: bool) -> None:
-        """Send the request first: a write to the disk could outlast the confirmed turn."""
+        """Defragment, record the result, and wait until the member has caught up.
+
+        The record is only saved afterwards, because a slow write could outlast the confirmed turn.
+        """
         record, begun = self.record, time.monotonic()
         record.last = decide.Attempt(int(time.time()), before.compacted, 0, record.last.futile + 1)
         doing(f"defragmenting {before.name}")

@@ -1,4 +1,4 @@
-"""Whether Kubernetes uses a cluster without a client of its kind, as it does an adopted one."""
+"""Detection of Kubernetes in a cluster that declares no such client, as after an adoption."""
 
 from __future__ import annotations
 
@@ -11,11 +11,17 @@ if TYPE_CHECKING:
     from etcd_component.agent.etcd.session import Session
 
 _KEYS = (b"/registry/namespaces/kube-system", b"compact_rev_key")
-"""An API server writes the first at its start, and the second, whatever its prefix, to compact."""
+"""Keys of an API server. It writes the first at its start, and the second to compact.
+
+The second key does not depend on the server's prefix.
+"""
 
 
 def has_its_keys(session: Session, url: str) -> bool:
-    """False if the member does not say, because this question must not hold up a recovery."""
+    """Return whether the member holds keys of Kubernetes.
+
+    An error counts as False, because this check must not hold up a recovery.
+    """
     keys = (base64.b64encode(key).decode() for key in _KEYS)
     requests = ({"key": key, "count_only": True, "serializable": True} for key in keys)
     try:

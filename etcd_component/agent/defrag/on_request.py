@@ -50,7 +50,8 @@ def defragment(run: Run[DefragOptions]) -> None:
     at_start.clean_up(run.paths)
     job = _job(run)
     job.log_in()
-    # After etcd_quota was raised, writes need not wait for the whole sweep.
+    # Disarm first too: after etcd_quota was raised, writes need not wait until all members are
+    # defragmented.
     job.disarm()
     job.defragment(run.options.compact_to, run.waits.busy, by_restart=run.options.by_restart)
     job.disarm()

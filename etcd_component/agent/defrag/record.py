@@ -17,13 +17,13 @@ if TYPE_CHECKING:
 
 @dataclass
 class DefragRecord:
-    """Times are seconds since 1970, 0: never."""
+    """The last results on this node. Times are seconds since 1970; 0 means never."""
 
     last: Attempt = field(default_factory=Attempt)
     finished: int = 0
     """When the member was last defragmented."""
     reclaimed: int = 0
-    """The bytes that this has reclaimed."""
+    """The bytes that the last defragmentation reclaimed."""
     seconds: float = 0
     """How long it took."""
     checked: int = 0
@@ -31,7 +31,7 @@ class DefragRecord:
     failures: int = 0
     """How many runs of the timer in a row have left work undone."""
     error: str = ""
-    """Why the last one did."""
+    """Why the last run left work undone."""
     advice: str = ""
     """What fills the quota although the member was defragmented."""
     yielded: int = 0
@@ -39,7 +39,7 @@ class DefragRecord:
 
     @classmethod
     def load(cls, paths: Paths) -> DefragRecord:
-        """An empty one where there is none, or where it cannot be read."""
+        """Read the record. Return an empty one if the file is missing or malformed."""
         try:
             document = json.loads(files.read_text(paths.defrag_record))
             return cls(last=Attempt(**document.pop("last")), **document)
@@ -47,7 +47,10 @@ class DefragRecord:
             return cls()
 
     def save(self, paths: Paths) -> None:
-        """Only a node with the timer keeps one. A full disk must not prevent a defragmentation."""
+        """Write the record, if the node has the timer.
+
+        Errors are ignored, because a full disk must not prevent a defragmentation.
+        """
         if paths.defrag_settings.exists():
             with contextlib.suppress(OSError, Refusal):
                 files.make_directory(paths.defrag_record.parent, files.PRIVATE)

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 def lines(paths: Paths, now: float) -> Iterator[str]:
-    """A line if the node has the timer; `now` in seconds since 1970."""
+    """Yield a status line if the node has the timer. `now` is in seconds since 1970."""
     if paths.defrag_settings.exists():
         record = DefragRecord.load(paths)
         age, reclaimed = how_old(now - record.finished, "ago"), described_size(record.reclaimed)
@@ -32,7 +32,7 @@ def lines(paths: Paths, now: float) -> Iterator[str]:
 
 
 def facts(paths: Paths) -> tuple[DefragFacts, ...]:
-    """Empty without settings."""
+    """Return the facts about the timer; an empty tuple if the node has no settings for it."""
     if not paths.defrag_settings.exists():
         return ()
     record, timer = DefragRecord.load(paths), systemd.show(f"{DEFRAG.unit(paths)}.timer")
@@ -54,7 +54,8 @@ def add_metrics(exposition: Exposition, paths: Paths) -> None:
     if not installed:
         return
     record = DefragRecord.load(paths)
-    # New settings restart the wait, unless a wrong clock has dated them.
+    # New settings count as a check, which gives the timer time for its first run. Ignore them if a
+    # wrong clock has dated them in the future.
     checked = record.checked if is_ahead(installed, time.time()) else max(record.checked, installed)
     exposition.gauge("defrag_finished_timestamp_seconds", record.finished)
     exposition.gauge("defrag_reclaimed_bytes", record.reclaimed)

@@ -35,7 +35,7 @@ def install(run: Run[RemovableOptions]) -> None:
 
 
 def _service(instance: Instance) -> str:
-    """The text of the service."""
+    """Return the text of the service's unit."""
     unit = DEFRAG.unit(instance.paths)
     return f"""\
 # Written by etcd-node. Changes will be overwritten: use `systemctl edit {unit}.service`.
@@ -66,6 +66,6 @@ def uninstall(paths: Paths) -> None:
     units.remove(DEFRAG.unit_names(paths))
     if paths.defrag_settings.exists() or paths.defrag_record.exists():
         files.remove(paths.defrag_record)
-        # systemd creates the outer one for the service.
+        # systemd creates the parent directory for the service.
         files.remove_if_empty(paths.snapshots, paths.snapshots.parent)
         files.remove(paths.defrag_settings)

@@ -36,7 +36,7 @@ class Usage:
     """Bytes of keys and values."""
 
     live: Counter[bytes] = field(default_factory=Counter)
-    """Of the current keys, by prefix."""
+    """The bytes of the current keys and values, by prefix."""
     history: int = 0
     is_complete: bool = False
     """Whether all revisions were counted; otherwise the newest ones."""
@@ -63,7 +63,7 @@ def count(revisions: Iterable[tuple[bytes, int, bool]]) -> Usage:
 
 
 def advice(usage: Usage, own: ObservedMember) -> str:
-    """What fills a file that was just defragmented, and what to do."""
+    """Return what fills a file that was just defragmented, and what to do."""
     compact = "`etcd-cluster defrag --compact`"
     quota = Remedy(
         "raise {quota}, run {up} and then {defrag}",
@@ -77,7 +77,7 @@ def advice(usage: Usage, own: ObservedMember) -> str:
     )
     part = "" if usage.is_complete else " among the newest keys"
     prefixes = f" The largest prefixes{part}: {largest}." if largest else ""
-    # Pages are not filled completely, so the shares count and not the sums.
+    # Compare shares instead of absolute sizes, because pages are not filled completely.
     total = usage.history + sum(usage.live.values())
     is_history = usage.history * 5 >= total > 0
     troubles = {Trouble.NOSPACE_HISTORY, *(() if is_history else (Trouble.NOSPACE_LIVE,))}
@@ -101,5 +101,5 @@ def advice(usage: Usage, own: ObservedMember) -> str:
 
 
 def explain(data: Path, own: ObservedMember) -> str:
-    """The advice for the member with this data directory."""
+    """Read the database in a data directory, and return the advice for its member."""
     return advice(count(database_file.revisions(data / "member" / "snap" / "db")), own)

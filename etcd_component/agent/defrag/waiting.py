@@ -42,7 +42,7 @@ class Postponed(Refusal):
 
 
 class _NotNow(Exception):
-    """The text is the reason, which may pass."""
+    """A possibly temporary obstacle. The text is the reason."""
 
     def __init__(self, reason: str, *, is_busy: bool = False) -> None:
         super().__init__(reason)
@@ -54,17 +54,20 @@ def _unasked(voter: Member) -> ObservedMember:
 
 
 class Waiting:
-    """The way of one member through the gate to its turn."""
+    """One member's wait, first for the gate and then for its turn."""
 
     def __init__(
         self, instance: Instance, session: Session, own: Member, check: Callable[[], None]
     ) -> None:
-        """`check` is called before each attempt, and raises Postponed to give up."""
+        """Prepare the wait. `check` runs before each attempt, and raises Postponed to give up."""
         self._instance, self._session, self._client = instance, session, session.client
         self._own, self._check = own, check
         self._candidates: set[int] = set()
         self.down: set[int] = set()
-        """The IDs of the voters that do not answer. An attempt waits for their timeout once."""
+        """The IDs of the voters that do not answer.
+
+        Each attempt waits for their timeout only once.
+        """
         self._begun = time.monotonic()
 
     def await_gate(self, patience: float) -> None:
@@ -72,7 +75,7 @@ class Waiting:
         self._repeat(self._pass_gate, patience)
 
     def await_turn(self, patience: float, turn: Turn) -> None:
-        """Return when the member has the turn and may start at once. A leader has handed over.
+        """Wait until the member has the turn and may start at once. A leader hands over first.
 
         Raises Postponed if other members are busy for `patience` seconds, Refusal if the gate stays
         closed.
@@ -122,7 +125,7 @@ class Waiting:
             time.sleep(1)
 
     def _look(self, members: Sequence[Member]) -> list[ObservedMember]:
-        """Raises _NotNow unless enough voters answer, and all members are idle."""
+        """Observe the members. Raises _NotNow unless enough voters answer and all are idle."""
         # A learner that hangs must not keep the voters from their recovery.
         heeds_learners = time.monotonic() - self._begun < self._session.waits.gate / 2
         asked = [each for each in members if each.is_voter or each.id == self._own.id]
@@ -139,7 +142,7 @@ class Waiting:
         return seen
 
     def _pass_gate(self) -> tuple[Sequence[Member], list[ObservedMember]]:
-        """The members and their activity. Raises _NotNow, ApiError."""
+        """Pass the gate, and return the members and their activity. Raises _NotNow, ApiError."""
         members = self._client.members(self._instance.peer_url)
         seen = self._look(members)
         verdict = decide_gate(
@@ -151,7 +154,7 @@ class Waiting:
         return members, seen
 
     def _take_turn(self, turn: Turn) -> None:
-        """Raises _NotNow or ApiError, and then leaves the turn to others."""
+        """Take the turn and prepare the member. On _NotNow or ApiError, release it and re-raise."""
         turn.take()
         try:
             self._prepare(turn)
@@ -176,6 +179,6 @@ class Waiting:
             say(f"{self._instance.name}: {heir.name} took over as leader")
 
     def _heir(self, seen: Sequence[ObservedMember]) -> ObservedMember | None:
-        """Who must take over the leadership from this member, if anybody."""
+        """Return the member that must take over as leader from this one, if any."""
         leads = any(each.is_leader and each.id == self._own.id for each in seen)
         return decide.successor(seen, self._candidates) if leads else None

@@ -19,7 +19,7 @@ _ACCESSES = {0: "read", 1: "write", 2: "readwrite"}
 
 
 def users(database: Path) -> dict[str, tuple[str, ...]]:
-    """The roles of each user. Raises Damaged, OSError."""
+    """Return the roles of each user. Raises Damaged, OSError."""
     return {
         _name(user): tuple(map(_text, _all(user, _ROLES)))
         for user in database_file.values(database, b"authUsers")
@@ -27,7 +27,7 @@ def users(database: Path) -> dict[str, tuple[str, ...]]:
 
 
 def password_hashes(database: Path) -> dict[str, bytes]:
-    """By user; empty for one without a password. Raises Damaged, OSError."""
+    """Return each user's password hash, empty without a password. Raises Damaged, OSError."""
     return {
         _name(user): _bytes(protobuf.leading_fields(user).get(_HASH, b""))
         for user in database_file.values(database, b"authUsers")
@@ -35,7 +35,7 @@ def password_hashes(database: Path) -> dict[str, bytes]:
 
 
 def roles(database: Path) -> dict[str, tuple[RangePermission, ...]]:
-    """The permissions of each role. Raises Damaged, OSError."""
+    """Return the permissions of each role. Raises Damaged, OSError."""
     return {
         _name(role): tuple(map(_permission, _all(role, _PERMISSIONS)))
         for role in database_file.values(database, b"authRoles")

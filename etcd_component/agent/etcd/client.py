@@ -57,7 +57,7 @@ class EtcdClient:
     """Connections to members, reused during the run."""
 
     def __init__(self, pki: Path, seconds: float | None = None) -> None:
-        """`pki` contains ca.crt, server.crt and server.key; `seconds` is the default timeout."""
+        """Use ca.crt, server.crt and server.key in `pki`. `seconds` is the default timeout."""
         self._pki = pki
         self._seconds = seconds or connection.ANSWER_SECONDS
         self._configuration = pki.parent / "etcd.yaml"
@@ -65,20 +65,20 @@ class EtcdClient:
         self._connections: dict[str, Connection] = {}
 
     def connection(self, url: str) -> Connection:
-        """The connection to a URL. Raises HandshakeFailed if the member's certificate is broken."""
+        """Return the connection to a URL. Raises HandshakeFailed if our certificate is unusable."""
         if url not in self._connections:
             self._connections[url] = connection.Connection(url, self.tls, self._dial)
         return self._connections[url]
 
     def is_forwarded(self, url: str) -> bool:
-        """Whether this URL has the member's own address, and that is not on its machine."""
+        """Return whether the URL has the member's own address, which is not on its machine."""
         configuration = files.read_text(self._configuration)
         # Until its restart, the member may have another port than its configuration.
         port = urlsplit(value_in(configuration, "initial-advertise-peer-urls")).port
         return bool(own_address.instead(configuration, urlsplit(url).hostname, port))
 
     def fault(self) -> str:
-        """Why no connection is possible: the certificate is unusable; empty if it is usable."""
+        """Return why the member's certificate cannot be used, or "" if it can."""
         try:
             _ = self.tls
         except HandshakeFailed as error:
@@ -106,17 +106,17 @@ class EtcdClient:
             ) from None
 
     def text(self, url: str, path: str, seconds: float | None = None) -> str:
-        """The response text of a GET. Raises Unreachable."""
+        """Return the response text of a GET. Raises Unreachable."""
         content = self.connection(url).get(path, seconds or self._seconds)
         return content.decode(errors="replace")
 
     def members(self, peer_url: str, seconds: float | None = None) -> tuple[Member, ...]:
-        """The member list from a peer port. Raises ApiError."""
+        """Return the member list from a peer port. Raises ApiError."""
         answer = self.connection(peer_url).get_json("/members", seconds or self._seconds)
         return parse_members(answer)
 
     def membership(self, peer_url: str, seconds: float = SHORT) -> Membership:
-        """The cluster ID and the member list from a peer port. Raises ApiError."""
+        """Return the cluster ID and the member list from a peer port. Raises ApiError."""
         peer = self.connection(peer_url)
         answer, cluster_id = peer.get_with_header("/members", "X-Etcd-Cluster-ID", seconds)
         if not re.fullmatch("[0-9a-f]{1,16}", cluster_id):
@@ -124,7 +124,7 @@ class EtcdClient:
         return Membership(int(cluster_id, 16), parse_members(answer))
 
     def members_or_none(self, peer_url: str, seconds: float = SHORT) -> tuple[Member, ...] | None:
-        """The member list from a peer port; None if it does not answer."""
+        """Return the member list from a peer port, or None if it does not answer."""
         try:
             return self.members(peer_url, seconds)
         except ApiError:
@@ -133,7 +133,7 @@ class EtcdClient:
     def history(
         self, peer_url: str, revision: int = 0, seconds: float | None = None
     ) -> DataHistory:
-        """A member's newest revision, and the checksum of its data; empty if it does not answer.
+        """Return a member's newest revision and data checksum; empty if it does not answer.
 
         The checksum is up to `revision` unless that is 0, and takes a while for a large database.
         Source: `hashKVHandler` in `server/etcdserver/corrupt.go`, of 3.5 and newer.
@@ -147,18 +147,18 @@ class EtcdClient:
             return DataHistory()
 
     def versions(self, url: str, seconds: float = SHORT) -> Versions:
-        """The answer of `/version`, which both ports serve. Raises ApiError."""
+        """Return the answer of `/version`, which both ports serve. Raises ApiError."""
         return parse_versions(self.connection(url).get_json("/version", seconds))
 
     def versions_or_none(self, url: str) -> Versions | None:
-        """The versions of a member; None if it does not answer."""
+        """Return the versions of a member, or None if it does not answer."""
         try:
             return self.versions(url)
         except ApiError:
             return None
 
     def is_ready(self, client_url: str, exclude: Iterable[str] = ()) -> bool:
-        """Whether `/readyz` succeeds, which includes a linearizable read."""
+        """Return whether `/readyz` succeeds, which includes a linearizable read."""
         query = "&".join(f"exclude={name}" for name in exclude)
         path = f"/readyz?{query}" if query else "/readyz"
         try:
@@ -167,7 +167,7 @@ class EtcdClient:
             return False
 
     def takes_part(self, client_url: str) -> bool:
-        """Whether the member is part of a quorum and has applied the leader's entries.
+        """Return whether the member is part of a quorum and has applied the leader's entries.
 
         Two checks are excluded: a learner is healthy too, and the alarm CORRUPT is raised for all
         members until the corrupt one has been replaced.
@@ -175,26 +175,26 @@ class EtcdClient:
         return self.is_ready(client_url, ("non_learner", "data_corruption"))
 
     def metrics(self, client_url: str, seconds: float | None = None) -> str:
-        """All metrics, as text; empty if it does not answer."""
+        """Return all metrics as text, or "" if the member does not answer."""
         try:
             return self.text(client_url, "/metrics", seconds)
         except ApiError:
             return ""
 
     def metric(self, client_url: str, name: str) -> float | None:
-        """The value of a metric without labels; None if it is not available."""
+        """Return the value of a metric without labels, or None if it is not available."""
         return metric_in(self.metrics(client_url), name)
 
     def has_leader(self, client_url: str) -> bool:
-        """Whether the member has a leader. Works even if an alarm blocks its reads."""
+        """Return whether the member has a leader. Works even if an alarm blocks its reads."""
         return "\netcd_server_has_leader 1\n" in self.metrics(client_url, SHORT)
 
     def is_leader(self, client_url: str) -> bool:
-        """Whether the member reports that it is the leader."""
+        """Return whether the member reports that it is the leader."""
         return "\netcd_server_is_leader 1\n" in self.metrics(client_url, 2)
 
     def probe(self, peer_url: str) -> PeerState:
-        """The state of a peer. Retries a lost connection, since the peer may just be starting."""
+        """Return a peer's state. A lost connection is retried, since the peer may be starting."""
         for pause in (0.3, 0.3, 0):
             try:
                 return _state_of(self.connection(peer_url).get("/version", SHORT))
@@ -211,7 +211,7 @@ class EtcdClient:
 
 
 def _is_rejected(url: str) -> bool:
-    """Whether a refusal came from a firewall, behind which etcd may well be running.
+    """Return whether a refused connection was due to a firewall, behind which etcd may run.
 
     A firewall limits the rate of its rejections, so it may drop the next connection instead.
     """

@@ -26,7 +26,7 @@ _SERIES = (
 
 
 def read(client: EtcdClient, url: str) -> FlagsReading:
-    """The flags on the voter at a client URL. Raises ApiError."""
+    """Return the flags on the voter at a client URL. Raises ApiError."""
     asked = time.monotonic()
     flags: dict[str, Flag] = {}
     for holder, counter, value in re.findall(_SERIES, client.text(url, "/metrics", SHORT)):
@@ -35,7 +35,10 @@ def read(client: EtcdClient, url: str) -> FlagsReading:
 
 
 def raise_or_renew(client: EtcdClient, before: FlagsReading, holder: str) -> FlagsReading:
-    """The flags of the voter afterwards. `before` was read just now. Raises ApiError."""
+    """Raise or renew a holder's flag, and return the voter's flags afterwards.
+
+    `before` must have been read just now. Raises ApiError.
+    """
     _count(client, before.url, holder, "renewals" if before.shows(holder) else "switches")
     return read(client, before.url)
 
@@ -47,6 +50,9 @@ def lower(client: EtcdClient, before: FlagsReading, holder: str) -> None:
 
 
 def _count(client: EtcdClient, url: str, holder: str, counter: str) -> None:
-    """A stream without a message touches no lease, and counts as no failed request."""
+    """Increment one counter of a holder, by opening a keep-alive stream under its name.
+
+    A stream without a message touches no lease, and does not count as a failed request.
+    """
     name = {"Grpc-Metadata-Client-Api-Version": f"{_PREFIX}/{holder}/{counter}"}
     client.connection(url).post("/v3/lease/keepalive", name, SHORT)

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from etcd_component.shared.members.gate import Pass
 
 _TRANSFERS = 3
-"""Attempts to transfer the leadership. A successor that is briefly out of reach does not answer."""
+"""The attempts to transfer the leadership, since a successor may be briefly unreachable."""
 
 
 def transfer_if_leader(

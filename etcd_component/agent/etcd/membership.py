@@ -62,8 +62,8 @@ def change(
             if waited >= seconds or not _may_be_done_later(method, error):
                 raise
             if isinstance(error, UnhealthyCluster) and waited >= session.waits.distrust:
-                # etcd distrusts every new connection for some seconds; if it takes longer, look for
-                # the cause.
+                # etcd rejects changes for some seconds after a member has connected. If the error
+                # lasts longer, look for voters that are down.
                 refuse_without_absent(session, instance, error)
             if isinstance(error, AnswerTimeout):
                 patience = min(patience * 2, _LONGEST)
@@ -80,7 +80,7 @@ def change(
 
 
 def update(session: Session, instance: Instance, member: Member, seconds: float) -> None:
-    """Give the member with this ID this peer URL. Raises Refusal; and ApiError, see `change`."""
+    """Set a member's peer URL to that of `member`. Raises Refusal, and ApiError like `change`."""
     if member.is_learner:
         urls = [session.endpoint, *(each.peer_url for each in session.members())]
         answers = filter(None, map(session.client.versions_or_none, urls))
@@ -101,7 +101,7 @@ def remove(session: Session, instance: Instance, member: Member, seconds: float 
 
 
 def refuse_without_absent(session: Session, instance: Instance, error: ApiError) -> None:
-    """Raises Refusal with the names of the voters whose peer ports do not answer, if any."""
+    """Raise Refusal if the peer ports of any voters do not answer, and name those voters."""
     absent = [
         f"{member.name or '-'} at {member.peer_url}"
         for member in session.members()

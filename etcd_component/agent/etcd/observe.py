@@ -25,14 +25,14 @@ _NEVER_STARTED = "it never started"
 
 
 def version(client: EtcdClient, member: Member) -> ObservedMember:
-    """A member's versions, from its peer port, which answers before it serves clients."""
+    """Observe a member's versions at its peer port, which answers before it serves clients."""
     seen = replace(ObservedMember.of(member), address=member.peer_url)
     versions = client.versions_or_none(member.peer_url)
     return seen.with_versions(versions) if versions else replace(seen, error="no answer")
 
 
 def health(client: EtcdClient, member: Member) -> ObservedMember:
-    """A member's versions and its health, for which all alarms but NOSPACE count."""
+    """Observe a member's versions and its health. All alarms except NOSPACE count as faults."""
     seen = version(client, member)
     if seen.error:
         return seen
@@ -50,7 +50,7 @@ def health(client: EtcdClient, member: Member) -> ObservedMember:
 
 
 def metrics(client: EtcdClient, member: Member) -> ObservedMember:
-    """A member's database, from its metrics, which it serves even while it defragments."""
+    """Observe a member's database in its metrics, which it serves even while it defragments."""
     unknown = ObservedMember.of(member)
     if not member.started:
         return replace(unknown, error=_NEVER_STARTED)
@@ -64,12 +64,12 @@ def metrics(client: EtcdClient, member: Member) -> ObservedMember:
 
 
 def metrics_of_all(client: EtcdClient, members: Sequence[Member]) -> list[ObservedMember]:
-    """The same for each member, in their order."""
+    """Observe the metrics of each member, and return the results in the members' order."""
     return for_each(lambda member: metrics(client, member), members)
 
 
 def status(session: Session, member: Member) -> ObservedMember:
-    """A member's readiness, quota and status, which needs a login and names its leader."""
+    """Observe a member's readiness, quota and status. The status needs a login."""
     client, url, seen = session.client, member.client_url, ObservedMember.of(member)
     if not member.started:
         return replace(seen, error=_NEVER_STARTED)
@@ -84,10 +84,10 @@ def status(session: Session, member: Member) -> ObservedMember:
 
 
 def remaining(client: EtcdClient, members: Sequence[Member], gone: Member) -> list[ObservedMember]:
-    """The readiness of the voters except `gone`.
+    """Observe the readiness of the voters except `gone`.
 
     The check ignores data corruption: `gone` may be the corrupt member, and its alarm is raised for
-    all.
+    all members.
     """
 
     def look(voter: Member) -> ObservedMember:
@@ -98,14 +98,14 @@ def remaining(client: EtcdClient, members: Sequence[Member], gone: Member) -> li
 
 
 def quota(client: EtcdClient, member: Member) -> int:
-    """The quota of a member's process in bytes; 0 if it is unknown."""
+    """Return the quota of a member's process in bytes, or 0 if it is unknown."""
     if not member.started:
         return 0
     return int(client.metric(member.client_url, "etcd_server_quota_backend_bytes") or 0)
 
 
 def clock_of(client: EtcdClient, member: Member) -> int:
-    """A member's clock, in whole seconds since 1970. Raises ApiError."""
+    """Return a member's clock, in whole seconds since 1970. Raises ApiError."""
     _, date = client.connection(member.client_url).get_with_header("/version", "Date", SHORT)
     if (parsed := parsedate(date)) is None:
         raise UnexpectedAnswer("an answer without a date")

@@ -23,7 +23,10 @@ WILDCARDS = ("0.0.0.0", "::")  # noqa: S104
 
 
 def instead(configuration: str, name: str | None, port: int | None) -> str:
-    """The local address for the member's own advertised host and port; else empty."""
+    """Return the local address to dial instead of the member's advertised host and port.
+
+    The result is empty for any other host and port, and if the advertised host is on this machine.
+    """
     for advertised, listening in (
         ("initial-advertise-peer-urls", "listen-peer-urls"),
         ("advertise-client-urls", "listen-client-urls"),
@@ -43,16 +46,17 @@ def _is_here(name: str) -> bool:
 
 
 def dial(configuration: Path, name: str, port: int, seconds: float) -> socket.socket:
-    """Like `connection.dial`, for the member with this configuration file. Raises OSError too.
+    """Connect like `connection.dial`, but reach the member's own address locally.
 
-    A caller with less than the usual time, such as a probe, does not wait for a slow name server.
+    `configuration` is the member's configuration file. Also raises OSError. A caller with less than
+    the usual time, such as a probe, does not wait for a slow name server.
     """
     local = instead(files.read_text(configuration), name, port)
     if not local and seconds < connection.CONNECT_SECONDS and resolver.look_up(name) is None:
         raise Unresolved(f"{name} cannot be resolved: the name server does not answer")
     if local in {"", LOOPBACK}:
         return connection.dial(local or name, port, seconds)
-    # The peer port accepts only source addresses that the certificate has.
+    # Connect from loopback: the peer port accepts only source addresses that the certificate names.
     return socket.create_connection(
         (local, port), seconds, ("::1" if ":" in local else LOOPBACK, 0)
     )

@@ -33,10 +33,11 @@ def observe(client: EtcdClient, peers: Iterable[Peer]) -> PeerReports:
 
 
 def is_unknown_to_peers(client: EtcdClient, instance: Instance, named: str = "") -> bool:
-    """Whether its cluster has removed it: every peer that answers, at least one, confirms it.
+    """Return whether the cluster has removed the instance, according to its peers.
 
-    `named` are peers in addition to the known ones. A removed member stops or fails once it learns
-    of its removal.
+    At least one peer must answer, and none may list the instance. `named` are peers in addition to
+    the known ones. A removed member stops or fails once it learns of its removal, so it cannot be
+    asked itself.
     """
     confirmed = False
     for peer in instance.known_peers(named):
@@ -52,7 +53,7 @@ def is_unknown_to_peers(client: EtcdClient, instance: Instance, named: str = "")
 
 
 def is_listed_by_peers(client: EtcdClient, instance: Instance, named: str = "") -> bool:
-    """Whether a peer in a formed cluster has it as a member that has started.
+    """Return whether a peer in a formed cluster lists the instance as a started member.
 
     `named` are peers in addition to the known ones.
     """
@@ -64,7 +65,7 @@ def is_listed_by_peers(client: EtcdClient, instance: Instance, named: str = "") 
 def stage_in_cluster(
     instance: Instance, state: NodeState, client: EtcdClient, unit: UnitState
 ) -> str:
-    """The state of its membership. If etcd is down, its peers are queried too."""
+    """Return the stage of the instance's membership. If etcd is down, the peers are asked too."""
     stage = state.stage(holds_member=instance.holds_member)
     if stage != lifecycle.JOINED or client.fault():
         return stage

@@ -50,7 +50,7 @@ class Credentials:
     """Root's current and previous password, and the logins of other users, if any."""
 
     def __init__(self, text: str) -> None:
-        """`text` is standard input: lines of JSON. Raises Refusal if root's login is missing."""
+        """Parse standard input, which is lines of JSON. Raises Refusal without root's login."""
         lines = [line for line in text.splitlines() if line.strip()]
         try:
             logins = [json.loads(line) for line in lines]
@@ -74,7 +74,7 @@ class Session:
     """Calls as root. Members may need different tokens while token settings are rolled out."""
 
     def __init__(self, client: EtcdClient, credentials: Credentials, waits: Waits) -> None:
-        """Sends no requests yet; call `choose` first."""
+        """Create a session without sending a request. Call `choose` before using it."""
         self.client = client
         self.credentials = credentials
         self.waits = waits
@@ -90,7 +90,10 @@ class Session:
 
     @classmethod
     def of(cls, run: Run) -> Session:
-        """With this machine's certificate and the logins on standard input. Raises Refusal."""
+        """Create a session with this machine's certificate and the logins on standard input.
+
+        Raises Refusal.
+        """
         return cls(EtcdClient(run.paths.pki), Credentials(run.stdin), run.waits)
 
     def log_in(self, url: str) -> None:
@@ -168,7 +171,7 @@ class Session:
             return connection.call(method, body, token, seconds)
 
     def token_at(self, url: str) -> str:
-        """The token for a member, if known; otherwise the endpoint's."""
+        """Return the token for a member, if it has its own; otherwise the endpoint's."""
         return self._tokens.get(url, self.token)
 
     def retry(
@@ -198,7 +201,7 @@ class Session:
     ) -> dict[str, Any] | None:
         """Send a request, and retry temporary errors such as an election or a restart.
 
-        None if etcd answers `done_before`. Raises Refusal.
+        Returns None if etcd answers with the error `done_before`. Raises Refusal.
         """
         try:
             return self.retry(lambda: self.call(method, body), self.waits.access, _passes_for_root)
@@ -208,24 +211,24 @@ class Session:
             refuse(f"etcd refuses {method}: {error}. It is safe to run this again")
 
     def status(self, url: str = "") -> MemberStatus:
-        """The status of the endpoint or of another member. Raises ApiError."""
+        """Return the status of the endpoint or of another member. Raises ApiError."""
         return parse_status(self.call("maintenance/status", {}, url))
 
     def require_status(self, advice: str = "") -> MemberStatus:
-        """The status of the endpoint. Raises Refusal, whose text ends with `advice`."""
+        """Return the status of the endpoint. Raises Refusal, whose text ends with `advice`."""
         with refusing(ApiError, f"{self.endpoint} does not return its status", advice):
             return self.status()
 
     def alarms(self) -> tuple[Alarm, ...]:
-        """All raised alarms. Raises ApiError."""
+        """Return all raised alarms. Raises ApiError."""
         return parse_alarms(self.call("maintenance/alarm", {"action": "GET"}))
 
     def list_members(self) -> tuple[Member, ...]:
-        """The member list, confirmed by a quorum. Raises ApiError."""
+        """Return the member list, confirmed by a quorum. Raises ApiError."""
         return parse_members(self.call("cluster/member/list", {}))
 
     def members(self) -> tuple[Member, ...]:
-        """The member list, with retries. Raises Refusal."""
+        """Return the member list, with retries. Raises Refusal."""
         try:
             return self.retry(self.list_members, self.waits.members, lambda _: True)
         except ApiError as error:
@@ -244,5 +247,5 @@ class Session:
 
 
 def _passes_for_root(error: ApiError) -> bool:
-    """Root has all permissions, so a denial is temporary too; see `PermissionDenied`."""
+    """Return whether an error is temporary. For root, a `PermissionDenied` is too."""
     return may_pass(error) or isinstance(error, PermissionDenied)

@@ -72,7 +72,7 @@ def receive(
 
 
 def inspect(utility: Path, file: Path) -> SnapshotContents | str:
-    """The contents of a snapshot, or the error as text if etcdutl cannot read it."""
+    """Return the contents of a snapshot, or the error as text if etcdutl cannot read it."""
     done = run(str(utility), "snapshot", "status", str(file), "-w", "json")
     try:
         result = json.loads(done.out) if done.ok else {}
@@ -87,7 +87,7 @@ def inspect(utility: Path, file: Path) -> SnapshotContents | str:
 
 
 def complaint(stderr: str) -> str:
-    """Why etcdutl failed, in one line, without its log and Go's stack traces."""
+    """Return why etcdutl failed, in one line, without its log and Go's stack traces."""
     if crash := re.search(r"^(?:panic|fatal error): (.*)", stderr, re.MULTILINE):
         return f"it is damaged (etcdutl crashed: {crash[1][:_COMPLAINT]})"
     error = re.search(r"^Error: .*", stderr, re.MULTILINE)

@@ -44,9 +44,10 @@ def survey_members(instance: Instance, client: EtcdClient, peers: str = "") -> S
 def await_survey(
     instance: Instance, client: EtcdClient, seconds: float, peers: str = "", version: str = ""
 ) -> tuple[Survey, str]:
-    """Query all members until they are healthy, for `seconds`. Returns the last problem, if any.
+    """Query all members until they are healthy, for at most `seconds`.
 
-    `version` is the one that they are to change to.
+    Returns the last survey, and its problem or "". `version` is the version that the members are to
+    change to.
     """
     for _ in attempts(seconds, _PAUSE):
         survey = survey_members(instance, client, peers)
@@ -59,6 +60,6 @@ def await_survey(
 def ask_voters(
     client: EtcdClient, members: Sequence[Member], excluding: Sequence[str]
 ) -> list[ObservedMember]:
-    """The versions of the voters, except those with one of the peer URLs in `excluding`."""
+    """Query the versions of the voters, except those with a peer URL in `excluding`."""
     voters = [member for member in members if member.is_voter and not member.is_at(excluding)]
     return parallel.for_each(lambda voter: observe.version(client, voter), voters)

@@ -25,7 +25,7 @@ _PARTS = {
 
 
 def written_keys(member: Path, applied: int) -> dict[bytes, int]:
-    """The keys that entries after the index `applied` may write, each with its last index."""
+    """Return the keys that entries after index `applied` may write, each with its last index."""
     found: dict[bytes, int] = {}
     for index, request in wal.entries_after(member, applied):
         for key in _keys(request):

@@ -28,7 +28,7 @@ _METADATA, _ENTRY, _STATE, _SNAPSHOT = 1, 2, 3, 5
 _TYPE, _DATA = 1, 3
 """Field numbers of a record."""
 _ENTRY_TYPE, _SNAPSHOT_TYPE = (protobuf.encode({_TYPE: kind}) for kind in (_ENTRY, _SNAPSHOT))
-"""How such records begin."""
+"""The first bytes of an entry record and of a snapshot record."""
 _SNAPSHOT_START = re.compile(_SNAPSHOT_TYPE + rb"(?<=..\0{5}[\0\x80-\x87]..)", re.DOTALL)
 """The beginning of a snapshot record, after the length of a short frame."""
 _IDS = (1, 2)
@@ -52,21 +52,21 @@ _NAMED = re.compile(r"[0-9a-f]*-([0-9a-f]{16})\.(snap|wal)")
 
 
 def identity_in(member: Path) -> str:
-    """The IDs of the member and the cluster that wrote a `member` directory; empty if unknown.
+    """Return the IDs of the member and the cluster that wrote a `member` directory, or "".
 
-    Each is written as the bytes of its varint, joined by dots, with a space between the two.
+    Each ID is written as the bytes of its varint, joined by dots, with a space between the two.
     """
     return " ".join(".".join(map(str, protobuf.encode_varint(each))) for each in _ids(member))
 
 
 def cluster_id(data: Path) -> int:
-    """The ID of the cluster that wrote the WAL; 0 if it is unknown."""
+    """Return the ID of the cluster that wrote the WAL, or 0 if it is unknown."""
     ids = _ids(data / "member")
     return ids[1] if ids else 0
 
 
 def _ids(member: Path) -> list[int]:
-    """The IDs of the member and of its cluster; empty if they are unknown."""
+    """Return the IDs of the member and of its cluster, or [] if they are unknown."""
     for kind, content in islice(_records(member), _FIRST_FRAMES):
         if kind == _METADATA:
             return [content[field] for field in _IDS] if content.keys() >= {*_IDS} else []
@@ -85,7 +85,7 @@ class Log(NamedTuple):
 
 
 def log(data: Path) -> Log:
-    """The outline of a member's last WAL file. Reading a full one takes seconds."""
+    """Read the outline of a member's last WAL file. A full file takes seconds."""
     last = committed = 0
     terms: list[tuple[int, int]] = []
     for kind, content in _records(data / "member"):
@@ -105,7 +105,7 @@ def log(data: Path) -> Log:
 
 
 def entries_after(member: Path, index: int) -> Iterator[tuple[int, bytes]]:
-    """Index and request of the later entries in a `member` directory, the last one first."""
+    """Yield the index and the request of each entry after `index`, the last entry first."""
     for piece in sorted((member / "wal").glob("*.wal"), reverse=True):
         with contextlib.suppress(OSError), piece.open("rb") as stream:
             for start, length in reversed([*_frames(stream)]):
@@ -122,7 +122,7 @@ def entries_after(member: Path, index: int) -> Iterator[tuple[int, bytes]]:
 
 
 def is_blank(data: Path) -> bool:
-    """Whether etcd created the WAL, but ended before it saved its first raft state.
+    """Return whether etcd created the WAL, but ended before it saved its first raft state.
 
     Raft sends nothing before that, so the member has neither voted nor acknowledged an entry.
     """
@@ -137,7 +137,7 @@ def is_blank(data: Path) -> bool:
 
 
 def highest_entry(data: Path) -> int:
-    """The highest raft index in a member's data, from file names and the last WAL file."""
+    """Return the highest raft index in a member's data, by file names and the last WAL file."""
     names = (_NAMED.fullmatch(path.name) for path in files.walk(data / "member"))
     highest = max((int(match[1], 16) for match in names if match), default=0)
     return max(highest, log(data).last)
@@ -157,10 +157,10 @@ def note_identity(paths: Paths, state: NodeState, data: Path) -> bool:
 
 
 def data_of_another(state: NodeState, data: Path) -> bool:
-    """Whether the data belongs to another member of the same cluster.
+    """Return whether the data belongs to another member of the same cluster.
 
-    With it, this member would run as a duplicate of the other one and vote in its name. Data of
-    another cluster, such as a restored snapshot, is allowed: a person has chosen it.
+    With such data, this member would run as a duplicate of the other one and vote in its name. Data
+    of another cluster, such as a restored snapshot, is allowed: a person has chosen it.
     """
     noted = state.data_ids.split()
     written = identity_in(data / "member").split()
@@ -168,9 +168,9 @@ def data_of_another(state: NodeState, data: Path) -> bool:
 
 
 def read_from(first_entries: Sequence[int], covered: int) -> int:
-    """The number of the first WAL file that etcd reads, given the first entry of each file.
+    """Return the position of the first WAL file that etcd reads, given each file's first index.
 
-    etcd skips files whose successor starts at or before the latest raft snapshot.
+    etcd skips files whose successor starts at or before the latest raft snapshot, `covered`.
     """
     return max(
         (number for number, first in enumerate(first_entries) if first <= covered), default=0
@@ -178,14 +178,14 @@ def read_from(first_entries: Sequence[int], covered: int) -> int:
 
 
 def numbered_files(directory: Path, kind: str) -> list[tuple[int, Path]]:
-    """The files of one kind in etcd's order, each with the index from its name."""
+    """Return the files of one kind in etcd's order, each with the index from its name."""
     named = re.compile(rf"[0-9a-f]{{16}}-([0-9a-f]{{16}})\.{kind}")
     matches = ((named.fullmatch(path.name), path) for path in sorted(directory.glob(f"*.{kind}")))
     return [(int(match[1], 16), path) for match, path in matches if match]
 
 
 def reaches(piece: Path, position: int) -> bool:
-    """Whether a WAL file has complete frames up to this position. Raises OSError.
+    """Return whether a WAL file has complete frames up to this position. Raises OSError.
 
     Following all frames takes a second, so a long file is read in full only if it has a gap.
     """
@@ -199,17 +199,20 @@ def reaches(piece: Path, position: int) -> bool:
 
 
 def _has_gap(piece: Path, position: int) -> bool:
-    """A truncated file lacks the last bytes, or has a hole if etcd has written to it since."""
+    """Return whether the file shows signs of a truncation before `position`.
+
+    A truncated file lacks the last bytes, or has a hole if etcd has written to it since.
+    """
     with piece.open("rb", 0) as stream:
         last = os.pread(stream.fileno(), _HEAD, position - _HEAD)
         return not any(last) or stream.seek(0, os.SEEK_HOLE) < position
 
 
 def has_all_after(member: Path, index: int) -> bool:
-    """Whether etcd could replay the WAL from a Raft snapshot at this index. Raises OSError.
+    """Return whether etcd could replay the WAL from a Raft snapshot at this index.
 
     It cannot if those files were purged, or if a snapshot from the leader or a restore has skipped
-    entries since.
+    entries since. Raises OSError.
     """
     pieces = numbered_files(member / "wal", "wal")
     if not pieces or pieces[0][0] > index:
@@ -231,7 +234,10 @@ def has_all_after(member: Path, index: int) -> bool:
 
 
 def _may_have_snapshot_after(piece: Path, index: int) -> bool:
-    """A search is far faster than following the frames, but a client's value can match it too."""
+    """Return whether the file has bytes that look like a snapshot record after `index`.
+
+    This search is far faster than following the frames, but a client's value can match it too.
+    """
     with piece.open("rb", 0) as stream:
         for offset in range(0, stream.seek(0, os.SEEK_END), _CHUNK):
             chunk = os.pread(stream.fileno(), _CHUNK + 2 * _HEAD, offset)
@@ -247,14 +253,14 @@ def _may_have_snapshot_after(piece: Path, index: int) -> bool:
 
 
 def _heads(piece: Path) -> Iterator[bytes]:
-    """The first bytes of each complete record in a WAL file. Raises OSError."""
+    """Yield the first bytes of each complete record in a WAL file. Raises OSError."""
     with piece.open("rb", _BUFFER) as stream:
         for _, length in _frames(stream):
             yield stream.read(min(length, _HEAD))
 
 
 def _records(member: Path) -> Iterator[tuple[int, dict[int, int]]]:
-    """The complete and readable records in the last WAL file of a `member` directory."""
+    """Yield the complete and readable records in the last WAL file of a `member` directory."""
     piece = max((member / "wal").glob("*.wal"), default=None)
     if piece is None:
         return
@@ -263,7 +269,7 @@ def _records(member: Path) -> Iterator[tuple[int, dict[int, int]]]:
 
 
 def _frames(stream: BinaryIO) -> Iterator[tuple[int, int]]:
-    """Offset and length of each complete record. The stream is at that offset each time."""
+    """Yield the offset and length of each complete record, with the stream at that offset."""
     size = stream.seek(0, 2)
     at = 0
     while at + 8 <= size:
@@ -279,7 +285,7 @@ def _frames(stream: BinaryIO) -> Iterator[tuple[int, int]]:
 
 
 def _record(record: bytes) -> tuple[int, dict[int, int]]:
-    """The type of a record and the numbers in its data, given its first bytes."""
+    """Return the type of a record and the numbers in its data, given its first bytes."""
     fields = protobuf.leading_fields(record)
     data = fields.get(_DATA)
     content = protobuf.leading_fields(data) if isinstance(data, bytes) else {}

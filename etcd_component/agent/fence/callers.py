@@ -21,14 +21,14 @@ if TYPE_CHECKING:
 
 _ESTABLISHED = "01"
 _MOST = 16
-"""Each caller costs a thread, and anybody who reaches the port can open a connection."""
+"""The most callers to query. Each costs a thread, and anybody can open a connection."""
 
 
 def unknown(own_url: str, known: Sequence[Peer]) -> list[Peer]:
-    """The callers that are not among the `known` peers, with this member's own peer port.
+    """Return the callers that are not among the `known` peers, with this member's peer port.
 
-    Empty if a member has a host name. Its address would look unknown, and its certificate would
-    fail every check of that address.
+    The result is empty if any member has a host name. That member's address would look unknown, and
+    its certificate would fail every check against the address.
     """
     urls = [urlsplit(url) for url in (own_url, *(peer.url for peer in known))]
     try:

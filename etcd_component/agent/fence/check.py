@@ -31,13 +31,13 @@ class Poll:
     """Queries peers in parallel. One that hangs, even in the resolver, holds up no other."""
 
     def __init__(self, client: EtcdClient, seconds: float = SHORT) -> None:
-        """`seconds` is the limit for all peers together."""
+        """Create a poll. `seconds` is the time limit for all peers together."""
         self.client = client
         self._seconds = seconds
         self._threads: dict[str, threading.Thread] = {}
 
     def ask(self, peers: Iterable[Peer]) -> dict[Peer, Membership]:
-        """The answers that arrive in time."""
+        """Query the peers' memberships, and return the answers that arrive in time."""
         answers: dict[Peer, Membership] = {}
 
         def query(peer: Peer) -> None:
@@ -56,13 +56,16 @@ class Poll:
 
 
 def lineage_of(paths: Paths, state: NodeState) -> Lineage:
-    """The lineage of the instance on this machine. Its owner is empty if the claim is lost."""
+    """Return the lineage of the instance here. Its owner is empty if the claim is lost."""
     restored = state.restore_done
     return Lineage(paths.cluster, claim_file.held(paths).owner, restored)
 
 
 def look(instance: Instance, poll: Poll) -> Replaced | None:
-    """Whether a restore has replaced the cluster of this member's data. Silence proves nothing."""
+    """Return the restore that has replaced the cluster of this member's data, if one is known.
+
+    None does not prove the opposite, because peers may not have answered.
+    """
     state = node_state.read(instance.paths)
     if known := record.fenced(instance, state):
         return known
@@ -84,10 +87,10 @@ def look(instance: Instance, poll: Poll) -> Replaced | None:
 
 
 def _peers(instance: Instance, state: NodeState, cluster_id: int) -> list[Peer]:
-    """The other members as last seen, which includes those that joined after this one.
+    """Return the peers to ask: the members last seen, including those that joined later.
 
-    Those that a restore left behind count too: the next restore may begin on one of them, and they
-    find this member by its connection. For the same reason, this member asks its own callers.
+    Members that a restore left behind count too: the next restore may begin on one of them, and
+    they find this member by its connection. For the same reason, this member asks its own callers.
     """
     members = [member for member in state.members_seen if member.cluster_id == cluster_id]
     peers = [Peer(member.name, member.peer_url) for member in members] or instance.known_peers()
@@ -100,7 +103,7 @@ def _peers(instance: Instance, state: NodeState, cluster_id: int) -> list[Peer]:
 def enforce(instance: Instance, poll: Poll) -> None:
     """Stop etcd, or cancel its start, if its cluster was replaced."""
     replaced = look(instance, poll)
-    # An update may have given it other data while the peers were asked.
+    # An update may have given the member other data while the peers were asked.
     if replaced is None or replaced.cluster_id != wal.cluster_id(instance.data):
         return
     try:

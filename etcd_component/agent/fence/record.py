@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def fenced(instance: Instance, state: NodeState) -> Replaced | None:
-    """Why the data in place must not be served; None if no reason is known."""
+    """Return the recorded restore that forbids serving the current data, or None."""
     replaced = state.replaced
     return replaced if replaced and replaced.cluster_id == wal.cluster_id(instance.data) else None
 
@@ -40,9 +40,9 @@ def note_members(paths: Paths, cluster_id: int, members: Iterable[Member]) -> No
 
 
 def peers(instance: Instance) -> list[Peer]:
-    """The other members of its data's cluster, for a command that no update has told them.
+    """Return the other members of the data's cluster, for a command that is given no peers.
 
-    `Instance.known_peers` alone lacks those that have joined since its last rollout.
+    `Instance.known_peers` alone lacks the members that have joined since the last rollout.
     """
     own, seen = wal.cluster_id(instance.data), node_state.members_seen(instance.paths)
     named = (f"{member.name}={member.peer_url}" for member in seen if member.cluster_id == own)
@@ -50,7 +50,7 @@ def peers(instance: Instance) -> list[Peer]:
 
 
 def left_behind(instance: Instance, state: NodeState) -> list[Seen]:
-    """The members that a restore left behind, for as long as this node keeps its former data."""
+    """Return the members that a restore left behind, while this node keeps its former data."""
     own = wal.cluster_id(instance.data)
     if not own or not any(instance.real.glob("member.before-restore-*")):
         return []

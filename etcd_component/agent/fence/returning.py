@@ -35,7 +35,8 @@ def stop_for_rejoin(instance: Instance, state: NodeState, options: PeerOptions) 
     replaced = check.look(instance, poll)
     missed_earlier = replaced is not None and replaced.number < options.restored
     if state.is_stopped_for_restore and not (rejoins or missed_earlier):
-        # It takes part in this restore, which is being given up.
+        # The member has not missed this restore: it was stopped for it, and the restore is being
+        # given up.
         return
     replaced = replaced or _among_declared(instance, options, poll)
     if replaced is None:
@@ -56,7 +57,11 @@ def stop_for_rejoin(instance: Instance, state: NodeState, options: PeerOptions) 
 
 
 def _among_declared(instance: Instance, options: PeerOptions, poll: check.Poll) -> Replaced | None:
-    """The stack vouches for its peers, so this also finds a restore whose ID proves nothing."""
+    """Find a missed restore by a declared peer that serves another cluster without us.
+
+    The stack vouches for its peers, so this also finds a restore whose cluster ID the lineage does
+    not recognise.
+    """
     own = wal.cluster_id(instance.data)
     for peer, answer in poll.ask(parse_peers(options.peers)).items():
         if own and answer.cluster_id != own and not instance.own_among(answer.members):
@@ -65,7 +70,10 @@ def _among_declared(instance: Instance, options: PeerOptions, poll: check.Poll) 
 
 
 def _refuse_silence(instance: Instance, options: PeerOptions) -> None:
-    """Going on would record the restore as given up, which lifts the fence for good."""
+    """Raise Refusal if a declared peer is unreachable, since it may serve the restored data.
+
+    Going on would record the restore as given up, which lifts the fence for good.
+    """
     client = EtcdClient(instance.paths.pki)
     for peer in parse_peers(options.peers):
         if (state := client.probe(peer.url)).kind == UNREACHABLE:
@@ -88,7 +96,7 @@ def _refuse_silence(instance: Instance, options: PeerOptions) -> None:
 
 
 def peers_to_join(instance: Instance, state: NodeState, named: str) -> list[Peer]:
-    """The known peers, without those that may still serve a cluster that was replaced."""
+    """Return the known peers, except those that may still serve a replaced cluster."""
     peers = instance.known_peers(named)
     replaced = state.replaced
     if replaced is None:

@@ -1,4 +1,4 @@
-"""The systemd service of the fence. It is apart from etcd's unit, whose change means a restart."""
+"""The fence's systemd service. It is separate, since a change of etcd's unit means a restart."""
 
 from __future__ import annotations
 
@@ -50,19 +50,19 @@ def install(paths: Paths) -> None:
     if files.read_text(file) != text:
         units.install({file.name: text})
     else:
-        # Each claim comes here, so it saves the slow reload of systemd.
+        # Every claim runs this, so skip systemd's slow reload if the unit is unchanged.
         systemd.enable(file.name)
         systemd.require("restart", file.name)
 
 
 def is_running(paths: Paths) -> bool:
-    """Whether it runs, and will after a boot."""
+    """Return whether the fence runs, and will run after a boot."""
     state = systemd.show(paths.fence_unit_file.name)
     return state.is_active and state.enabled
 
 
 def uninstall(paths: Paths) -> None:
-    """Raises Refusal."""
+    """Stop and remove the fence's service, unless its unit is not ours. Raises Refusal."""
     file = paths.fence_unit_file
     if systemd.is_foreign(file) or units.remove([file.name]):
         return

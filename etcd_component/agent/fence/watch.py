@@ -1,6 +1,7 @@
 """Command `fence`: keep checking a running member, which may be behind a partition.
 
-One process with open connections: a timer would start Python and shake hands for every check.
+It is one process with open connections. A timer would start Python and repeat the TLS handshakes
+for every check.
 """
 
 from __future__ import annotations
@@ -20,11 +21,11 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
 
 _PAUSE = 2
-"""Seconds between two checks. etcd closes a connection to its peer port after five idle ones."""
+"""Seconds between two checks. etcd closes a connection to its peer port after 5 idle seconds."""
 
 
 def run(run: Run) -> None:
-    """Never returns."""
+    """Check the member forever, and reconnect whenever its certificates change."""
     paths = run.paths
     while True:
         certificates = files.link_target(paths.pki)

@@ -14,7 +14,7 @@ _AGAIN = "No changes were made; fix that and run `pulumi up` again"
 
 
 def main(program: str) -> None:
-    """The last line of output confirms success."""
+    """Create the upload directory. The last line of output confirms success."""
     path = Path.cwd() / _DIRECTORY
     try:
         _create(program, path)

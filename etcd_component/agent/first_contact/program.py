@@ -15,7 +15,7 @@ _COUNTERS = r"(-repair-\d+)?(-restore-\d+)?"
 
 
 def main(program: str, step: str, *arguments: str) -> None:
-    """`claim` takes FILE SHA-256 OPTIONS..., `uninstall` FILE CLAIM OPTIONS..."""
+    """Run `claim` with FILE SHA-256 OPTIONS..., or `uninstall` with FILE CLAIM OPTIONS..."""
     (_claim if step == "claim" else _uninstall)(program, *arguments)
 
 
@@ -76,7 +76,7 @@ def _uninstall(program: str, path: str, claim: str, *options: str) -> None:
 
 
 def _is_upload(path: Path, sent: Path) -> bool:
-    """Whether it is `sent`, or an upload for other counters or a former address."""
+    """Return whether `path` is `sent`, or an upload for other counters or a former address."""
     stem = re.sub(rf"(-\d+)?{_COUNTERS}$", "", sent.name)
     # A longer number in the place of the rejoin counter is rather the date of somebody's copy.
     end = r"(-\d{1,3})?" + _COUNTERS

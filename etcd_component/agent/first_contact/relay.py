@@ -12,7 +12,7 @@ _PIECE = 64 * 1024
 
 
 def main(mark: str, host: str, port: str, seconds: str) -> None:
-    """Print a line with `mark`, and after it why there is no connection; else relay it."""
+    """Print a line with `mark` and why connecting failed, or `mark` alone and then relay."""
     try:
         far = socket.create_connection((host, int(port)), float(seconds))
     except OSError as error:

@@ -30,7 +30,7 @@ _INCLUDED = (
 
 
 def main(private: str, archive: str) -> None:
-    """The arguments are the bytes to upload. Standard input has what the login prints, as JSON."""
+    """Print the faults, given the bytes to upload. Stdin has what the login prints, as JSON."""
     login = pwd.getpwuid(int(os.environ.get("SUDO_UID") or 0))
     home, cure = _home_fault(login, int(private), int(archive))
     source = _source(login, json.load(sys.stdin))
@@ -38,7 +38,7 @@ def main(private: str, archive: str) -> None:
 
 
 def _home_fault(login: pwd.struct_passwd, private: int, archive: int) -> tuple[str, str]:
-    """Why the files do not get there, and a cure if there is one; empty if they do."""
+    """Return why files cannot be uploaded to the home, and any fix; empty if they can."""
     home = Path.cwd()
     named = f"{home}, the home of {login.pw_name},"
     # Root needs no write access to the home once its directory is there.
@@ -76,7 +76,7 @@ def _can_write(login: pwd.struct_passwd, directory: Path) -> bool:
 
 
 def _source(login: pwd.struct_passwd, printed: str) -> str:
-    """The lines of start files that have the printed text; else the files that may print it."""
+    """Return the lines of start files with the printed text, or the files that may print it."""
     own = [files for shell, files in _START_FILES.items() if login.pw_shell.endswith(shell)]
     first = _texts(login, " ".join([*own, _SSHRC]))
     places = [
@@ -99,7 +99,7 @@ def _texts(login: pwd.struct_passwd, patterns: str) -> dict[str, str]:
 
 
 def _sftp_fault() -> str:
-    """Why sshd has no SFTP, and the fix; empty if it has, or if its settings are unknown."""
+    """Return why sshd has no SFTP, with the fix; empty if it has, or if that is unknown."""
     try:
         done = subprocess.run(["sshd", "-T"], capture_output=True, errors="replace", check=False)
     except OSError:
@@ -123,7 +123,7 @@ def _sftp_fault() -> str:
 
 
 def _file_with_sftp(file: Path) -> str:
-    """The file that defines the subsystem: this one or one that it includes; empty if none does."""
+    """Return the file that defines the subsystem, following includes; empty if none does."""
     text = file.read_text(encoding="utf-8", errors="replace") if file.is_file() else ""
     for included in re.findall(r"(?im)^\s*(?:subsystem[\s=]+sftp\s|include\s+(.+))", text):
         if not included:

@@ -33,16 +33,17 @@ if TYPE_CHECKING:
 
 
 def examine(subject: Subject) -> tuple[Found | None, list[MachineFinding]]:
-    """The running member that the claim adopts, and what stands against that. Raises Refusal.
+    """Return the running member that the claim adopts, and the findings against that.
 
     A member is examined again only if its inventory changes: the cluster need not be healthy for
-    the run that finishes an interrupted adoption.
+    the run that finishes an interrupted adoption. Raises Refusal.
     """
     options, record = subject.options, subject.state.adoption
     if subject.succeeds:
         stack_takeover.require_not_superseded(subject.paths, subject.state, options.owner)
-        # No former unit is recorded: it is ours, or the other stack has recorded it.
-        # Its version may differ: the rollout changes it, with the checks of any other change.
+        # The member comes from another stack. Record no former unit: the unit is ours, or the other
+        # stack has recorded it. The version may differ, since the rollout changes it with the usual
+        # checks.
         return None, _inspect(options, _cluster_id(options.adopt), None)[1]
     if not subject.is_adopted or subject.is_occupied:
         return None, []
@@ -149,7 +150,7 @@ def copy_programs(state: NodeState, version: str) -> bool:
 
 
 def require_version(record: NodeAdoption, version: str) -> None:
-    """Raises Refusal unless the member can go from the release that it ran to this one."""
+    """Raise Refusal unless the member can switch from the release that it ran to `version`."""
     if not can_switch(record.version, version):
         refuse(
             Text(
@@ -163,10 +164,11 @@ def require_version(record: NodeAdoption, version: str) -> None:
 
 
 def _program(record: NodeAdoption, name: str) -> str:
-    """The path of one of etcd's programs in the member's version; empty if there is none."""
+    """Return the path of one of etcd's programs in the member's version, or ""."""
     places = [str(Path(record.program).with_name(name)), software.system_program(name)]
     if name == "etcd":
-        # The running program, also if its file was replaced. It may be a shell that started etcd.
+        # Prefer the running program, whose file may have been replaced. The unit's main process may
+        # also be a shell that started etcd.
         running = f"/proc/{systemd.show(record.unit).main_pid}/exe"
         is_etcd = os.path.realpath(running).startswith(os.path.realpath(record.program))
         places = [running, *places] if is_etcd else places
@@ -180,9 +182,9 @@ def _program(record: NodeAdoption, name: str) -> str:
 
 
 def finish(run: Run) -> None:
-    """Command `adopted`: record that the adoption has finished on this node.
+    """Record that the adoption has finished on this node (command `adopted`).
 
-    From now on the member may leave, and its data may be deleted. Raises Refusal.
+    From then on the member may leave, and its data may be deleted. Raises Refusal.
     """
     name, state = run.options.name, node_state.read(run.paths)
     record = state.adoption

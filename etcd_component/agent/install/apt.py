@@ -105,11 +105,11 @@ class Apt:
             systemd.stop("etcd.service")
 
     def is_held(self, name: str) -> bool:
-        """Return whether upgrades of the machine leave the package out."""
+        """Return whether upgrades of the machine skip the package."""
         return _field(name, "db:Status-Want") == "hold"
 
     def hold(self, name: str) -> None:
-        """Have upgrades of the machine leave the package out. Raises Refusal."""
+        """Make upgrades of the machine skip the package. Raises Refusal."""
         require(packages.run("apt-mark", "hold", name), f"apt-mark could not hold {name}")
 
     def release(self, name: str) -> None:

@@ -96,7 +96,7 @@ def install(run: Run[BinaryOptions]) -> None:
 
 
 def try_download(run: Run[BinaryOptions]) -> None:
-    """Command `archive-check`: begin the download that `install` would make. Raises Refusal."""
+    """Begin the download that `install` would make (`archive-check`). Raises Refusal."""
     if not _is_installed(run.options.version):
         with _fetching(run.options, run.stdin) as address:
             # A login page or the listing of a directory also comes with the status 200.
@@ -113,7 +113,7 @@ def _is_installed(version: str) -> bool:
 
 @contextlib.contextmanager
 def working_directory() -> Iterator[Path]:
-    """A temporary directory beside the versions; it is removed at the end.
+    """Provide a temporary directory beside the versions, and remove it at the end.
 
     Other file systems may be mounted with noexec.
     """
@@ -123,7 +123,7 @@ def working_directory() -> Iterator[Path]:
 
 
 def discard_working_directories() -> None:
-    """Delete those that killed runs have left. The caller holds the lock of the programs."""
+    """Delete the working directories of killed runs. The caller holds the lock `programs`."""
     files.discard_temporary(VERSIONS, ".new-")
 
 
@@ -191,7 +191,7 @@ def _take(run: Run[BinaryOptions], into: Path) -> str:
 
 @contextlib.contextmanager
 def _fetching(options: BinaryOptions, proxy_login: str) -> Iterator[Address]:
-    """The address of this machine's archive. A failed download becomes a Refusal with advice."""
+    """Provide the address of this machine's archive, and turn a failed download into a Refusal."""
     url = options.url.replace("{version}", options.version).replace("{arch}", host.architecture())
     proxy = Proxy(options.proxy, proxy_login, tuple(options.no_proxy)) if options.proxy else None
     shown: str = Text("{etcd_archive_url}")

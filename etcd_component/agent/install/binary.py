@@ -41,17 +41,19 @@ def run(run: Run[BinaryOptions]) -> None:
         snapshot.before_upgrade(run, instance, change)
     elif instance:
         downgrade.end_unwanted(run, instance, state, EtcdClient(paths.pki))
-    # Only the rollout changes the minor version, because it can put the former one back.
+    # Except during a move, only the rollout changes the minor version, because it can switch back.
     if change and state.is_moving:
-        software.link_version(paths, options.version)  # It cannot run with its former settings.
+        # A moved member cannot run with its former settings, so it switches at once.
+        software.link_version(paths, options.version)
     elif change is None or not software.has_program(paths):
         _link_if_down(run)
 
 
 def _restore_link_to_own_programs(run: Run[BinaryOptions]) -> None:
-    """Give the member its version back, if a killed run has deleted the link of that version.
+    """Recreate the link of the member's version, if a killed run has deleted it.
 
-    A directory cannot replace a link atomically; see `archive.install_release`.
+    `archive.install_release` deletes the link first, because a directory cannot replace a link
+    atomically.
     """
     version = software.linked_version(run.paths)
     for name in ("package", "preinstalled"):

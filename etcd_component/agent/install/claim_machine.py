@@ -41,7 +41,8 @@ if TYPE_CHECKING:
 def run(run: Run[ClaimOptions]) -> None:
     """Claim this machine. Raises Refusal if the preflight fails or another stack owns it."""
     options = run.options
-    use_terms(options.terms)  # Not those of the claim that it replaces.
+    # Use the caller's wording in messages, not that of the claim being replaced.
+    use_terms(options.terms)
     if not (options.owner and options.name and options.address and options.data):
         refuse("`claim` needs --owner, --name, --address and --data")
     files.keep_upload(Path(sys.argv[0]))
@@ -59,7 +60,7 @@ def run(run: Run[ClaimOptions]) -> None:
     elif subject.state.was_adopted or unit_pin.installed(subject.paths):
         former_files.close_etc(subject.paths)
     release_0_1.convert()
-    # An instance of another cluster may be running it, so it is replaced atomically.
+    # An instance of another cluster may be running the agent, so it is replaced atomically.
     install_program.install(PROGRAM)
     run.result.agent = install_program.installed_sha256()
     files.make_directory(subject.paths.etc)
@@ -70,7 +71,7 @@ def run(run: Run[ClaimOptions]) -> None:
     # The adoption, the conversion and the cleanup may have changed markers.
     subject = replace(subject, state=node_state.read(subject.paths))
     if subject.moves_from:
-        # Before the claim, whose address shows the move.
+        # Mark the move before writing the claim: only the old claim's address reveals the move.
         markers.begin_move(subject.paths, subject.moves_from)
     claimed = Claim(
         options.owner,
@@ -87,7 +88,7 @@ def run(run: Run[ClaimOptions]) -> None:
     else:
         files.atomic_write(subject.paths.claim, str(claimed))
         _prune(subject, options.prunes)
-    # Here, because this step runs whenever the program changes.
+    # This belongs to `claim`, because that step runs whenever the agent changes.
     _bring_up_to_date(subject, options.method)
     say(f"{options.name}: this machine is claimed")
 
@@ -99,7 +100,8 @@ def _bring_up_to_date(subject: Subject, method: str) -> None:
     if files.is_ours(subject.paths.unit_file) or unit_pin.is_pinned(subject.paths):
         boot_drop_in.ensure(subject.paths)
     restore_progress.forget_finished(subject.paths, subject.state)
-    # With a missing or failed disk, the list begins with its first new entry instead.
+    # Start the list of our own data. With a missing or failed disk, the list is started by its
+    # first new entry instead.
     if not (subject.paths.own_data.exists() or mounts.missing(subject.data)):
         with contextlib.suppress(OSError):
             own_data.record(subject.paths, subject.real)
@@ -117,10 +119,10 @@ def _prune(subject: Subject, unmanaged: tuple[str, ...]) -> None:
 
 
 def _uncover_hidden_etcd(subject: Subject) -> None:
-    """Delete the unit of a failed attempt, if it hides that of an etcd which is in use.
+    """Delete the unit of a failed attempt, if it hides the unit of an etcd that is in use.
 
-    The preflight then refuses, so the agent that wrote the unit stays installed. Its uninstall
-    would stop that etcd.
+    The preflight refuses such a machine, so the agent that wrote the unit stays installed. Its
+    uninstall would otherwise stop that etcd.
     """
     paths = subject.paths
     is_attempt = subject.holding == MachineUse.OURS and not (subject.has_joined or subject.succeeds)

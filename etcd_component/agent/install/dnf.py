@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 CONFIGURATION = Path("/etc/dnf/dnf.conf")
 _NAME = "etcd"
 _OURS = "etc[d]"
-"""A pattern that matches only `etcd`. Its spelling tells it from an exclusion of the user's."""
+"""A pattern that matches only `etcd`. Its spelling distinguishes it from a user's exclusion."""
 _COMMENT = "# etcd-node excludes etcd, so that only `pulumi up` changes its version.\n"
 _OWN_LINE = f"excludepkgs={_OURS}\n"
 _OWN_TEXT = re.compile(
@@ -71,14 +71,14 @@ class Dnf:
         )
 
     def is_held(self, name: str) -> bool:
-        """Return whether upgrades of the machine leave the package out."""
+        """Return whether upgrades of the machine skip the package."""
         patterns: list[str] = []
         for items in map(_items, _in_effect(_read())):
             patterns = [*patterns, *items] if items else []  # An empty value clears the list.
         return any(_matches(each, name) for each in patterns)
 
     def hold(self, _name: str) -> None:
-        """Have upgrades of the machine leave the package out. Raises Refusal."""
+        """Make upgrades of the machine skip the package. Raises Refusal."""
         text = _OWN_TEXT.sub("", _read())
         if lines := _in_effect(text):
             # A second line with the same key would replace the user's.

@@ -53,7 +53,7 @@ def install() -> None:
 
 
 def _has_other_etcd() -> bool:
-    """Whether somebody else has one here, under any unit or in a container."""
+    """Return whether an etcd that is not ours is here, under any unit or in a container."""
     return bool(unit_names.other_etcd()) or any(
         found.installed is None for found in discover.configured()
     )
@@ -84,7 +84,7 @@ def _first_cluster() -> str:
 
 
 def environment(paths: Paths, argv: Sequence[str], inherited: Mapping[str, str]) -> dict[str, str]:
-    """The caller's environment, with defaults for this machine.
+    """Return the caller's environment, with etcdctl's defaults for this machine.
 
     etcdctl rejects an option that is set both as a flag and in the environment, so flags in `argv`
     get no default. Proxy settings are removed: they must not apply to the cluster.
@@ -112,7 +112,7 @@ def _endpoint(configuration: str) -> str:
 
 
 def needs_login(argv: Sequence[str], inherited: Mapping[str, str]) -> bool:
-    """Whether a failure may be caused by a missing login."""
+    """Return whether a failure may be caused by a missing login."""
     others = ("--user", "-h", "--help")
     return not inherited.get("ETCDCTL_USER") and not any(word.startswith(others) for word in argv)
 

@@ -34,12 +34,12 @@ _DATABASE = "snap/db"
 
 
 def would_be_in(directory: Path) -> bool:
-    """Whether the snapshot would be deleted together with a directory."""
+    """Return whether the snapshot would be deleted together with a directory."""
     return host.is_inside(FINAL_SNAPSHOTS, directory)
 
 
 def database(paths: Paths, state: NodeState) -> Path | None:
-    """The database file to keep; None without one, or if the member left it to the others."""
+    """Return the database file to keep, or None if there is none or the member has left."""
     claimed, instance = claim_file.read(paths), Instance.find(paths)
     data = Path(claimed.data) if claimed and claimed.data else instance.data if instance else None
     if data is None or state.has_left:
@@ -56,22 +56,22 @@ def database(paths: Paths, state: NodeState) -> Path | None:
 
 
 def is_lost(source: Path) -> bool:
-    """Whether this database was deleted or replaced, and lasts only while a process has it open."""
+    """Return whether the database was deleted or replaced, and exists only as an open file."""
     return host.PROC in source.parents
 
 
 @contextlib.contextmanager
 def held_open(source: Path) -> Iterator[Path]:
-    """A path to a lost database that outlasts the stop of etcd. Raises OSError."""
+    """Keep a lost database open, and provide a path that outlasts etcd's stop. Raises OSError."""
     with source.open("rb") as stream:
         yield host.PROC / "self" / "fd" / str(stream.fileno())
 
 
 def require_space(paths: Paths, source: Path) -> None:
-    """Raises Refusal if the disk for a snapshot of this database file is missing or too full."""
+    """Raise Refusal if the disk for a snapshot of this database file is missing or too full."""
     mounts.require(FINAL_SNAPSHOTS)
     place, size = host.existing_parent(FINAL_SNAPSHOTS), database_file.snapshot_size(source)
-    # The member itself stops first, so only those of other clusters need room.
+    # This member stops first, so only the members of other clusters need a reserve.
     spare = disk.floor(disks.members_on(place, without=paths.cluster))
     try:
         host.require_space("the final snapshot", place, size, "; no data was deleted", spare)
@@ -87,7 +87,7 @@ def require_space(paths: Paths, source: Path) -> None:
 
 
 def take(paths: Paths, name: str, source: Path) -> str:
-    """Save the database of the stopped member `name`; a sentence that says where.
+    """Save the database of the stopped member `name`, and return a sentence that says where.
 
     Raises OSError, and then leaves no file.
     """

@@ -36,7 +36,10 @@ if TYPE_CHECKING:
 
 
 def run(run: Run[GuardOptions]) -> None:
-    """Write the guard file and the fence's list; --remove deletes the former. Raises Refusal."""
+    """Write the guard file and the fence's list, or with --remove delete the guard file.
+
+    Raises Refusal.
+    """
     options, paths = run.options, run.paths
     if not options.remove:
         markers.note_in_use(paths, safeguard=options.safeguard)
@@ -59,7 +62,10 @@ def run(run: Run[GuardOptions]) -> None:
 
 
 def check_removal(run: Run) -> None:
-    """Command `removal-check`. It changes nothing, so a whole destroy may follow its Refusal."""
+    """Raise Refusal if an uninstall would erase a listed member (command `removal-check`).
+
+    The command changes nothing, so a destroy of the whole cluster may follow the refusal.
+    """
     paths = run.paths
     state = node_state.read(paths)
     seen = _observe(paths, state)
@@ -76,7 +82,7 @@ def check_removal(run: Run) -> None:
 
 
 def check(run: Run, state: NodeState) -> Verdict:
-    """Whether the guard lets a command run."""
+    """Decide whether the guard lets a command run."""
     if run.word == "uninstall":
         seen = _observe(run.paths, state)
         if seen.is_in_use and not seen.is_member:
@@ -97,7 +103,10 @@ def _objection_to_leaving(paths: Paths, state: NodeState) -> str:
 
 
 def _is_listed(paths: Paths, state: NodeState) -> bool:
-    """Ask the cluster: an interrupted join leaves a member whose own files do not say so."""
+    """Return whether a peer lists the instance as a started member.
+
+    After an interrupted join, the member's own files do not show that it is one.
+    """
     instance = Instance.find(paths)
     if instance is None or not instance.holds_member or state.has_left:
         return False
@@ -106,7 +115,10 @@ def _is_listed(paths: Paths, state: NodeState) -> bool:
 
 
 def _is_removed(paths: Paths, state: NodeState) -> bool:
-    """Ask the cluster: the files of a member that another one has removed do not say so."""
+    """Return whether the peers report that the instance was removed.
+
+    The files of a member do not show that another member has removed it.
+    """
     instance, client = Instance.find(paths), EtcdClient(paths.pki)
     if instance is None or client.fault():
         return False

@@ -39,7 +39,10 @@ _FORMER = ".before-adoption"
 
 
 def if_unfinished(run: Run, state: NodeState) -> bool:
-    """Hand the member back if its adoption has not finished; whether so. Raises Refusal."""
+    """Hand the member back if its adoption is unfinished, and return whether it was.
+
+    Raises Refusal.
+    """
     record = state.adoption
     if record is None or not record.is_foreign or not record.is_pending:
         return False
@@ -48,7 +51,11 @@ def if_unfinished(run: Run, state: NodeState) -> bool:
 
 
 def hand_back(run: Run) -> None:
-    """Run the member under its former unit. If it does not come up, under ours. Raises Refusal."""
+    """Run the member under its former unit. Raises Refusal.
+
+    If the member does not become ready there and had run under our unit, it is switched to ours
+    again.
+    """
     paths = run.paths
     locking.hold(run.program.directory, paths.cluster, run.program.name, run.waits.lock)
     state = node_state.read(paths)
@@ -104,7 +111,7 @@ def _switch_back(
 
 
 def _warn_of_alarm(instance: Instance, client: EtcdClient) -> None:
-    """No status of ours will name it again."""
+    """Warn if NOSPACE is raised, since `etcd-cluster status` will not report it any more."""
     with contextlib.suppress(ApiError):
         if space.has_alarm(client, instance.client_url):
             troubles = {Trouble.LOST_STATE, Trouble.NOSPACE_HISTORY}
@@ -116,7 +123,7 @@ def _warn_of_alarm(instance: Instance, client: EtcdClient) -> None:
 
 
 def _require_program(instance: Instance, record: NodeAdoption) -> None:
-    """Raises Refusal unless the former unit's etcd can run with the data."""
+    """Raise Refusal unless the former unit's etcd can run with the data."""
     ours = software.linked_version(instance.paths) or record.version
     theirs = software.reported_version(Path(record.program))
     if minor_of(theirs) != minor_of(ours):
@@ -130,7 +137,10 @@ def _require_program(instance: Instance, record: NodeAdoption) -> None:
 
 
 def _require_space(instance: Instance) -> None:
-    """Raises Refusal if no unit could start the member, which would look like a fault of theirs."""
+    """Raise Refusal if the data disk is full.
+
+    No unit could start the member then, which would look like a fault of the former unit.
+    """
     troubles = {Trouble.DISK_FULL} if disks.is_full(instance) else ()
     if (decision := table.in_trouble(Operation.HAND_BACK, troubles)).is_refused:
         problem = f"{instance.name} is not handed back, because the disk of {instance.data} is full"
@@ -138,7 +148,7 @@ def _require_space(instance: Instance) -> None:
 
 
 def _take_again(run: Run, instance: Instance, record: NodeAdoption, client: EtcdClient) -> str:
-    """Return to our unit; a sentence about the result. Raises Refusal."""
+    """Switch back to our unit, and return a sentence about the result. Raises Refusal."""
     former_unit.install_ours(instance, record)
     former_unit.start_ours(instance, record)
     markers.note_adoption(instance.paths, record)
@@ -151,7 +161,7 @@ def _take_again(run: Run, instance: Instance, record: NodeAdoption, client: Etcd
 
 
 def _leave_certificates(instance: Instance, record: NodeAdoption, client: EtcdClient) -> None:
-    """Put the files in use into the former paths, where the former ones no longer work.
+    """Copy the certificates in use to the former paths, if the former ones no longer work.
 
     Members that etcd-node runs require the cluster's name in a certificate, and the CA may have
     been rotated.
@@ -176,7 +186,7 @@ def _authorities(bundle: Path) -> set[str]:
 
 
 def _is_rejected(instance: Instance, record: NodeAdoption, client: EtcdClient) -> bool:
-    """Whether another member accepts the certificate in use, but not the former one."""
+    """Return whether another member accepts the certificate in use, but not the former one."""
     paths = instance.paths
     members = client.members_or_none(instance.peer_url) or ()
     urls = [member.peer_url for member in members if not member.is_at(instance.peer_urls)]

@@ -97,7 +97,7 @@ def _install(manager: Apt | Dnf, changes: _Changes, version: str) -> None:
         with archive.working_directory() as work, _same_owner(paths.CONFIGURATIONS):
             manager.install(offer, work)
     finally:
-        # apt ends the holds, also the user's, and also if it fails.
+        # apt ends all holds of these packages, including the user's, even if it fails.
         for name in _unheld(manager, manager.present()) & {*offer.names}:
             manager.hold(name)
     say(f"{offer} is installed and held")
@@ -138,7 +138,7 @@ def _keep_former_programs() -> None:
 
 @contextlib.contextmanager
 def _same_owner(directory: Path) -> Iterator[None]:
-    """Undo what rpm does to a directory of the package: Pigsty's gives it to the user etcd."""
+    """Restore a directory's owner and mode afterwards. Pigsty's rpm gives it to the user etcd."""
     user, group, mode = former_files.owner_of(directory)
     try:
         yield
@@ -197,7 +197,10 @@ def release() -> None:
 
 
 def remove() -> str:
-    """Remove the released packages that etcd-node installed. Returns a sentence if some stay."""
+    """Remove the packages that etcd-node installed, unless they are held or in use.
+
+    Returns a sentence about the packages that stay, or "".
+    """
     manager = _manager()
     changes = _Changes(manager)
     if not changes.exist:

@@ -1,6 +1,6 @@
-"""The reader for the files of release 0.1 on a node, which converts them.
+"""Conversion of the files that release 0.1 wrote on a node.
 
-Configuration, certificates, programs and data are where they are today, and stay untouched.
+Configuration, certificates, programs and data have kept their paths, and stay untouched.
 """
 
 from __future__ import annotations
@@ -36,7 +36,10 @@ def convert() -> None:
 
 
 def _convert(own: Paths) -> None:
-    """Each step may be repeated, and the files count as those of 0.1 until the last one."""
+    """Convert one cluster's files.
+
+    Each step may be repeated, and the files count as those of 0.1 until the last step.
+    """
     if instance := Instance.find(own):
         peer, client = urlsplit(instance.new_peer_url), urlsplit(instance.client_url)
         claim = Claim(

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def authorize(run: Run) -> Verdict:
-    """Whether `leave`, `uninstall` or `guard` may run. Raises Refusal if it is not confirmed."""
+    """Decide whether `leave`, `uninstall` or `guard` may run. Raises Refusal if unconfirmed."""
     options, paths = run.options, run.paths
     state = node_state.read(paths)
     if not options.owner and isinstance(options, LeaveOptions):
@@ -35,7 +35,7 @@ def authorize(run: Run) -> Verdict:
 def _confirm_removal(
     word: str, options: UninstallOptions, paths: Paths, state: NodeState, held: Held
 ) -> None:
-    """Return if the removal was confirmed with --name and --yes. Otherwise raises Refusal."""
+    """Raise Refusal unless the removal was confirmed with --name and --yes."""
     more = " --remove-data" if options.remove_data else ""
     more += " --remove-software" if options.remove_software else ""
     more += " --no-final-snapshot" if options.no_final_snapshot else ""

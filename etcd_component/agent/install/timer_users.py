@@ -1,7 +1,7 @@
 """Removing the users of the timers from a cluster that is handed back.
 
-They have the role root, and the former tool does not know them. No stack is involved in a
-hand-back, so each one deletes itself with the login that its timer has on this node.
+These users have the role root, and the former tool does not know them. No stack is involved in a
+hand-back, so each user deletes itself with the login that its timer has on this node.
 """
 
 from __future__ import annotations
@@ -22,7 +22,10 @@ if TYPE_CHECKING:
 
 
 def remove(paths: Paths) -> None:
-    """Delete them in etcd, or warn. The timers of members that follow fail until their turn."""
+    """Delete the timers' users in etcd, or warn if that fails.
+
+    The timers of the other members then fail until those members are handed back too.
+    """
     for login in installed.timer_logins(paths):
         name = login["name"]
         try:
@@ -39,7 +42,10 @@ def remove(paths: Paths) -> None:
 
 
 def _delete(paths: Paths, login: Mapping[str, str]) -> None:
-    """Raises ApiError. A learner accepts no login, so this asks the first voter that serves."""
+    """Have a user delete itself. Raises ApiError.
+
+    A learner accepts no login, so the request goes to the first voter that serves.
+    """
     instance, client = Instance.load(paths), EtcdClient(paths.pki)
     urls = voter_urls(client.members(instance.peer_url))
     voter = client.connection(next(filter(client.takes_part, urls), instance.client_url))

@@ -94,7 +94,7 @@ def run(run: Run[UninstallOptions]) -> None:
 
 
 def after_hand_back(run: Run[LeaveOptions]) -> None:
-    """Command `hand-back`: return the member to its former unit, then uninstall. Raises Refusal."""
+    """Return the member to its former unit, then uninstall (`hand-back`). Raises Refusal."""
     paths, options = run.paths, run.options
     state = node_state.read(paths)
     name, record = claim_file.held(paths).name, state.adoption
@@ -138,12 +138,13 @@ def _uninstall_handed_back(run: Run, state: NodeState) -> None:
     timer_users.remove(paths)
     if claimed and claimed.real_data:
         files.remove(Path(claimed.real_data, OWNER_FILE))
-        # A run that follows an interruption may no longer find the record, so it must find no data.
+        # Remove the data directory from the claim. After an interruption the adoption record may be
+        # gone, and the next run must not take the data for ours.
         files.atomic_write(paths.claim, str(replace(claimed, data="", real_data="")))
     name = claim_file.held(paths).name
     removal = _Removal(UninstallOptions(owner=run.options.owner), paths, name, data_stay=True)
     removal.keep(f"The member and its data stay with {record.unit}.")
-    # The former files are in their places.
+    # The hand-back has restored the former files, so our copies are not needed.
     files.remove_tree(paths.former)
     if _is_last(paths):
         former_files.note_etc_owner(record.owners)
@@ -151,7 +152,7 @@ def _uninstall_handed_back(run: Run, state: NodeState) -> None:
 
 
 def _is_last(paths: Paths) -> bool:
-    """Whether no other cluster has an instance on this machine."""
+    """Return whether no other cluster has an instance on this machine."""
     return all(cluster == paths.cluster for cluster in clusters())
 
 
@@ -210,7 +211,7 @@ def _stop_for_good(run: Run, removal: _Removal) -> None:
 
 
 def _emptied(removal: _Removal) -> Iterator[Path]:
-    """Directories that should be empty now."""
+    """Yield the directories that should be empty now."""
     is_last = not clusters()
     yield CONFIGURATIONS if is_last else removal.paths.etc
     if is_last and removal.options.remove_software:
@@ -257,7 +258,7 @@ def _remove_unit(removal: _Removal) -> None:
     elif removal.options.remove_data:
         # A leader that stops cleanly spends seconds on a transfer, which fails if all members stop.
         systemd.kill(paths.unit)
-    # These come before the unit file, without which a repeated run does not get here.
+    # Remove these before the unit file: without that file, a repeated run returns early.
     user_namespaces.remove(paths)
     relay.remove(paths)
     if unit_names.hides_enabled_unit(paths):

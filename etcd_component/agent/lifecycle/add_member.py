@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from etcd_component.shared.members.peer import Peer
 
 _TURN = 1.0
-"""Seconds for another instance to be added."""
+"""Seconds to wait for each instance that is ahead of this one to be added."""
 _TURN_PAUSE = 0.1
 """Seconds between two checks whether the cluster has room for a learner."""
 
@@ -146,10 +146,10 @@ def _remove_abandoned_learners(
 
 
 def _add_learner(run: Run[JoinOptions], instance: Instance, session: Session) -> None:
-    """Add this instance to the cluster when no other one is joining.
+    """Add this instance to the cluster as a learner, once no other instance is joining.
 
     etcd stores an `add` before it rejects it for too many learners, and 3.7 connects to such a
-    member for good when it starts again. So none is requested that would be rejected.
+    member for good when it starts again. So no `add` is requested that would be rejected.
     """
     doing(f"being added as a learner through {session.endpoint}")
     body = {"peerURLs": [instance.peer_url], "isLearner": True}
@@ -179,7 +179,8 @@ def _await_turn(instance: Instance, session: Session, declared: str, end: float)
         if (learners, ahead) != before:
             before, since = (learners, ahead), now
         if len(learners) < allowed:
-            # An instance that is ahead may not be joining at all.
+            # Wait only for a limited time, since an instance that is ahead may not be joining at
+            # all.
             if now - since >= _TURN * ahead:
                 return
         else:

@@ -37,7 +37,10 @@ class _OthersToComeError(Exception):
 def _founder_watch(
     run: Run[JoinOptions], instance: Instance, client: EtcdClient, founders: str
 ) -> Callable[[float], bool]:
-    """Stops waiting for founders that a later step of the update will start."""
+    """Return a callback that ends the wait for founders that a later step will start.
+
+    The callback raises `_OthersToComeError` in that case.
+    """
     next_look = run.waits.founders
 
     def watch(waited: float) -> bool:
@@ -52,7 +55,8 @@ def _founder_watch(
             reports = peers.observe(client, instance.known_peers(founders))
             doing("waiting for etcd to be ready")
             missing = founders_to_come(founders, reports)
-            # A majority is about to form the cluster, which the state must not record as unformed.
+            # If a majority has started, keep waiting for its election. Otherwise the stack's state
+            # would record as unformed a cluster that forms a moment later.
             is_electing = 2 * len(missing) < len(parse_peers(founders)) and waited < _ELECTION
             if missing and not is_electing:
                 verb = "have" if len(missing) > 1 else "has"
@@ -79,12 +83,12 @@ def bootstrap(run: Run[JoinOptions], instance: Instance, client: EtcdClient) -> 
 
 
 def has_begun(instance: Instance, state: NodeState) -> bool:
-    """Whether it is a founder that has started but not joined its cluster yet."""
+    """Return whether the instance is a founder that has started but not joined yet."""
     return instance.holds_member and state.initial_state == NEW
 
 
 def began_with_others(instance: Instance, state: NodeState, founders: str) -> bool:
-    """Whether it has started with a different list of founders; false if `founders` is empty."""
+    """Return whether the instance started with other founders; False if `founders` is empty."""
     differ = set(state.initial_cluster.split(",")) != set(founders.split(","))
     return bool(founders) and has_begun(instance, state) and differ
 
@@ -123,7 +127,7 @@ def prepare(run: Run[JoinOptions], instance: Instance, state: str, initial_clust
 
 
 def role(instance: Instance, client: EtcdClient) -> str:
-    """`voter` or `learner`, as reported on its peer port; `unknown` if it does not answer."""
+    """Return `voter` or `learner`, as the peer port reports; `unknown` if it does not answer."""
     own = instance.own_among(client.members_or_none(instance.peer_url, 10) or ())
     if own is None:
         return "unknown"

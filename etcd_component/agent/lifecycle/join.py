@@ -41,7 +41,8 @@ def run(run: Run[JoinOptions]) -> None:
     _prepare(run, instance, session)
     state = node_state.read(run.paths)
     if cause := rejoin.damage_while_serving(run, instance, state):
-        # It still counts for the quorum, and the others may be about to rejoin too.
+        # Take the turn: the member still counts for the quorum, and others may be about to rejoin
+        # too.
         with Turn(instance, run.waits.busy) as turn:
             turn.take()
             rejoin.set_data_aside(run, instance, state, session, cause, turn)
@@ -99,7 +100,8 @@ def _decide(
             time.sleep(_PAUSE)
         state = node_state.read(instance.paths)
         if decision in {JoinStep.ASK_PEERS, JoinStep.WAIT}:
-            # This comes first, so that a side which stops meanwhile is not among the reports.
+            # Check for a split brain first, so that a side which stops meanwhile is not in the
+            # reports.
             split = split_brain.objection_to_join(instance, run.options.peers)
             known = returning.peers_to_join(instance, state, run.options.peers)
             reports = peers.observe(session.client, known)
@@ -123,7 +125,8 @@ def _decide(
         elif decision is JoinStep.GIVE_UP_RESTORE:
             restore.give_up(run, instance, state, session.client)
             if not (seen.holds_member and instance.holds_member):
-                # It has its former data back, or had no other data than the restored data.
+                # The data has changed, so start over: the member got its former data back, or had
+                # none except the restored data.
                 return _decide(run, instance, session)
             seen = replace(seen, restore_is_open=False, was_switching=False)
         else:
@@ -131,7 +134,7 @@ def _decide(
 
 
 def _observe(run: Run[JoinOptions], instance: Instance) -> Observed:
-    """The observations from the disk and the command line."""
+    """Collect the observations from the disk and the command line."""
     state, options = node_state.read(instance.paths), run.options
     return Observed(
         name=instance.name,

@@ -38,7 +38,7 @@ _INTERVAL = 3.0
 _OVERLOOKED = 0.6
 """Seconds that a new member has to become ready after it received its snapshot."""
 _ANNOUNCED = 0.1
-"""The same, once it has applied the snapshot and lists itself as started."""
+"""Seconds that a new member has to become ready once it lists itself as started."""
 _READY = 0.9
 """The share of the leader's log that a learner needs before etcd promotes it."""
 _VISIBLE = 30.0
@@ -56,7 +56,7 @@ class LearnerWatcher:
     """
 
     def __init__(self, instance: Instance, client: EtcdClient, session: Session | None) -> None:
-        """`session` is None for a member that resumes an interrupted join: it has no login."""
+        """Create a watcher. `session` is None if an interrupted join resumes without a login."""
         self._instance = instance
         self._client = client
         self._session = session
@@ -65,7 +65,10 @@ class LearnerWatcher:
         self._is_woken = False
 
     def check(self, waited: float) -> bool:
-        """Called repeatedly while the member starts. Returns whether it reported the progress."""
+        """Report progress when due, and restart a stuck member. Return whether it reported.
+
+        It is called repeatedly while the member starts.
+        """
         reported = False
         if self._session is not None and waited >= self._next_report:
             self._next_report, reported = waited + _INTERVAL, True
@@ -100,7 +103,10 @@ class LearnerWatcher:
 
 
 def must_be_promoted(run: Run[JoinOptions], instance: Instance, client: EtcdClient) -> bool:
-    """Whether a running member should vote and may not yet. Raises Refusal for the opposite."""
+    """Return whether a running member should be a voter, but is not known to be one.
+
+    Raises Refusal if a voter is declared as a learner.
+    """
     role = bootstrap.role(instance, client)
     decision = admission.decide_role(instance.name, role, wants_learner=run.options.learner)
     if isinstance(decision, Refuse):
@@ -208,7 +214,7 @@ def _await_own_view(instance: Instance, session: Session) -> None:
 def _await_entries(instance: Instance, session: Session, url: str) -> None:
     """Wait until the learner that serves at `url` has caught up. Raises Refusal if it does not.
 
-    If its progress is unknown, etcd decides.
+    If the progress is unknown, this returns at once, and etcd judges the promotion itself.
     """
     shown = time.monotonic()
     for more in attempts(session.waits.promote):
@@ -230,7 +236,7 @@ def _await_entries(instance: Instance, session: Session, url: str) -> None:
 
 
 def entries_behind(index: int, applied: float | None) -> int:
-    """The entries that a learner lacks; 0 if it can be promoted or `applied` is unknown."""
+    """Return how many entries a learner lacks; 0 if it can be promoted or `applied` is None."""
     if applied is None or applied >= index * _READY:
         return 0
     return int(index - applied)

@@ -68,7 +68,7 @@ def run(run: Run) -> None:
 
 
 def _may_be_member(paths: Paths, state: NodeState) -> bool:
-    """Whether a cluster may list the instance as a member, even if its membership file is lost."""
+    """Return whether a cluster may list the instance, even if its membership file is lost."""
     if state.has_membership:
         return True
     claimed = claim_file.read(paths)
@@ -110,7 +110,7 @@ def _observe_peers(
         refuse(f"{instance.name} cannot leave: {error}. Nothing was removed")
     answers, voters = bool(members), voter_urls(members, instance.peer_urls)
     if answers:
-        # So that an empty list of peers means that there are no other members.
+        # Record the peers, so that an empty list means that there are no other members.
         remember_peers(instance, state, client)
         state = node_state.read(paths)
     # Until it has joined, it also knows the members that it was to bootstrap with or to join.
@@ -163,7 +163,8 @@ def _await_quorum_without(session: Session, instance: Instance, turn: Turn) -> M
         others = observe.remaining(session.client, members, own)
         return own, leaving.leave(ObservedMember.of(own), others)
 
-    # The removal of a member that is down takes nothing from the quorum, and may be its cure.
+    # A member that is down needs no turn: its removal takes nothing from the quorum, and may even
+    # restore the cluster's health.
     if runs := systemd.is_active(instance.paths.unit):
         turn.take()
     for more in attempts(session.waits.leave):
@@ -195,7 +196,7 @@ def _transfer_leadership(session: Session, instance: Instance, own: Member) -> N
 
 
 def _preferred(session: Session, instance: Instance, own: Member) -> int | None:
-    """The ID of another healthy voter in the leader's zone, if there is one. Raises ApiError."""
+    """Return the ID of another healthy voter in the preferred zone, or None. Raises ApiError."""
     if not (names := preferred_leaders.read(instance.paths)):
         return None
     chosen = leader_zone.successor(session, own, names)
@@ -209,6 +210,6 @@ def _stop(instance: Instance) -> None:
     systemd.turn_off(paths.unit)
     if instance.real.is_dir():
         data_owner.write(instance, left=time.strftime("%Y-%m-%d"))
-    # The marker after the owner file, because a repeated run ends when it finds the marker.
+    # Write the marker after the owner file, because a repeated run ends when it finds the marker.
     markers.note_left(paths, node_state.known_peers(paths))
     config_file.compose_if_configured(paths)

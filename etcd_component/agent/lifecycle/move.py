@@ -72,9 +72,10 @@ def begin(run: Run[MoveOptions]) -> None:
 
 
 def _stop(run: Run[MoveOptions], instance: Instance) -> None:
-    """The member may still serve, if its machine has kept the former address. Raises Refusal.
+    """Stop etcd, which may still serve if the machine has kept its former address.
 
     There is no health check, because the other members may be down until they have moved too.
+    Raises Refusal.
     """
     unit = instance.paths.unit
     with Turn(instance, run.waits.gate) as turn:
@@ -87,7 +88,10 @@ def _stop(run: Run[MoveOptions], instance: Instance) -> None:
 
 
 def _is_moving(run: Run[MoveOptions], instance: Instance, state: NodeState) -> bool:
-    """Raises Refusal if the data has disappeared during the move."""
+    """Return whether a move is in progress, and end one that a restore has made obsolete.
+
+    Raises Refusal if the data has disappeared during the move.
+    """
     # A restore has made it a new member, which the cluster knows at no address.
     is_new = not (instance.holds_member or state.has_joined)
     if state.is_moving and is_new:
@@ -113,23 +117,26 @@ def _is_moving(run: Run[MoveOptions], instance: Instance, state: NodeState) -> b
 
 
 def _rejoins(run: Run[MoveOptions], state: NodeState) -> bool:
-    """Whether `join` may replace its data. It finds the former member by the new URL."""
+    """Return whether etcd_rejoin was raised, so that `join` may replace the member's data.
+
+    `join` finds the former member by its new URL.
+    """
     return run.options.rejoin > state.rejoin_done
 
 
 def _refuse_copy(instance: Instance, state: NodeState) -> None:
-    """Raises Refusal if the member answers at its former address, while it is stopped here.
+    """Raise Refusal if the member answers at its former address, while it is stopped here.
 
-    Two processes with one member ID could vote twice. Only this member has a certificate with its
-    name, and silence is the usual case.
+    Two processes with one member ID could vote twice. An answer is proof, because only this member
+    has a certificate with its name. No answer is the usual case, and lets the move go on.
     """
     former = state.moved_from
-    # After an interrupted change of the peer port, the original still has the listed one.
+    # After an interrupted change of the peer port, the original still listens on the listed port.
     listed = (each.peer_url for each in state.members_seen if each.name == instance.name)
     ports = dict.fromkeys(urlsplit(url).port for url in (instance.peer_url, *listed))
     if not any(_answers(instance, former, f"https://{instance.name}:{port}") for port in ports):
         return
-    # On a clone of the whole machine, the next boot would start it.
+    # Disable the unit: on a clone of the whole machine, the next boot would start the copy.
     systemd.require("disable", "-q", instance.paths.unit)
     refuse(
         Text(
@@ -180,10 +187,11 @@ def finish(run: Run[MoveOptions]) -> None:
 def _await_quorum(
     run: Run[MoveOptions], instance: Instance, state: NodeState, client: EtcdClient
 ) -> list[str]:
-    """The client URLs of voters with a quorum. Raises Refusal.
+    """Wait for a quorum, and return the client URL of one ready voter, in a list.
 
     This member may need a snapshot, which the leader can only send to its new URL. Until then its
-    own list may have only former addresses, so the lists of the others count too.
+    own member list may have only former addresses, so the lists of the others count too. Raises
+    Refusal.
     """
     doing("waiting for a quorum")
     unit, moved = instance.paths.unit, parse_peers(run.options.peers)

@@ -54,7 +54,7 @@ _SPARE_MIB = 192
 
 
 def copy_kept(state: NodeState, number: int) -> Path | None:
-    """The copy that was made for this value of etcd_rejoin, if it exists."""
+    """Return the copy that was made for this value of etcd_rejoin, if it exists."""
     begun = state.rejoin_begun
     if begun is None or begun.number != number:
         return None
@@ -79,14 +79,17 @@ def note_done(run: Run[JoinOptions], instance: Instance, state: NodeState) -> No
 
 
 def damage_while_serving(run: Run[JoinOptions], instance: Instance, state: NodeState) -> str:
-    """What a member that is to rejoin lacks for its next start, although it serves; or empty."""
+    """Return what a serving member lacks for its next start, if it is to rejoin; else ""."""
     if run.options.rejoin <= state.rejoin_done:
         return ""
     return "; ".join(each.evidence for each in next_start.in_data(instance))
 
 
 def examine(run: Run[JoinOptions], instance: Instance, state: NodeState, session: Session) -> str:
-    """Why the member cannot run with its data; empty if it can. Raises Refusal."""
+    """Return why the member cannot run with its data, or "" if it can. Raises Refusal.
+
+    Unless a reason is known beforehand, this starts the member to find out.
+    """
     if replaced := record.fenced(instance, state):
         return str(replaced)
     if side := _side_to_join(run, instance):
@@ -110,7 +113,10 @@ def examine(run: Run[JoinOptions], instance: Instance, state: NodeState, session
 
 
 def _side_to_join(run: Run[JoinOptions], instance: Instance) -> sides.Side | None:
-    """The other side of a split brain; None without one. Raises Refusal if none was chosen."""
+    """Return the side of a split brain to join, or None if there is no split.
+
+    Raises Refusal if no side was chosen.
+    """
     found = split_brain.look(instance, run.options.peers)
     if not found:
         return None
@@ -124,9 +130,10 @@ def _side_to_join(run: Run[JoinOptions], instance: Instance) -> sides.Side | Non
 def _require_answer_of_majority(
     run: Run[JoinOptions], instance: Instance, state: NodeState, client: EtcdClient
 ) -> None:
-    """Raises Refusal if its data lacks most of its peers, and they are silent.
+    """Raise Refusal if most peers are missing from the member's data and do not answer.
 
-    It would run with that data, as a cluster of its own, and the rejoin would count as done.
+    The member would otherwise run with that data as a cluster of its own, and the rejoin would
+    count as done.
     """
     declared = parse_peers(run.options.peers)
     own = client.members_or_none(instance.peer_url) or split_brain.stored_members(instance.data)
@@ -146,7 +153,7 @@ def _require_answer_of_majority(
 
 
 def _is_corrupt(run: Run[JoinOptions], instance: Instance, session: Session) -> bool:
-    """Whether the alarm CORRUPT is raised for this member. False if no voter can be queried."""
+    """Return whether CORRUPT is raised for this member; False if no voter can be queried."""
     client = session.client
     others = (client.members_or_none(peer.url) for peer in instance.known_peers(run.options.peers))
     members = client.members_or_none(instance.peer_url, 10) or next(filter(None, others), ())
@@ -231,7 +238,7 @@ def set_data_aside(
 def _require_readmission(
     run: Run[JoinOptions], instance: Instance, others: list[Peer], session: Session, cause: str
 ) -> MemberStatus:
-    """The status of another voter, if the others can take this member back. Raises Refusal."""
+    """Raise Refusal unless the others can take this member back. Return a voter's status."""
     client = session.client
     reports = peers.observe(client, others)
     if not reports.formed:
@@ -254,7 +261,10 @@ def _require_readmission(
 def members_to_join(
     run: Run[JoinOptions], instance: Instance, client: EtcdClient, peer_url: str
 ) -> tuple[Member, ...]:
-    """The member list from a peer port. Raises Refusal, also for the wrong version or quota."""
+    """Return the member list from a peer port.
+
+    Raises Refusal, also if this member has the wrong version or quota for that cluster.
+    """
     with refusing(ApiError, f"the peer at {peer_url} does not return its member list"):
         members = client.members(peer_url)
     version_change.refuse_to_join_another_minor(run, instance, client, members)
@@ -265,7 +275,7 @@ def members_to_join(
 def check_quorum_of_others(
     instance: Instance, client: EtcdClient, members: Sequence[Member]
 ) -> None:
-    """Raises Refusal if the others have no quorum without this member."""
+    """Raise Refusal if the others have no quorum without this member."""
     doing("checking the quorum of the other members")
     own = instance.own_among(tuple(members))
     others = [member for member in members if member.is_voter and member != own]
@@ -312,7 +322,7 @@ def await_room_for_learner(
 
 
 def _check_room_for_copy(instance: Instance, reference: MemberStatus) -> None:
-    """The copy stays on the same disk, which must also have room for the new data."""
+    """Raise Refusal unless the disk has room for the new data beside the copy of the old."""
     needed = reference.size // MIB + _SPARE_MIB
     host.require_inodes("a rejoin", instance.data, "; no changes were made")
     free = host.free_mib(instance.data)

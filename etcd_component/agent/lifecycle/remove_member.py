@@ -41,7 +41,8 @@ def run(run: Run[RemoveMemberOptions]) -> None:
     if len(named) != 1:
         refuse("`remove-member` needs --lost NAME=PEER-URL")
     lost = named[0]
-    # The lost member is expected to be silent, and the update warns of any other that is.
+    # Do not warn about silent members: the lost one is expected to be silent, and the update warns
+    # of any other.
     denial = f"{lost.name} is not removed"
     split_brain.require_one_running(instance, denial, run.options.peers, warns=False)
     session.choose(_survivors(client, instance, lost, run.options.peers))
@@ -87,16 +88,17 @@ def run(run: Run[RemoveMemberOptions]) -> None:
 
 
 def listed_as(lost: Peer, members: Sequence[Member], declared: Container[str]) -> Member | None:
-    """Its entry in the member list, also if the cluster never learned its new address.
+    """Return the lost member's entry, even if the cluster never learned its new address.
 
-    A name that is still `declared` belongs to a corrected instance, which stays.
+    The entry is found by URL, or else by name. A name that is still `declared` belongs to a
+    corrected instance, which stays.
     """
     named = (each for each in members if each.name == lost.name and each.name not in declared)
     return at_peer_url(members, [lost.url]) or next(named, None)
 
 
 def _survivors(client: EtcdClient, instance: Instance, lost: Peer, named: str) -> list[str]:
-    """The client URLs of the started voters except the lost one."""
+    """Return the client URLs of the started voters except the lost one. Raises Refusal."""
     known = instance.known_peers(named)
     for url in (instance.peer_url, *(peer.url for peer in known)):
         if url == lost.url:

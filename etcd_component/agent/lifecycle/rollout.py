@@ -154,7 +154,8 @@ class Rollout:
             drift.is_as_put(paths, "config", "tls")
             or start.repair_is_requested(state, self.run.options)
         ):
-            # If this update succeeded, no later one would restart the member.
+            # Refuse: if this update succeeded, no later one would restart the member with the
+            # declared files.
             refuse(
                 Text(
                     "{name} is not restarted: the files on this machine belong to an earlier"

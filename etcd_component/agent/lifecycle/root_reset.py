@@ -1,4 +1,4 @@
-"""Gives root the stack's password when a cluster is adopted whose password was lost."""
+"""Resetting root's password to the stack's, for an adopted cluster whose password was lost."""
 
 from __future__ import annotations
 
@@ -46,7 +46,10 @@ def ensure(run: Run[PeerOptions], instance: Instance, session: Session) -> None:
 
 
 def _token(instance: Instance, session: Session, login: Mapping[str, str]) -> str | None:
-    """None for a wrong password, empty while authentication is off. Raises Refusal."""
+    """Log in and return the token. Raises Refusal.
+
+    The result is None for a wrong password, and empty while authentication is off.
+    """
     doing(f"logging in as {login['name']}")
     for _ in attempts(session.waits.login):
         try:
@@ -59,7 +62,7 @@ def _token(instance: Instance, session: Session, login: Mapping[str, str]) -> st
 
 
 def _set_as(login: Mapping[str, str], instance: Instance, session: Session) -> bool:
-    """Whether this user could set root's password. Raises Refusal."""
+    """Set root's password as the user `login`, and return whether that worked. Raises Refusal."""
     root, token = session.credentials.desired, _token(instance, session, login)
     if not token:
         return False
@@ -89,7 +92,7 @@ def _set_with_restart(run: Run[PeerOptions], instance: Instance, session: Sessio
 
 
 def _set_at(member: private_start.PrivateMember, root: Mapping[str, str], seconds: float) -> str:
-    """Why the password was not set; empty if it was."""
+    """Set root's password at the privately started member. Return why that failed, or ""."""
     failure = ""
     for _ in attempts(seconds, _PAUSE):
         try:

@@ -50,7 +50,10 @@ _AGAIN = "and run `pulumi up` again"
 def switch_if_adopted(
     run: Run[JoinOptions], instance: Instance, state: NodeState, session: Session
 ) -> None:
-    """Make a member that a former unit has an ordinary one, which has joined. Raises Refusal."""
+    """Switch a member that still belongs to its former unit to ours. Raises Refusal.
+
+    Afterwards it is an ordinary member that has joined.
+    """
     record = state.adoption
     if record is None and run.options.adopt and not state.has_joined:
         refuse(
@@ -74,7 +77,7 @@ def switch_if_adopted(
 def _finish_return(
     run: Run[JoinOptions], instance: Instance, client: EtcdClient, record: NodeAdoption, turn: Turn
 ) -> None:
-    """An interrupted hand-back may have left the member serving under our unit."""
+    """Finish an interrupted hand-back, which may have left the member serving under our unit."""
     paths = instance.paths
     if former_unit.runs_ours(paths) and systemd.is_active(paths.unit):
         await_others(run, instance, client, turn, "restarted")
@@ -82,7 +85,7 @@ def _finish_return(
 
 
 def _check(run: Run[JoinOptions], instance: Instance, record: NodeAdoption) -> None:
-    """Raises Refusal unless data and files are those of the member that was claimed."""
+    """Raise Refusal unless the data and the files are those of the member that was claimed."""
     held = wal.cluster_id(instance.data)
     for expected in filter(None, (record.cluster_id, run.options.adopt)):
         if f"{held:x}" != expected.lower().lstrip("0"):
@@ -114,7 +117,10 @@ def _check(run: Run[JoinOptions], instance: Instance, record: NodeAdoption) -> N
 def _prepare(
     run: Run[JoinOptions], instance: Instance, session: Session, record: NodeAdoption, turn: Turn
 ) -> None:
-    """Everything that may refuse the switch while nothing has changed. Raises Refusal."""
+    """Run the checks that may refuse the switch, and take the backups, while etcd is untouched.
+
+    Raises Refusal.
+    """
     former_unit.require_no_other_stop(instance.paths, record, f"{instance.name} is not adopted")
     paths, client = instance.paths, session.client
     _try_certificate(instance, client, client.members_or_none(instance.peer_url) or ())
@@ -131,9 +137,10 @@ def _prepare(
 
 
 def _try_certificate(instance: Instance, client: EtcdClient, peers: Iterable[Member]) -> list[str]:
-    """Return the errors of members that do not answer. The gate finds those that are down.
+    """Try our new certificate at each member, and return the errors of the silent ones.
 
-    Raises Refusal if a member rejects our certificate.
+    Members that cannot be connected to are skipped, since the gate finds those. Raises Refusal if a
+    member rejects the certificate.
     """
     urls, silent = {instance.peer_url: instance.name}, []
     for member in peers:
@@ -164,7 +171,10 @@ def _try_certificate(instance: Instance, client: EtcdClient, peers: Iterable[Mem
 
 
 def _require_accepted(instance: Instance, client: EtcdClient, voters: Iterable[Member]) -> None:
-    """Repeat the test, because the gate may have waited for a member. Raises Refusal."""
+    """Repeat the certificate test at the healthy voters. Raises Refusal.
+
+    A member that the gate has waited for may have been down during the first test.
+    """
     if silent := _try_certificate(instance, client, voters):
         raise Symptom(
             f"{instance.name} is not adopted: the new certificate cannot be tested, because"
@@ -177,7 +187,7 @@ def _require_accepted(instance: Instance, client: EtcdClient, voters: Iterable[M
 def _require_serving(
     run: Run[JoinOptions], instance: Instance, client: EtcdClient, unit: str
 ) -> None:
-    """Raises Refusal unless the member is part of a quorum under its former unit."""
+    """Raise Refusal unless the member is part of a quorum under its former unit."""
     reason = readiness.takes_part_within(instance, client, run.waits.start, unit)
     if not reason:
         return
@@ -213,7 +223,7 @@ def _switch(
     if reason:
         _give_up(run, instance, client, record, reason)
     readiness.record_joined(instance, client)
-    # The inventory's number must not make this member rejoin.
+    # Record the current etcd_rejoin as done, so that its value does not make this member rejoin.
     rejoin.note_done(run, instance, node_state.read(paths))
     etcdctl.install()
     markers.note_adoption(paths, record.at(SWITCHED))
@@ -228,7 +238,7 @@ def _switch(
 def _give_up(
     run: Run[JoinOptions], instance: Instance, client: EtcdClient, record: NodeAdoption, reason: str
 ) -> None:
-    """Put the member back. Raises Refusal."""
+    """Put the member back under its former unit, and raise Refusal."""
     details = systemd.journal_tail(instance.paths.unit)
     former_unit.put_back(instance, record)
     down = readiness.takes_part_within(instance, client, run.waits.start, record.unit)

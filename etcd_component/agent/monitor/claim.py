@@ -30,10 +30,10 @@ if TYPE_CHECKING:
 
 
 def authorize(run: Run[Options]) -> Verdict:
-    """Whether the command may run on this machine."""
+    """Decide whether the command may run on this machine."""
     options = run.options
     removal = options if isinstance(options, RemovalOptions) else RemovalOptions()
-    # The directory proves nothing, because it stays for the files of others.
+    # The configuration directory proves nothing: an uninstall keeps it if it has others' files.
     is_there = OWNER.exists() or DATA.exists() or bool(own_files.names())
     return decide(
         Holding(is_there, recorded(OWNER), recorded(DATA)),

@@ -21,7 +21,7 @@ class NoAnswer(Exception):
 
 
 def get(url: str) -> str:
-    """The response text of a GET, without a proxy. Raises NoAnswer."""
+    """Return the response text of a GET, sent without a proxy. Raises NoAnswer."""
     parts = urlsplit(url)
     host, port = parts.hostname or "", parts.port
     try:

@@ -45,7 +45,7 @@ def run(run: Run[FilesOptions]) -> None:
     desired = parse(run.stdin)
     if kind == "config" and not run.options.data:
         refuse("`files --kind config` needs --data")
-    # They are listed before they are written, so that those of an interrupted run are known too.
+    # Record the names before writing the files, so that an interrupted run leaves none unknown.
     installed = own_files.names() | (desired.keys() - {STORE, ALERTS})
     own_files.record(installed)
     make_user(USER, "etcd-monitor")

@@ -24,7 +24,7 @@ RequiresMountsFor={paths}
 
 
 def require(run: Run[Options]) -> None:
-    """Raises Refusal if the disk is missing, except for a removal that keeps the data."""
+    """Raise Refusal if the disk is missing, except for a removal that keeps the data."""
     keeps_data = isinstance(run.options, RemovalOptions) and not run.options.remove_data
     data = getattr(run.options, "data", "") or recorded(DATA)
     if data and not keeps_data:
@@ -32,7 +32,7 @@ def require(run: Run[Options]) -> None:
 
 
 def drop_in() -> Path:
-    """The drop-in that `require_at_start` writes."""
+    """Return the path of the drop-in that `require_at_start` writes."""
     return drop_ins.path(paths.UNITS, STORE, "10-etcd-monitor-disk")
 
 

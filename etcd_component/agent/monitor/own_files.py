@@ -24,7 +24,7 @@ FOLDERS = {
 
 
 def names() -> set[str]:
-    """The paths of the installed files, relative to the configuration directory."""
+    """Return the paths of the installed files, relative to the configuration directory."""
     return set(files.read_text(INSTALLED).split()) if INSTALLED.exists() else _of_release_0_5()
 
 
@@ -35,7 +35,8 @@ def record(installed: Collection[str]) -> None:
 
 def remove(unwanted: Collection[str]) -> None:
     """Delete installed files, and the folders inside `FOLDERS` that this leaves empty."""
-    # Without a list, a run that follows an interruption needs scrape.yml to find the others.
+    # Delete scrape.yml last. Without a list, a run after an interruption needs it to find the other
+    # files.
     for name in sorted(unwanted, key=lambda name: name == "scrape.yml"):
         files.remove(CONFIGURATION / name)
         folders = list(PurePosixPath(name).parents)[:-2]
@@ -43,7 +44,10 @@ def remove(unwanted: Collection[str]) -> None:
 
 
 def _of_release_0_5() -> set[str]:
-    """Releases up to 0.5 kept no list, but their file names follow from the scraped clusters."""
+    """Return the files that releases up to 0.5 installed.
+
+    Those releases kept no list, but their file names follow from the scraped clusters.
+    """
     scraped = re.findall(r"/targets/(\S+)\.yml", files.read_text(CONFIGURATION / "scrape.yml"))
     cluster = f"({'|'.join(map(re.escape, scraped))})"
     own = re.compile(

@@ -27,7 +27,7 @@ _UNITS = ("victoria-metrics", "victoria-metrics.*", "victoria-metrics-*", "vmale
 
 
 def available_version() -> str:
-    """The installed version, or else the one that apt-get offers; empty if there is none."""
+    """Return the installed version, or else the one that apt-get offers; "" if there is none."""
     if version := _version_here() or _version_offered():
         return version
     doing("asking apt-get for victoria-metrics")
@@ -37,7 +37,7 @@ def available_version() -> str:
 
 
 def _version_here() -> str:
-    """The installed version; empty if the package is not installed."""
+    """Return the installed version, or "" if the package is not installed."""
     return captured(
         r"^installed ([^+~\s-]*)",
         process.run("dpkg-query", "-W", "-f", "${db:Status-Status} ${Version}\n", _PACKAGE).out,

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
 
 _OLDEST = "1.112"
-"""The oldest tested version. That of Debian 12 lacks custom dashboards and password files."""
+"""The oldest tested version. Debian 12's version lacks custom dashboards and password files."""
 _USE_DEBIAN = "use a machine with Debian 13 or newer as the monitor"
 _OR_FILES = "others can use the files of `etcd-cluster monitoring ./monitoring` with their own"
 _ANYWHERE = {"::1", "0.0.0.0", "::"}  # noqa: S104 - what is asked for, not what is done
@@ -177,7 +177,7 @@ def _data(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[MachineF
 
 
 def _may_hold(real: Path) -> bool:
-    """Whether the directory is empty or contains the data of a former monitor."""
+    """Return whether the directory is empty or contains the data of a former monitor."""
     return (real / MARK).exists() or {path.name for path in real.iterdir()} <= {"lost+found"}
 
 
@@ -187,7 +187,8 @@ def _units() -> Iterator[MachineFinding]:
 
 def _disk(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[MachineFinding]:
     free = host.free_mib(host.existing_parent(real))
-    # A change of an installed monitor may fix a full disk, for example a shorter retention.
+    # Do not block an installed monitor: its change, such as a shorter retention, may fix a full
+    # disk.
     if not ours and free < _FREE_MIB:
         yield MachineFinding(
             f"only {free} MiB are free for {options.data}",

@@ -57,7 +57,7 @@ def _check_files() -> None:
 
 
 def complaints(text: str) -> str:
-    """The error lines in the output of both programs, without their stack traces."""
+    """Return the error lines in the output of both programs, without their stack traces."""
     lines = [line for line in text.splitlines() if re.search(r"\s(error|panic|fatal)\s", line)]
     return "\n".join(f"  {line[:_LINE]}" for line in lines[-_LINES:])
 
@@ -82,14 +82,14 @@ def _renew(unit: str, reloaded: Path) -> None:
 
 
 def _fingerprint(path: Path) -> str:
-    """A checksum of a file, or of all files below a directory."""
+    """Return a checksum of a file, or of all files below a directory."""
     result = sorted(files.walk(path)) if path.is_dir() else [path]
     named = "".join(f"{files.sha256_of(file)} {file}\n" for file in result)
     return hashlib.sha256(named.encode()).hexdigest()
 
 
 def _alerts_address() -> str:
-    """The address that vmalert listens on, from its unit."""
+    """Return the address that vmalert listens on, from its unit."""
     return captured(r"-httpListenAddr=(\S+)", files.read_text(UNITS / ALERTS))
 
 

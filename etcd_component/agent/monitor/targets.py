@@ -46,15 +46,15 @@ def parse(text: str) -> list[ScrapeTarget]:
 
 
 def desired() -> list[str]:
-    """The addresses in the target files, sorted."""
-    # Only those that the scrape jobs name: an administrator may keep a copy beside them.
+    """Return the addresses in the target files, sorted."""
+    # Read only the files that the scrape jobs name: an administrator may keep a copy beside them.
     scraped = re.findall(r"/(targets(?:-node)?/\S+\.yml)", recorded(CONFIGURATION / "scrape.yml"))
     texts = [files.read_text(CONFIGURATION / name) for name in set(scraped)]
     return sorted(re.findall(r"^  - '?([^']*?)'?$", "\n".join(texts), re.MULTILINE))
 
 
 def fetch() -> str:
-    """The output of `/targets`. Raises NoAnswer."""
+    """Return the output of `/targets`. Raises NoAnswer."""
     return client.get(f"{recorded(URL)}/targets")
 
 
