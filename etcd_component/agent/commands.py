@@ -21,7 +21,10 @@ from etcd_component.shared.machine.paths import RUN, Paths
 _unlocked = partial(Subcommand, limit=0, claimed=False)
 """A command without locks and time limit, which also runs on a machine that is not claimed."""
 _backup = partial(Subcommand, limit=6 * 3600, locks=(locking.BACKUP,))
-"""A command that takes a backup. It has its own lock: `pulumi up` need not wait for it."""
+"""A command that takes a backup.
+
+It holds only the backup lock, so commands that need the cluster's lock do not wait for it.
+"""
 _DEFRAG_SECONDS = 2 * 3600
 
 COMMANDS = {

@@ -248,7 +248,9 @@ class Connection:
             self.close()
             failure = reason(error, connected=True)
         if kept and isinstance(failure, ConnectionLost):
-            # An idle connection was closed, or the request was interrupted. Repeating it is safe.
+            # The server may have closed the kept connection while it was idle, so send the request
+            # again. etcd may then get it twice: a caller that must avoid that closes the connection
+            # first.
             return self._request(verb, path, body, header, seconds)
         raise failure
 

@@ -24,10 +24,13 @@ class Member:
 
     id: int
     name: str
-    """Empty if the member never started."""
+    """Empty if the member was added to a running cluster and has never started."""
     peer_urls: tuple[str, ...]
     client_urls: tuple[str, ...]
-    """Where the member serves, also if it is hidden. Empty if the member never started."""
+    """The URLs at which the member serves, with HTTPS even if they are advertised as hidden.
+
+    Empty if the member never started.
+    """
     is_learner: bool = False
     is_hidden: bool = False
     """Whether the member list shows its client URLs with a scheme that Patroni cannot use."""
@@ -84,7 +87,7 @@ class Member:
 
 @dataclass(frozen=True)
 class Membership:
-    """The cluster that a peer port serves."""
+    """A cluster's ID and member list, as a peer port reports them."""
 
     cluster_id: int
     members: tuple[Member, ...]

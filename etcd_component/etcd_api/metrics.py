@@ -9,7 +9,7 @@ _NUMBER = r"([-+]?\d[-+.e\d]*)"
 
 def metric_in(metrics: str, name: str) -> float | None:
     """Return the value of a metric without labels, or None if it is missing."""
-    # With `^`, the search would try the pattern at each character of a long text.
+    # Match a newline instead of `^`, which is slow: it is tried at each character of the text.
     match = re.search(rf"\n{name} {_NUMBER}$", f"\n{metrics}", re.MULTILINE)
     return float(match[1]) if match else None
 

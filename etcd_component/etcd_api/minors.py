@@ -25,7 +25,7 @@ class Minor(NamedTuple):
     tested_release: str
     """The release that the lab builds from `dev/lab/etcd`."""
     refused_before: dict[str, str]
-    """Releases in ascending order, each with the reason why older releases are not supported."""
+    """The minimum releases in ascending order, each with the reason why older ones are refused."""
     adoptable_from: str
     """The first release with `/readyz`, by which the gate checks the members that keep running.
 
@@ -35,8 +35,8 @@ class Minor(NamedTuple):
     Source: https://github.com/etcd-io/etcd/pull/17039
     """
 
-    # For each function of that name in `versions`, the first release without the fault. That is
-    # NAME.0 if this minor version never had the fault.
+    # Each field NAME_before is the first release without the fault that the function NAME in
+    # `versions` describes. It is the release .0 if this minor version never had the fault.
     leaks_watch_events_before: str
     reads_beyond_permission_before: str
     forgets_learner_in_update_before: str
@@ -44,8 +44,8 @@ class Minor(NamedTuple):
     defragments_without_flush_before: str
     lists_members_without_login_before: str
 
-    # For each function of that name in `versions`, the first and the last affected release; None if
-    # no release is affected.
+    # Each field has the first and the last release with the fault that the function of the same
+    # name in `versions` describes; None if no release is affected.
     lists_members_for_root_only: tuple[str, str] | None
     reports_status_to_root_only: tuple[str, str] | None
 
@@ -184,7 +184,8 @@ SUPPORTED = checked(
         refused_before={},
         adoptable_from="3.7.0",
         leaks_watch_events_before="3.7.1",
-        # 3.7.5 has the same correction, but the decoder has always dropped an empty range end.
+        # 3.7.5 has the fix too, but no release of 3.7 is affected: its decoder drops an empty range
+        # end.
         reads_beyond_permission_before="3.7.0",
         forgets_learner_in_update_before="3.7.0",
         defragments_unsafely_before="3.7.0",
@@ -222,7 +223,8 @@ DEFAULT = SUPPORTED["3.6"]
 RECOMMENDED = SUPPORTED["3.7"]
 """The minor version for new projects.
 
-They name its newest release with a checksum, which must have no known vulnerability.
+A new project names the newest release of it that has a checksum. That release must have no known
+vulnerability.
 """
 
 

@@ -138,7 +138,7 @@ def _access(found: Found, client: Connection, request: InspectionRequest) -> Acc
             return access
         token = _login(client, "root", password)
         if not token and access.password_file and found.origin == OURS:
-            # The password was changed after the member came from Pigsty.
+            # Pigsty's file is outdated: root's password was changed after the adoption from Pigsty.
             return replace(access, password_file="")
         if not token:
             return replace(access, login=REFUSED)
@@ -180,10 +180,11 @@ def _listed(access: Access, client: Connection, token: str) -> Access:
 
 
 def _completed(found: Found, access: Access, client: Connection) -> Access:
-    """Complete the access of a member of etcd-node whose users could not be listed as root.
+    """Add the users and roles of a member of etcd-node if root could not list them.
 
-    The users and roles are then read from the database file. The result also says whether the user
-    of a timer can act as root. This serves an adoption after root's password is lost.
+    They are read from the database file instead. The result also says whether the user of the
+    backup or defragmentation timer can act as root. An adoption needs both if root's password is
+    lost.
     """
     if found.installed is None or not access.enabled or access.is_listed:
         return access

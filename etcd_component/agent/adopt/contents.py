@@ -66,7 +66,8 @@ def _store(found: Found, passwords: Sequence[str]) -> ClusterKeys:
     store = ClusterKeys(found.pid, address=_address(found))
     if found.config_file and not found.settings:
         return replace(store, error=f"its port is unknown: {found.unreadable}")
-    # Any user can start a program that is called etcd, and would learn the password.
+    # Send root's password only to a process that root started. Any user can start a program that is
+    # called etcd, and would learn the password.
     is_trusted = processes.is_from_root(found)
     try:
         with contextlib.closing(client_port.connect(found)) as port:

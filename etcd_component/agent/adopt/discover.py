@@ -110,7 +110,8 @@ def _settings(found: Found, directory: str) -> tuple[dict[str, str], str, str]:
     if "config-file" not in values:
         return values, "", ""
     file = _original_of_copy(found) or Path(directory, values["config-file"])
-    # Any user can start a process that names any file.
+    # Read the file only for a service. Any user can start a process that names any file, and root
+    # would then read that file.
     if not found.unit:
         return {}, str(file), f"{file} was not read"
     try:

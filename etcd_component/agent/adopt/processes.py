@@ -24,7 +24,7 @@ _CONTAINERS = (
     ("/libpod-", "a Podman container"),
     (r"/snap\.", "a snap"),
 )
-"""Patterns of cgroups."""
+"""Patterns of cgroup paths, each with the kind of container that it indicates."""
 _DATABASE = "/member/snap/db"
 
 
@@ -119,7 +119,7 @@ def _cgroup(pid: int) -> str:
 
 
 def _container(pid: int) -> str:
-    # The machine itself may be a container.
+    # The machine itself may be a container, so ignore the part of the path that init has too.
     cgroup = _cgroup(pid).removeprefix(_cgroup(1).removesuffix("init.scope").rstrip("/"))
     for pattern, kind in _CONTAINERS:
         if re.search(pattern, cgroup):

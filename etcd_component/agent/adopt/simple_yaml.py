@@ -20,7 +20,7 @@ _WORDS = {
     for word in words.split()
     for spelling in (word, word.title(), word.upper())
 }
-"""etcd reads YAML 1.1, which has these spellings."""
+"""YAML 1.1's spellings of null, true and false, which etcd accepts, each with its plain form."""
 
 
 def parse(text: str) -> dict[str, Any]:

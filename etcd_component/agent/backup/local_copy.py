@@ -1,4 +1,4 @@
-"""`--local`: a further backup on this voter's own disk, which outlasts the first voter's machine.
+"""`--local`: a further backup on this voter's own disk, in case the first voter's machine is lost.
 
 Nodes have no logins for each other, so each one takes its own snapshot.
 """
@@ -25,12 +25,15 @@ def narrowed(settings: BackupSettings) -> BackupSettings:
 
 
 def await_new_name() -> None:
-    """Wait for the next second, so that the backup is named and sorted after the first one."""
+    """Wait for the next second, so that the next backup gets a name that sorts after the last."""
     time.sleep(1 - time.time() % 1)
 
 
 def warn_if_single(name: str, settings: BackupSettings) -> None:
-    """Warn about a backup that no other voter takes, unless a target is on another machine."""
+    """Warn that the backup will exist only here, unless a target is on another machine.
+
+    Call this only if no other voter takes a backup too.
+    """
     if narrowed(settings) != settings:
         return
     fix = (

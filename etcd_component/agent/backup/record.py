@@ -25,7 +25,7 @@ class TargetRecord:
     """When the newest complete backup was taken, by any member."""
     revision: int = 0
     size: int = 0
-    """Bytes in the store."""
+    """The size of the newest backup in the store, in bytes."""
     verified: int = 0
     """When the newest verified backup was taken."""
     count: int = 0
@@ -40,11 +40,11 @@ class TargetRecord:
 
 @dataclass
 class BackupRecord:
-    """All targets, and this member's own work."""
+    """The record of each target, and the results of this member's own runs."""
 
     targets: dict[str, TargetRecord] = field(default_factory=dict)
     seconds: float = 0
-    """How long the last backup took, until it was stored."""
+    """How long the last backup took, including its verification and the pruning after it."""
     failures: int = 0
     """How many runs in a row have failed."""
 

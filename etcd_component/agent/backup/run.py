@@ -208,7 +208,8 @@ class BackupJob:
     """The backup of one run. With `save_replaced`, it saves the data that a restore replaces.
 
     Such a backup, and one with `before_edit`, may use the disk space that is reserved for etcd's
-    growth. The update waits for these backups, so it could not lower the retention first.
+    growth. Otherwise a tight disk would block every update: the backup comes first, so the update
+    could not lower the retention to make room.
     """
 
     def __init__(
@@ -275,7 +276,7 @@ class BackupJob:
             if self._before_restore or instance.paths.backup_settings.exists():
                 record.save(instance.paths.backup_record)
         except (Refusal, OSError) as error:
-            # On a full disk, the errors before this one say more.
+            # Report this error last: on a full disk, the earlier errors explain more.
             self._errors.append(str(error))
         return is_stored, self._errors
 
@@ -462,7 +463,8 @@ class BackupJob:
     def _require_room(self, target: Target, size: int) -> None:
         """Raise Refusal if a directory's disk lacks the space for a backup of `size` bytes."""
         directory = Path(self._settings.directories.get(target.name, ""))
-        # A server has no member on its disk, and may not report its free space.
+        # Check only directories on local disks. No member uses the disk of a file server, which may
+        # not report its free space either.
         if target.name not in self._settings.directories or disks.is_remote(directory):
             return
         disk = disks.look(self._instance, directory, self._settings, temporary=self._work)
@@ -479,7 +481,8 @@ class BackupJob:
                 )
             )
         if disk.members:
-            # The work files are still there, and the copy that is read back comes on top.
+            # The work files still take up space, and the stored backup and the copy that is read
+            # back need room too.
             disks.require_space("a backup", host.existing_parent(directory), 2 * size)
 
     def _verification_is_due(self, newest: StoredBackup | None) -> bool:
@@ -487,10 +490,11 @@ class BackupJob:
         return bool(every) and is_due(newest.name.taken if newest else 0, time.time(), every, 0)
 
     def _verify(self, target: Target, backup: StoredBackup, copy: Path) -> None:
-        """Restore the copy that was read back, and record the verification. Raises StoreError.
+        """Restore the copy that was read back, and record the verification.
 
         For an encrypted backup, the snapshot from before the encryption is restored instead. The
         private key is never on a node, so only `etcd-cluster backup-verify` tests the decryption.
+        Raises NotRestorable, StoreError, Refusal, OSError.
         """
         is_encrypted = backup.is_encrypted
         keys = verify(self._run, self._snapshot if is_encrypted else copy, backup.name.revision)

@@ -130,7 +130,7 @@ def _problem(directory: Path) -> str:
     # hides only one, so ignore a bind path that is merely hidden.
     sandboxed = backup_directory.UNUSABLE
     names = [real, *(name for name in bound if not backup_directory.conflict(name, sandboxed))]
-    # A link on the way can be hidden or deleted, too.
+    # Check the symbolic links on the path too, since they may be hidden or deleted as well.
     links = filter(os.path.islink, host.visited(directory))
     for path in (*names, *links):
         if conflict := backup_directory.conflict(path, unusable):

@@ -38,7 +38,7 @@ _NOT_IN_TRIAL = re.compile(
     r"^\s*(Exec(Condition|Start|StartPost)|On(Failure|Success)|Condition\w+)\s*=(.*\\\n)*.*",
     re.MULTILINE,
 )
-"""Settings that skip, take or announce a backup."""
+"""The unit settings that the trial's copy omits, because they skip, take or announce a backup."""
 
 
 @dataclass(frozen=True)
@@ -87,7 +87,8 @@ def _run_service(instance: Instance, text: str) -> None:
     paths = instance.paths
     service, trial = f"{BACKUP.unit(paths)}.service", f"{BACKUP.unit(paths)}_trial.service"
     drop_ins = [files.read_text(Path(path)) for path in systemd.show(service).drop_ins]
-    # systemd creates the parent, which `uninstall` removes only together with this directory.
+    # Create the cluster's snapshot directory. systemd creates its parent for the trial, and
+    # `uninstall` removes that parent only if it finds this directory.
     files.make_directory(paths.snapshots, files.PRIVATE)
     files.atomic_write(RUNTIME_UNITS / trial, _unit(paths.cluster, [text, *drop_ins]), 0o600)
     try:
@@ -166,7 +167,7 @@ def _try(
 
 
 def _file_name(cluster: str, stack: str) -> str:
-    """Return a name for a test file that looks like the note of a missing backup.
+    """Return a name for a test file that looks like a leftover of an incomplete backup.
 
     If the file is locked or left behind, a later backup then prunes it.
     """

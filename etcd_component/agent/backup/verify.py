@@ -35,10 +35,13 @@ if TYPE_CHECKING:
 _NAME = "verification"
 _PAUSE = 0.05
 _COPIES = 4
-"""The copies on disk: the snapshot, encrypted, read back, and restored as a database."""
+"""The number of copies of a snapshot on disk: plain, encrypted, read back, and restored."""
 _RESTORED = "restored"
 _DATABASES = 2
-"""The space in databases: the restored one, and as much again for what etcd writes."""
+"""The space that a verification needs, as a multiple of the database's size.
+
+It covers the restored database, and as much again for what etcd writes.
+"""
 _LOGS = 3 * 64 * 1024 * 1024
 """Bytes that etcd reserves for its log."""
 
@@ -63,7 +66,7 @@ def run(run: Run[BackupVerifyOptions]) -> None:
 
 
 def require_space(work: Path, size: int) -> None:
-    """Raise Refusal where a snapshot of that many bytes cannot be stored and verified."""
+    """Raise Refusal if `work` lacks the space to store and verify a snapshot of `size` bytes."""
     disks.require_space("a backup", work, _COPIES * size)
 
 

@@ -1,4 +1,6 @@
-"""A diversion that makes Patroni try the other members, while this one can still take it back.
+"""A diversion: resetting Patroni's connections, to test whether it can use the other members.
+
+This member still accepts Patroni meanwhile, so Patroni can return if the test fails.
 
 When Patroni loses a connection, it connects to the same member again. Only if that attempt fails
 does it try the others, and if they all fail, it returns at once (`patroni/dcs/etcd.py`). So exactly
@@ -19,7 +21,10 @@ if TYPE_CHECKING:
 
 _PAUSE = 0.001
 _PAUSE_PER_LISTING = 2
-"""After a slow listing, the pause is this many times as long, so that no other program starves."""
+"""The pause after listing the connections, as a multiple of the time that the listing took.
+
+The diversion runs with real-time priority, so other programs would starve without the pause.
+"""
 _RECONNECT_SECONDS = 1.0
 """If a client does not reconnect within this time after a reset, its connection was idle."""
 _RETURN_SECONDS = 0.7
@@ -48,7 +53,10 @@ def _real_time_priority() -> Iterator[None]:
 
 
 class Diversion:
-    """A diversion of all addresses at once, and of each one's connections one after another."""
+    """A diversion of several client addresses in parallel.
+
+    The connections from one address are reset one after another.
+    """
 
     def __init__(self, connections: Callable[[], list[sockets.Socket]]) -> None:
         """Take a function that lists the connections to divert, including new ones."""
@@ -59,7 +67,10 @@ class Diversion:
         self._pause = _PAUSE
 
     def run(self) -> set[str]:
-        """Return the addresses that came straight back, or were not finished. Raises OSError."""
+        """Divert all addresses, and return those that came straight back or ran out of time.
+
+        Raises OSError.
+        """
         pending = {each.remote[0]: self._divert(each.remote[0]) for each in self._present}
         end = time.monotonic() + _SECONDS
         with _real_time_priority():

@@ -1,4 +1,4 @@
-"""Command `endpoint`: for how long clients could have learnt of this member, and who serves."""
+"""Command `endpoint`: how long this member has had its client URL, and which members serve."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Command `handshakes`: the failed TLS handshakes of some hosts; it can make them reconnect."""
+"""Command `handshakes`: report the failed TLS handshakes of some hosts, or make them reconnect."""
 
 from __future__ import annotations
 
@@ -68,8 +68,9 @@ def connections(
 ) -> list[sockets.Socket]:
     """Return the connections from these addresses to the client port that may be Patroni's.
 
-    If PostgreSQL runs on this machine, etcd's own gateway and root's backups have its address too.
-    `of_etcd` are the targets of etcd's file descriptors.
+    If Patroni runs on this machine, etcd's own gateway and root's programs, such as a backup,
+    connect from the same address. Their connections are left out. `of_etcd` are the targets of
+    etcd's file descriptors.
     """
     found = [each for each in sockets.established(local_port=port) if each.remote[0] in addresses]
     has_local = any(each.remote[0] == each.local[0] for each in found)

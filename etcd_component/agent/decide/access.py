@@ -85,8 +85,8 @@ def drop_role(name: str) -> AccessStep:
 def unmanaged(present: Names, desired: Names, former: Names, *, remove: bool) -> Names:
     """Return the users and roles that the stack does not declare.
 
-    The names of the previous update (`former`) are only included with `remove`. Steps of their own
-    delete them, so they need no report.
+    The names that the previous update declared (`former`) are only included with `remove`. Other
+    steps of this update delete those users and roles, so they need no report.
     """
     names = present.excluding(Names((ROOT,), (ROOT,))).excluding(desired)
     return names if remove else names.excluding(former)

@@ -165,8 +165,8 @@ def initial_cluster(members: Sequence[Member], name: str, own_urls: Sequence[str
 def objection_to_removal(name: str, voters: int, healthy: int, absent: Sequence[str]) -> str:
     """Return why a member cannot be removed to join again, or "" if it can.
 
-    The removal needs a quorum of all current voters, and the remaining members must have a quorum
-    without this member. `healthy` is the number of the other healthy voters.
+    The removal needs a quorum of all current voters, and this member does not count towards it.
+    `healthy` is the number of the other healthy voters, and `absent` names the unhealthy ones.
     """
     if voters < 1:
         return Coded(

@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Held:
-    """The instance of a cluster on a machine. If the claim is lost, the name comes from etcd."""
+    """The instance of a cluster on a machine.
+
+    If the claim is lost, the name comes from etcd's configuration file.
+    """
 
     cluster: str
     name: str = ""
@@ -114,7 +117,7 @@ def _refusal(held: Held, instance: str, owner: str) -> str:
 
 
 class MachineUse(Enum):
-    """What a machine is used for, as an instance that wants it sees it."""
+    """What a machine is used for, from the view of an instance that wants to claim it."""
 
     FREE = auto()
     OURS = auto()
@@ -122,10 +125,10 @@ class MachineUse(Enum):
     NEVER_JOINED = auto()
     """A former instance with another name claimed the machine, but has no data here."""
     REMOVED = auto()
-    """The cluster has removed the former instance: a peer answers, and all that do confirm it."""
+    """The cluster has removed the former instance: at least one peer answers, and none lists it."""
     TAKES_PART = auto()
     UNKNOWN = auto()
-    """A machine whose former instance may still matter."""
+    """A former instance may still be a member: it is not seen to serve, or to have been removed."""
 
 
 def holding(held: Held, name: str, owner: str, occupant: MachineUse) -> MachineUse | MachineFinding:

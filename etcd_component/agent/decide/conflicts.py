@@ -1,4 +1,4 @@
-"""Refusals by the table of operations, as far as a node's own markers show the situation."""
+"""Refusals from the table of operations, based only on this node's marker files."""
 
 from __future__ import annotations
 

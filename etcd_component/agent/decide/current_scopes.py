@@ -32,9 +32,16 @@ class MemberReading:
     unapplied: Mapping[str, int] = field(default_factory=dict)
     """The keys that later entries of its WAL write, each with the index of the last one."""
     scopes: Scopes = field(default_factory=dict, repr=False)
-    """Patroni's keys by prefix. Unproven scopes are included: only the seed knows the backup."""
+    """Patroni's keys by prefix.
+
+    Prefixes that may not be Patroni's are included, because only the seed can compare them with the
+    backup.
+    """
     logins: Sequence[Mapping[str, Any]] = field(default=(), repr=False)
-    """The fields of an `EtcdLogin` for each user that may write to a scope, or is held."""
+    """The fields of an `EtcdLogin` for each user that may write to a scope, or is in a hold.
+
+    A hold keeps a former login valid during a credential rotation.
+    """
 
 
 class Current(NamedTuple):
@@ -52,7 +59,8 @@ def choose(
 ) -> Current | None:
     """Choose the newest reading. Return None if there is none, or if it may be outdated.
 
-    `expected` is the number of members that should have sent a reading.
+    `expected` is the number of members that should have sent a reading, and `source_revision` is
+    the revision of the backup that is being restored.
     """
     readable = _since_last_restore([each for each in readings if each.voters])
     if not readable:
@@ -102,7 +110,8 @@ def _account(reading: MemberReading) -> sides.Account:
 
 def _newest(side: Sequence[MemberReading]) -> MemberReading:
     def rank(reading: MemberReading) -> tuple[int, ...]:
-        # Members differ at the same revision only if one is corrupt.
+        # At the same revision, members differ only if one is corrupt, so prefer the most common
+        # content.
         same = sum((each.scopes, each.logins) == (reading.scopes, reading.logins) for each in side)
         return bool(reading.member), reading.revision, same, reading.index
 
@@ -120,5 +129,6 @@ def _differences(one: Scopes, other: Scopes) -> set[str]:
 
 def _without(doubtful: set[str], prefix: str, keys: Mapping[str, str]) -> dict[str, str]:
     sure = {name: value for name, value in keys.items() if prefix + name not in doubtful}
-    # An empty value still keeps an empty server from creating a new database.
+    # Keep a doubtful `initialize` key, with an empty value. Without the key, Patroni on a server
+    # without data would create a new database.
     return {**sure, "initialize": ""} if f"{prefix}initialize" in doubtful else sure

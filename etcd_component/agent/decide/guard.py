@@ -17,7 +17,7 @@ class Guarded:
     is_member: bool
     """Whether it has joined its cluster, and not left it."""
     is_in_use: bool
-    """Whether its stack still has it: neither its line nor the cluster is being deleted."""
+    """Whether its stack still uses it: neither the instance nor the cluster is being deleted."""
     safeguard: bool
     file: str
     """The file that records `is_in_use` and `safeguard`."""
@@ -66,7 +66,7 @@ def may_uninstall(seen: Guarded, *, confirmed: bool) -> Proceed | Refuse:
 
 
 def may_go_alone(seen: Guarded) -> Proceed | Refuse:
-    """Decide whether a deletion that keeps the cluster may go on to uninstall the instance."""
+    """Decide whether an instance may be uninstalled while the rest of its cluster stays."""
     # If the instance is still in use, Pulumi is only replacing this step. An uninstall would then
     # be refused by `may_uninstall`.
     if seen.is_in_use or not seen.is_listed:

@@ -33,7 +33,7 @@ class Observed:
     holds_member: bool = False
     """The data directory contains a member's WAL."""
     has_membership: bool = False
-    """The membership file exists: it says how the member joins, or that it has joined."""
+    """Whether the membership file exists. It says how to join, or that the member has joined."""
     has_joined: bool = False
     """Whether it has been a member of its cluster."""
     has_left: bool = False
@@ -52,7 +52,10 @@ class Observed:
     restore_is_open: bool = False
     """The stack has requested a restore that this member has neither finished nor given up."""
     was_switching: bool = False
-    """That restore has begun to switch here, and may have set the former data aside."""
+    """Whether that restore has begun to switch to the restored data on this node.
+
+    The former data may then have been moved aside.
+    """
     has_copy: bool = False
     """The data was already moved aside for the current value of etcd_rejoin."""
     # On the command line.
@@ -61,7 +64,8 @@ class Observed:
     is_new: bool = False
     """Whether the instance is new to the stack.
 
-    Its counters, such as `rejoin`, are then inherited, and were not raised for this instance.
+    Nobody has then raised its counters, such as `rejoin`, for this instance: it has inherited their
+    values.
     """
     names_peers: bool = False
     rejoin: int = 0
@@ -74,11 +78,14 @@ class Observed:
     split: str = ""
     """The refusal if those peers run as several clusters; otherwise empty."""
     may_wait: bool = True
-    """Whether it may wait longer for a peer in a formed cluster."""
+    """Whether time is left to wait for a peer in a formed cluster."""
     began_with_others: bool = False
     """Whether it started with other founders than are declared now, and has not joined."""
     objection: str | None = None
-    """Why a cluster may depend on that earlier start; empty if none does, None if unchecked."""
+    """Why a cluster may depend on the instance's start with those other founders.
+
+    Empty if no cluster does; None if that was not checked yet.
+    """
     verdict: str | None = None
     """Why it cannot run with its data, empty if it can; None if not tried yet."""
 
@@ -150,7 +157,8 @@ def decide(seen: Observed) -> Decision:
     if seen.reports is None:
         return JoinStep.ASK_PEERS
     if seen.split:
-        # The other members of its former side may be about to stop for their own rejoins.
+        # After its data was set aside for a rejoin, wait for the split brain to end: the other
+        # members of its former side may be about to stop for their own rejoins.
         return JoinStep.WAIT if seen.has_copy and seen.may_wait else Refuse(seen.split)
     if seen.reports.formed:
         return Join(seen.reports.formed[0])

@@ -16,9 +16,12 @@ from functools import lru_cache
 from itertools import product
 
 REACH = 64
-"""How many numbers after its own last restore a member tries."""
+"""How many restore numbers after its own last one a member tries, to recognise a cluster ID."""
 VARIANTS = 64
-"""Tokens for each number, so that two attempts at a restore rarely have the same ID."""
+"""The number of possible tokens for each restore.
+
+With that many, two attempts at the same restore rarely get the same cluster ID.
+"""
 
 
 @dataclass(frozen=True)

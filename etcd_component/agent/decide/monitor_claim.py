@@ -46,7 +46,7 @@ def decide(
             )
         )
     if not holding.there:
-        # An interrupted uninstall may have left the program.
+        # No monitor is here, but go on: an interrupted uninstall may have left the program.
         return Proceed()
     return LeaveAlone(
         Coded(

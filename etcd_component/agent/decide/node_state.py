@@ -28,13 +28,13 @@ class Prepared(NamedTuple):
     number: int
     """The number of the restore, as `etcd_restore` counts them."""
     source: str
-    """What was restored, for people."""
+    """A description of the restored backup, for messages."""
     revision: int
     """The revision of the backup, before the restore raised it."""
     taken: int
     """Seconds since 1970."""
     uploaded: str = ""
-    """The file that it was uploaded as; empty for a backup of a target."""
+    """The name of the uploaded snapshot file; empty if the backup came from a target."""
     is_switching: bool = False
     """Whether the data directory may already hold the restored data."""
 
@@ -62,7 +62,7 @@ class Replaced(NamedTuple):
 
 
 class Seen(NamedTuple):
-    """A member of this cluster, now or before a restore."""
+    """An entry of a member list that this node has seen, in this cluster or before a restore."""
 
     cluster_id: int
     id: int
@@ -99,7 +99,7 @@ class NodeState:
     has_membership: bool = False
     """Whether it has begun to bootstrap or to join, or has joined."""
     membership: str = ""
-    """The keys about joining in etcd's configuration."""
+    """The text of the membership file: the keys of etcd's configuration that say how to join."""
     initial_state: str = ""
     """NEW while it bootstraps, otherwise EXISTING; empty without a membership."""
     initial_cluster: str = ""
@@ -161,7 +161,7 @@ class NodeState:
     has_hiding_marker: bool = False
     """Whether a marker hides the client URL, even if it is suspended until the next boot."""
     hides_client_url: bool = False
-    """Whether etcd is to start with a hidden client URL, whatever its settings have."""
+    """Whether etcd is to start with a hidden client URL, whatever URL its settings name."""
     awaits_promotion: bool = False
     """Whether a join has hidden the URL, and has not seen the promotion yet."""
 
@@ -197,9 +197,13 @@ class NodeState:
     adoption_fault: str = ""
     """Why the record cannot be read; empty if it can, or if there is none."""
     accepts_any_peer_name: bool = False
-    """True from an adoption until the rollout: other members may have former certificates."""
+    """Whether the names in the peers' certificates go unchecked.
+
+    That holds from an adoption until the rollout, because other members may still have their former
+    certificates.
+    """
     is_taken_over: bool = False
-    """Whether the member was taken from another stack, and can still be given back."""
+    """Whether the member was adopted from another stack, and can still be given back to it."""
     former_stack: Mapping[str, str] | None = None
     """That stack's claim and counters, by file name; None also if their record is damaged."""
     superseded: tuple[str, ...] = ()
@@ -288,7 +292,10 @@ class NodeState:
 
     @property
     def awaits_switch(self) -> bool:
-        """Whether the former unit runs the member, or may. Raises Refusal like `adoption`."""
+        """Whether an adopted member may still run under its former unit.
+
+        Raises Refusal like `adoption`.
+        """
         return self.adoption is not None and self.adoption.awaits_switch
 
 

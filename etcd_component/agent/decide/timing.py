@@ -18,9 +18,12 @@ if TYPE_CHECKING:
 
 _TRIPS_PER_TIMEOUT = 10
 _MARGIN, _STEP = 1.2, 50
-"""Advice has a margin and is rounded up, so that the next measurement does not outdate it."""
+"""The factor on a measured round trip, and the step to which the advice is rounded up.
+
+Both keep a slightly slower measurement from changing the advice.
+"""
 _LONGEST_HEARTBEAT = 5000
-"""Ten of these are the longest election timeout that etcd accepts."""
+"""The highest heartbeat interval to advise: a tenth of etcd's longest election timeout."""
 
 
 class Timing(NamedTuple):

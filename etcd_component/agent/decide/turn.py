@@ -20,7 +20,7 @@ EXPIRY = 20.0
 VALIDITY = 15.0
 """Seconds for which the holder relies on a renewal.
 
-The rest of `EXPIRY` is the time that its member has for stopping.
+That leaves the rest of `EXPIRY` for its member to stop before another run can take the turn.
 """
 
 
@@ -51,7 +51,7 @@ class FlagsReading(NamedTuple):
 
 
 class Rivals:
-    """The raised flags of other holders, and since when one run has seen each unchanged."""
+    """The raised flags of other holders, and for how long this run has seen each one unchanged."""
 
     def __init__(self, own: str) -> None:
         """Start without observations. `own` is this run's holder, whose flag is ignored."""

@@ -1,6 +1,7 @@
 """Defragmenting a member while it starts.
 
-etcd refuses the request to a learner, and in some releases the request can corrupt the data.
+This replaces the request to defragment where that cannot be used: a learner refuses the request,
+and in some releases the request can corrupt the data.
 """
 
 from __future__ import annotations
@@ -102,5 +103,6 @@ def clean_up(paths: Paths) -> None:
     # update would restart the member.
     if config_file.would_be_final(text, paths, state) and state.started_with.startswith(inputs):
         markers.note_start(paths, inputs)
-    # This comes last, because only the setting tells the next run that there is work left.
+    # Write the configuration last: after an interruption, only the threshold in it tells the next
+    # run that the cleanup is unfinished.
     files.atomic_write(paths.configuration, text)

@@ -35,8 +35,9 @@ if TYPE_CHECKING:
 def run(run: Run) -> None:
     """Apply the rule, and record how it went. Raises Refusal."""
     paths = run.paths
-    # Wait a while for the backup lock, but go on without it: both timers start at once, and a
-    # failing backup is repeated without a pause.
+    # Wait a while for the backup lock, because both timers start at the same moment. Then go on
+    # without the lock: a failing backup is repeated without a pause, and would block this timer for
+    # good.
     backs_up = not _holds(run, locking.BACKUP.format(cluster=paths.cluster), run.waits.gate)
     if not _holds(run, paths.cluster, 1):
         say("postponed: an update or a defragmentation runs on this machine")
@@ -159,7 +160,8 @@ def _defragment(job: DefragJob, settings: DefragSettings, situation: DefragSitua
             raise Postponed(f"the window ended before {name} had its turn")
 
     check()
-    # Waiting at the gate would hold the node's locks all the time, as long as a voter is down.
+    # Refuse at once if too few voters take part. Waiting at the health gate instead would keep the
+    # node's locks taken for as long as a voter is down.
     if reason := decide.objection(members := job.await_voters()):
         refuse(f"{name} is not defragmented: " + reason)
     if decide.lets_followers_go_first(rule, situation, members, job.record.yielded):

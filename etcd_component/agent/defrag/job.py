@@ -44,7 +44,7 @@ _SECONDS = 3000
 
 
 class DefragJob:
-    """The work of one run."""
+    """The compaction, defragmentation and disarming that one command does on the local member."""
 
     def __init__(self, instance: Instance, session: Session, record: DefragRecord) -> None:
         """Read the member list, without logging in. Raises Refusal if etcd is down."""
@@ -251,7 +251,8 @@ class DefragJob:
         leader_zone.take_back(self.instance, self.session)
 
     def _request(self) -> None:
-        # A request on a kept connection is repeated if that breaks, and this one must not be.
+        # Use a new connection. If a kept one breaks, the request is sent again, which would
+        # defragment the member twice.
         self.client.connection(self.own.client_url).close()
         advice = "Its data is intact. Run `etcd-cluster defrag` when all members are healthy"
         with refusing(ApiError, f"the defragmentation of {self.own.name} failed", advice):

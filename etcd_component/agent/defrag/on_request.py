@@ -63,7 +63,8 @@ def disarm(run: Run) -> None:
     job = _job(run)
     job.log_in()
     reason, own = job.disarm(), job.look()
-    # A file with free pages has failed to be defragmented, which was reported then.
+    # The file counts as full only if little of it can be reclaimed. Otherwise its defragmentation
+    # has failed, and that failure was reported already.
     is_full = defrag.is_full(own) and own.free < defrag.worthwhile(own)
     if reason and is_full and not defrag.is_safe(own):
         refuse("the alarm NOSPACE stays raised: " + job.explain(own))

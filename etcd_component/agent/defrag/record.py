@@ -33,9 +33,9 @@ class DefragRecord:
     error: str = ""
     """Why the last run left work undone."""
     advice: str = ""
-    """What fills the quota although the member was defragmented."""
+    """What fills the quota although the member was defragmented, and what to do about it."""
     yielded: int = 0
-    """How many runs the leader has skipped for its followers."""
+    """How many runs this member has skipped as the leader, to let its followers go first."""
 
     @classmethod
     def load(cls, paths: Paths) -> DefragRecord:

@@ -39,14 +39,14 @@ class Usage:
     """The bytes of the current keys and values, by prefix."""
     history: int = 0
     is_complete: bool = False
-    """Whether all revisions were counted; otherwise the newest ones."""
+    """Whether all revisions were counted. If not, only the newest ones were."""
 
 
 def count(revisions: Iterable[tuple[bytes, int, bool]]) -> Usage:
     """Add up what `database_file.revisions` yields, within limits of time and memory."""
     usage, end = Usage(), time.monotonic() + _SECONDS
     seen: set[int] = set()
-    # etcd may overwrite the pages that are being read.
+    # etcd may overwrite the pages that are being read. The count then ends early, as incomplete.
     with contextlib.suppress(database_file.Damaged, OSError):
         for key, size, is_deletion in revisions:
             if len(seen) >= _KEYS or time.monotonic() > end:

@@ -54,7 +54,7 @@ def _unasked(voter: Member) -> ObservedMember:
 
 
 class Waiting:
-    """One member's wait, first for the gate and then for its turn."""
+    """One member's wait to be defragmented: first at the health gate, and then for its turn."""
 
     def __init__(
         self, instance: Instance, session: Session, own: Member, check: Callable[[], None]
@@ -64,9 +64,9 @@ class Waiting:
         self._own, self._check = own, check
         self._candidates: set[int] = set()
         self.down: set[int] = set()
-        """The IDs of the voters that do not answer.
+        """The IDs of the voters that have not answered in the current attempt.
 
-        Each attempt waits for their timeout only once.
+        They are not queried again during that attempt, so their timeout delays it only once.
         """
         self._begun = time.monotonic()
 
@@ -126,7 +126,8 @@ class Waiting:
 
     def _look(self, members: Sequence[Member]) -> list[ObservedMember]:
         """Observe the members. Raises _NotNow unless enough voters answer and all are idle."""
-        # A learner that hangs must not keep the voters from their recovery.
+        # Query other learners only at the beginning of the wait. A learner that hangs must not keep
+        # the voters from being defragmented.
         heeds_learners = time.monotonic() - self._begun < self._session.waits.gate / 2
         asked = [each for each in members if each.is_voter or each.id == self._own.id]
         asked = [

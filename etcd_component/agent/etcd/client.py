@@ -71,9 +71,13 @@ class EtcdClient:
         return self._connections[url]
 
     def is_forwarded(self, url: str) -> bool:
-        """Return whether the URL has the member's own address, which is not on its machine."""
+        """Return whether the URL has this member's advertised address, and that is not local.
+
+        That is the case behind a NAT gateway or a load balancer.
+        """
         configuration = files.read_text(self._configuration)
-        # Until its restart, the member may have another port than its configuration.
+        # Compare only the host: until its restart, the member may use another port than its
+        # configuration names.
         port = urlsplit(value_in(configuration, "initial-advertise-peer-urls")).port
         return bool(own_address.instead(configuration, urlsplit(url).hostname, port))
 
@@ -92,7 +96,8 @@ class EtcdClient:
         try:
             return connection.client_context(*(self._pki / name for name in names))
         except OSError as error:
-            # Callers may be running before the step that restores the certificate.
+            # Raise an ApiError with advice, because this command may run before the step that
+            # restores the certificate.
             raise HandshakeFailed(
                 Text(
                     "the member's certificate in {pki} cannot be used ({strerror}); {fix}",

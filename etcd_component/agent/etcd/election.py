@@ -16,7 +16,10 @@ if TYPE_CHECKING:
     from etcd_component.etcd_api.members import Member
 
 _SECONDS = 30
-"""An election takes up to two election timeouts, and may have to be repeated."""
+"""How long to wait for a leader.
+
+An election takes up to two election timeouts, and may have to be repeated.
+"""
 
 
 def finds_leader(

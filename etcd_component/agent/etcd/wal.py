@@ -30,7 +30,7 @@ _TYPE, _DATA = 1, 3
 _ENTRY_TYPE, _SNAPSHOT_TYPE = (protobuf.encode({_TYPE: kind}) for kind in (_ENTRY, _SNAPSHOT))
 """The first bytes of an entry record and of a snapshot record."""
 _SNAPSHOT_START = re.compile(_SNAPSHOT_TYPE + rb"(?<=..\0{5}[\0\x80-\x87]..)", re.DOTALL)
-"""The beginning of a snapshot record, after the length of a short frame."""
+"""A pattern for the beginning of a snapshot record, preceded by the length of a short frame."""
 _IDS = (1, 2)
 """The field numbers of the IDs of the member and of its cluster."""
 _SNAPSHOT_INDEX = 1
@@ -43,7 +43,7 @@ _HEAD = 64
 _BUFFER = 1 << 16
 _CHUNK = 1 << 21
 _SAMPLE_FRAMES = 5000
-"""The number of frames that are followed in a file without a gap."""
+"""The number of frames after which `reaches` stops reading a file that shows no truncation."""
 _FIRST_FRAMES = 9
 """The number of frames to search for a file's metadata, which is near its beginning."""
 _FIRST_FILE = f"{0:016x}-{0:016x}.wal"

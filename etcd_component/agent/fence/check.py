@@ -89,8 +89,9 @@ def look(instance: Instance, poll: Poll) -> Replaced | None:
 def _peers(instance: Instance, state: NodeState, cluster_id: int) -> list[Peer]:
     """Return the peers to ask: the members last seen, including those that joined later.
 
-    Members that a restore left behind count too: the next restore may begin on one of them, and
-    they find this member by its connection. For the same reason, this member asks its own callers.
+    Members that a restore left behind count too, because the next restore may begin on one of them.
+    Querying them also shows them this member's address. Likewise, this member queries the unknown
+    machines that are connected to its own peer port (`callers`).
     """
     members = [member for member in state.members_seen if member.cluster_id == cluster_id]
     peers = [Peer(member.name, member.peer_url) for member in members] or instance.known_peers()

@@ -1,4 +1,4 @@
-"""An update reaches a member that missed a restore: it may only rejoin the restored cluster."""
+"""Updates of a member that missed a restore. Such a member may only rejoin the restored cluster."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Run the agent for a call: the installed one if it is the same and intact, else the input's."""
+"""Run the installed agent if it is the wanted one and intact, else the one on standard input."""
 
 # Python 3.6 must be able to run this file, so that `main` can say what to install.
 import hashlib

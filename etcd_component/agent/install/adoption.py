@@ -33,10 +33,11 @@ if TYPE_CHECKING:
 
 
 def examine(subject: Subject) -> tuple[Found | None, list[MachineFinding]]:
-    """Return the running member that the claim adopts, and the findings against that.
+    """Return the running member that the claim adopts, and the findings against adopting it.
 
-    A member is examined again only if its inventory changes: the cluster need not be healthy for
-    the run that finishes an interrupted adoption. Raises Refusal.
+    A member that is already claimed is examined again only if its settings in the inventory have
+    changed. The run that finishes an interrupted adoption thus needs no healthy cluster. Raises
+    Refusal.
     """
     options, record = subject.options, subject.state.adoption
     if subject.succeeds:

@@ -75,7 +75,8 @@ class Apt:
                 " archive"
             ),
         )
-        # Both kinds have /usr/bin/etcd, so a machine stays with the kind that it has.
+        # Debian's and Pigsty's packages both contain /usr/bin/etcd, so offer only the kind that is
+        # already installed, if any.
         kinds, present = [_DEBIANS, _PIGSTYS], self.present()
         return [
             packages.Offer(names, version)
@@ -98,8 +99,8 @@ class Apt:
             packages.run("apt-get", *_INSTALL, *exact, wrappers=work),
             f"apt-get could not install {offer}",
         )
-        # An enabled service would start at the next boot. etcd-node's unit of this name takes
-        # precedence.
+        # Turn off the package's service, which would start at the next boot. Skip that if a unit
+        # file in /etc has this name, because the commands would then hit that unit.
         if not (paths.UNITS / "etcd.service").exists():
             systemd.disable("etcd.service")
             systemd.stop("etcd.service")
@@ -128,7 +129,10 @@ def _field(name: str, field: str) -> str:
 
 
 def _is_transitional(name: str, depends: str) -> bool:
-    """Debian and Ubuntu have an empty `etcd`, which pulls in any version of `etcd-server`."""
+    """Return whether this is Debian's or Ubuntu's empty package `etcd`.
+
+    That package only pulls in any version of `etcd-server`.
+    """
     return name == "etcd" and re.search(r"\betcd-server\b", depends) is not None
 
 

@@ -88,7 +88,7 @@ def run(run: Run[ClaimOptions]) -> None:
     else:
         files.atomic_write(subject.paths.claim, str(claimed))
         _prune(subject, options.prunes)
-    # This belongs to `claim`, because that step runs whenever the agent changes.
+    # `claim` does this, because that step runs whenever the agent changes.
     _bring_up_to_date(subject, options.method)
     say(f"{options.name}: this machine is claimed")
 
@@ -100,8 +100,8 @@ def _bring_up_to_date(subject: Subject, method: str) -> None:
     if files.is_ours(subject.paths.unit_file) or unit_pin.is_pinned(subject.paths):
         boot_drop_in.ensure(subject.paths)
     restore_progress.forget_finished(subject.paths, subject.state)
-    # Start the list of our own data. With a missing or failed disk, the list is started by its
-    # first new entry instead.
+    # Start the list of the directories that the agent has made beside the data (`own_data`). If the
+    # disk is missing or has failed, the list is created later, with its first new entry.
     if not (subject.paths.own_data.exists() or mounts.missing(subject.data)):
         with contextlib.suppress(OSError):
             own_data.record(subject.paths, subject.real)

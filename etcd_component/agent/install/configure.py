@@ -58,7 +58,8 @@ def run(run: Run[VersionOptions]) -> None:
     if present and state.is_past_restore(run.options.restored):
         space.require_room_here(present, quota_in(desired["etcd.yaml"]))
     elif present and not state.is_stopped_for_restore:
-        # All members pass this step before a restore stops the first one.
+        # Refuse now if the restore could not move the data. All members pass this step before a
+        # restore stops the first one.
         data_directory.require_movable(present.data)
     _refuse_another_member(paths, state, desired["etcd.yaml"], change)
     trust = Trust(files.read_text(paths.settings), files.read_text(paths.pki / "ca.crt"))

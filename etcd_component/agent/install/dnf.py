@@ -57,7 +57,8 @@ class Dnf:
     def install(self, offer: packages.Offer, work: Path) -> None:
         """Install exactly this version, while the hold stays in place. Raises Refusal."""
         exact = f"{_NAME}-{offer.version}"
-        # Other packages need their scriptlets, so they get a transaction of their own.
+        # Install missing dependencies first, in a transaction of their own. They need their
+        # scriptlets, which are disabled for etcd.
         if needed := [*filter(_is_missing, _query(work, "--requires", exact))]:
             require(
                 packages.install_with_dnf(f"--exclude={_NAME}", *needed),
@@ -81,7 +82,8 @@ class Dnf:
         """Make upgrades of the machine skip the package. Raises Refusal."""
         text = _OWN_TEXT.sub("", _read())
         if lines := _in_effect(text):
-            # A second line with the same key would replace the user's.
+            # Add our pattern to the user's line, because a second line with the same key would
+            # replace it.
             start, value = lines[-1].start(), lines[-1].start(1)
             value += text[value] in _QUOTES
             _write(f"{text[:start]}{_COMMENT}{text[start:value]}{_OURS} {text[value:]}")
@@ -121,7 +123,7 @@ def _is_missing(requirement: str) -> bool:
 
 
 def _without_hold(work: Path) -> str:
-    """Return the option for a copy of dnf.conf that has every exclusion but those of etcd."""
+    """Write a copy of dnf.conf that does not exclude etcd, and return dnf's option for it."""
     text = _read()
     for line in reversed(_exclusions(text)):
         others = " ".join(each for each in _items(line) if not _matches(each, _NAME))

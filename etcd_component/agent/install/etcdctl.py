@@ -34,9 +34,10 @@ _PROXIES = {"http_proxy", "https_proxy", "all_proxy"}
 
 
 def install() -> None:
-    """Install the wrapper.
+    """Install the wrapper `etcdctl` in /usr/local/sbin, which comes first on root's path.
 
-    /usr/local/sbin comes first on root's path, and the wrapper replaces no other program there.
+    It is skipped with a warning if it would replace another program there, or hide the etcdctl of
+    another etcd.
     """
     if ETCDCTL.exists() and not is_wrapper(ETCDCTL):
         warn(

@@ -1,13 +1,14 @@
 """Commands `guard` and `removal-check`: a listed member is uninstalled only with its whole cluster.
 
 Pulumi runs the same `uninstall` whether it replaces a node's resource, deletes that one node, or
-destroys the cluster. What it runs before tells them apart:
+destroys the cluster. The commands that it runs before `uninstall` tell these cases apart:
 
 - A replacement runs nothing, so the guard file is still there, and `uninstall` refuses.
 - A deletion runs `guard --remove` and then `removal-check`, which fails for a listed member.
 - A destroy of the whole cluster runs `guard --remove`, and the engine skips `removal-check`.
 
-An update that takes back an unfinished destroy runs `guard` before it touches that resource.
+An update after an unfinished destroy runs `guard`, which writes the guard file again, before it
+touches the node's resource.
 """
 
 from __future__ import annotations
@@ -36,9 +37,9 @@ if TYPE_CHECKING:
 
 
 def run(run: Run[GuardOptions]) -> None:
-    """Write the guard file and the fence's list, or with --remove delete the guard file.
+    """Write the guard file, or delete it with --remove. Raises Refusal.
 
-    Raises Refusal.
+    Without --remove, also record for the fence which members earlier restores left behind.
     """
     options, paths = run.options, run.paths
     if not options.remove:
@@ -69,7 +70,8 @@ def check_removal(run: Run) -> None:
     paths = run.paths
     state = node_state.read(paths)
     seen = _observe(paths, state)
-    # The uninstall of such a member returns it to its former owner, under which it keeps running.
+    # A member whose adoption is unfinished needs no check: the uninstall returns it to its former
+    # owner, under which it keeps running.
     is_given_back = state.is_taken_over or bool(
         state.adoption and state.adoption.is_foreign and state.adoption.is_pending
     )
@@ -126,7 +128,8 @@ def _is_removed(paths: Paths, state: NodeState) -> bool:
 
 
 def _observe(paths: Paths, state: NodeState) -> guard.Guarded:
-    # A restore and a rejoin delete the membership file for a while.
+    # A restore and a rejoin delete the membership file for a while. Without that file, a database
+    # shows that the instance is a member.
     is_member = (
         state.has_joined
         if state.has_membership

@@ -163,8 +163,8 @@ def _take_again(run: Run, instance: Instance, record: NodeAdoption, client: Etcd
 def _leave_certificates(instance: Instance, record: NodeAdoption, client: EtcdClient) -> None:
     """Copy the certificates in use to the former paths, if the former ones no longer work.
 
-    Members that etcd-node runs require the cluster's name in a certificate, and the CA may have
-    been rotated.
+    That happens if the CA was rotated, or if a former certificate lacks the cluster's name, which
+    the members that etcd-node runs require.
     """
     paths = instance.paths
     former_cas = _authorities(former_files.source_of(paths, Path(record.peer_ca_file)))

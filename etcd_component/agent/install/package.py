@@ -130,7 +130,7 @@ def _keep_former_programs() -> None:
     """
     version = software.reported_version(_ETCD)
     release = paths.VERSIONS / version
-    # fapolicyd lets a member run only programs of a package.
+    # Keep the link under fapolicyd, which lets only programs of a package run, and so no copies.
     if version and release.is_symlink() and not systemd.is_active("fapolicyd.service"):
         found = filter(software.is_program, (release / "bin" / name for name in software.PROGRAMS))
         copies.install({path.name: str(path) for path in found}, version)
@@ -143,7 +143,8 @@ def _same_owner(directory: Path) -> Iterator[None]:
     try:
         yield
     finally:
-        # The mode comes first, because a running etcd reads its certificate for every connection.
+        # Restore the mode before the owner, so that a running etcd never loses access. It reads its
+        # certificate for every connection.
         directory.chmod(mode)
         os.chown(directory, user, group)
         files.synchronize(directory)
@@ -157,7 +158,10 @@ def _unheld(manager: Apt | Dnf, names: Iterable[str]) -> set[str]:
 
 
 def _protect(own: paths.Paths, manager: Apt | Dnf, changes: _Changes) -> None:
-    """Hold the packages, and take /etc/etcd back if one has taken it. Raises Refusal."""
+    """Hold the packages, and make /etc/etcd root's again if a package has changed its owner.
+
+    Raises Refusal.
+    """
     unheld = _unheld(manager, manager.present())
     changes.held |= unheld
     changes.save()
@@ -207,7 +211,8 @@ def remove() -> str:
         return ""
     present = manager.present()
     ours = [name for name in present if name in changes.installed and not manager.is_held(name)]
-    # Purging Debian's package deletes this directory.
+    # Keep the packages if another etcd is here or /var/lib/etcd has files. Purging Debian's package
+    # would delete that directory.
     if unit_names.other_etcd() or next(files.walk(_DATA), None):
         ours = []
     if ours and not (done := manager.remove(ours)).ok:

@@ -198,7 +198,11 @@ def _uninstall(run: Run, removal: _Removal) -> None:
 
 
 def _stop_for_good(run: Run, removal: _Removal) -> None:
-    """Stop etcd and remove its unit. A database that only its process still has is saved now."""
+    """Stop etcd and remove its unit.
+
+    If the database file was deleted and only etcd still has it open, the final snapshot is taken
+    here.
+    """
     paths = removal.paths
     if removal.database and systemd.is_active(paths.unit) and (own := Instance.find(paths)):
         leadership.let_followers_stop(EtcdClient(paths.pki), own.client_url, run.waits.followers)
@@ -240,7 +244,8 @@ def _removal(run: Run[UninstallOptions], state: NodeState) -> _Removal:
 
 def _remove_unit(removal: _Removal) -> None:
     paths = removal.paths
-    # With the drop-in, a unit file that another tool has replaced still runs this member.
+    # Remove the unit if its file is ours, or if our drop-in (`unit_pin`) makes another tool's file
+    # run this member.
     if not (
         files.is_ours(paths.unit_file) or (unit_pin.is_pinned(paths) and paths.unit_file.exists())
     ):
@@ -256,7 +261,8 @@ def _remove_unit(removal: _Removal) -> None:
         # Only a clean stop writes the last entries into the database.
         shutdown.begin("stop", paths.unit, removal.data)
     elif removal.options.remove_data:
-        # A leader that stops cleanly spends seconds on a transfer, which fails if all members stop.
+        # The data will be deleted, so kill etcd. A leader that stops cleanly spends seconds on a
+        # leader transfer, which fails if all members stop.
         systemd.kill(paths.unit)
     # Remove these before the unit file: without that file, a repeated run returns early.
     user_namespaces.remove(paths)
@@ -322,7 +328,8 @@ def _remove_what_is_shared(removal: _Removal) -> None:
         removal.keep(f"The programs remain in {VERSIONS}.")
     if files.is_ours(ETCDCTL):
         files.remove(ETCDCTL)
-    # Remaining data keeps its owner, and a package that was installed later uses the same user.
+    # Keep the user etcd if it owns remaining data, or if a package that was installed later uses it
+    # too.
     is_shared = unit_names.observe_etcd(unit_names.PACKAGES_UNIT).use is not NameUse.NONE
     # A repeated run that finds no claim cannot know whether data has remained.
     if removal.name and not (removal.data_stay or is_shared) and _is_our_user():

@@ -61,7 +61,8 @@ def add(
             rejoin.await_room_for_learner(run, instance, session, members)
         doing("removing the former member")
         membership.remove(session, instance, former)
-        # The ID of a member contains the second in which it is added, and is never used again.
+        # Wait for the next second. etcd derives a member's ID from its URL and the second in which
+        # it is added, and never reuses a removed ID.
         time.sleep(1)
         say(f"{instance.name}: the former member {former.id:x} is removed")
         members = session.members()
@@ -148,8 +149,9 @@ def _remove_abandoned_learners(
 def _add_learner(run: Run[JoinOptions], instance: Instance, session: Session) -> None:
     """Add this instance to the cluster as a learner, once no other instance is joining.
 
-    etcd stores an `add` before it rejects it for too many learners, and 3.7 connects to such a
-    member for good when it starts again. So no `add` is requested that would be rejected.
+    An `add` is never requested while the cluster has too many learners. etcd would store the
+    request before it rejects it, and after a restart 3.7 would keep connecting to the rejected
+    member forever.
     """
     doing(f"being added as a learner through {session.endpoint}")
     body = {"peerURLs": [instance.peer_url], "isLearner": True}

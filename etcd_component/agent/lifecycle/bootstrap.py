@@ -48,7 +48,8 @@ def _founder_watch(
         if not instance.holds_member:
             return False
         state = node_state.read(instance.paths)
-        # From now on its data may contain votes, so it must never bootstrap again without it.
+        # Record that etcd has written data. The data may contain votes, so this founder must never
+        # bootstrap again without that data.
         has_written = wal.note_identity(instance.paths, state, instance.data)
         if waited >= next_look and has_written:
             next_look = waited + _PAUSE

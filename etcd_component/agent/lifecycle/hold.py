@@ -1,4 +1,7 @@
-"""Commands `hold` and `release`: begin and end a hold on this member. Neither needs etcd."""
+"""Commands `hold` and `release`: begin and end a hold on this member. Neither needs etcd.
+
+A hold is the set of former logins and certificates that stay valid during a credential rotation.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +25,10 @@ def place(run: Run) -> None:
 
 
 def release(run: Run) -> None:
-    """End the part of the hold on standard input, and revoke its certificates. Raises Refusal."""
+    """Take what standard input names out of the hold, and revoke those certificates.
+
+    Raises Refusal.
+    """
     rest = hold_file.require(run.paths) - _given(run)
     revocation_list.catch_up(run.paths, rest)
     hold_file.reduce_to(run.paths, rest)

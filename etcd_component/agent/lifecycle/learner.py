@@ -36,13 +36,13 @@ if TYPE_CHECKING:
 _INTERVAL = 3.0
 """Seconds between two progress messages."""
 _OVERLOOKED = 0.6
-"""Seconds that a new member has to become ready after it received its snapshot."""
+"""Seconds from a new member's receipt of its snapshot until it is restarted as stuck."""
 _ANNOUNCED = 0.1
-"""Seconds that a new member has to become ready once it lists itself as started."""
+"""The shorter wait that replaces `_OVERLOOKED` once the member lists itself as started."""
 _READY = 0.9
 """The share of the leader's log that a learner needs before etcd promotes it."""
 _VISIBLE = 30.0
-"""Seconds for which etcd may reject the promotion of a learner that Patroni can see."""
+"""The longest time to retry a promotion, in seconds. Patroni can see the learner meanwhile."""
 _PAUSE = 0.05
 _APPLIED = "etcd_server_proposals_applied_total"
 
@@ -121,7 +121,10 @@ def hide_until_promotion(run: Run[JoinOptions], instance: Instance) -> None:
 
 
 def end_hiding_before_rollout(instance: Instance, state: NodeState, client: EtcdClient) -> None:
-    """Let the rollout load the client URL of the settings, unless a promotion is still due."""
+    """Stop hiding the client URL before a rollout, unless the learner awaits its promotion.
+
+    The restart then loads the URL that the settings name.
+    """
     if not state.awaits_promotion or bootstrap.role(instance, client) == admission.VOTER:
         client_url.end_hiding(instance.paths)
 

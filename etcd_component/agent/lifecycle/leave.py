@@ -99,7 +99,7 @@ def _load(paths: Paths) -> Instance:
 def _observe_peers(
     client: EtcdClient, instance: Instance, state: NodeState
 ) -> leaving.LeaveObservation:
-    """Look for voters: on its own peer port, or through the peers it knew when last a member."""
+    """Find the other voters, from this member's peer port or else from its recorded peers."""
     paths = instance.paths
     members: Sequence[Member] = ()
     try:

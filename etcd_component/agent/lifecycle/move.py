@@ -83,7 +83,8 @@ def _stop(run: Run[MoveOptions], instance: Instance) -> None:
             turn.take()
         doing("stopping etcd")
         turn.confirm()
-        # Without its peers, a leader would spend seconds on a transfer.
+        # Kill etcd: in a clean stop, a leader without its peers would spend seconds on a leader
+        # transfer.
         systemd.kill(unit)
 
 
@@ -175,7 +176,8 @@ def finish(run: Run[MoveOptions]) -> None:
         problem = f"updating the peer URL of {member.name} to {member.peer_url} failed"
         with refusing(ApiError, problem, "Run `pulumi up` again"):
             membership.update(session, instance, member, run.waits.announce)
-    # Its own data must have the new URLs before it runs without the relay.
+    # Wait until the member has applied the new URLs, because it then runs without the relay
+    # (`member.process.relay`).
     if not _rejoins(run, state):
         readiness.start_member(run, instance, session.client, run.waits.start)
     elif instance.holds_member:

@@ -103,7 +103,7 @@ def examine(run: Run[JoinOptions], instance: Instance, state: NodeState, session
     if not evidence:
         readiness.start(instance)
         cause = readiness.takes_part_within(instance, session.client, run.waits.can_run)
-        # Revisions are known only while it runs.
+        # Look for diverged data again, because a member reports its revision only while it runs.
         evidence = cause and divergence.look(instance, systemd.show(instance.paths.unit))
     if evidence:
         warn(f"{instance.name} {PROBLEM}; {ONLY_COPY}")
@@ -249,9 +249,10 @@ def _require_readmission(
             " it is the only member, restore a snapshot. No changes were made"
         )
     members = members_to_join(run, instance, client, reports.formed[0].url)
-    # Without a quorum no member accepts a login.
+    # Check the quorum before the login, because without a quorum no member accepts one.
     check_quorum_of_others(instance, client, members)
-    # The list may also have members that are split off with this one, and are about to stop.
+    # Prefer the peers that were just seen in a formed cluster. The member list may also have
+    # members that are split off with this one, and are about to stop.
     asked = [each for each in members if each.is_at(peer.url for peer in reports.formed)]
     session.choose([*dict.fromkeys([*voter_urls(asked), *voter_urls(members, instance.peer_urls)])])
     await_room_for_learner(run, instance, session, members)

@@ -90,8 +90,8 @@ def run(run: Run[RemoveMemberOptions]) -> None:
 def listed_as(lost: Peer, members: Sequence[Member], declared: Container[str]) -> Member | None:
     """Return the lost member's entry, even if the cluster never learned its new address.
 
-    The entry is found by URL, or else by name. A name that is still `declared` belongs to a
-    corrected instance, which stays.
+    The entry is found by URL, or else by name. A name that is still in `declared` is not matched:
+    it belongs to an instance whose address was corrected, and which stays in the cluster.
     """
     named = (each for each in members if each.name == lost.name and each.name not in declared)
     return at_peer_url(members, [lost.url]) or next(named, None)

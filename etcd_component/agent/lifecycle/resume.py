@@ -45,7 +45,8 @@ def resume(run: Run[JoinOptions], instance: Instance, state: NodeState, session:
         watcher = learner.LearnerWatcher(instance, session.client, None)
         watch = None if state.has_joined else watcher.check
         if state.was_joining:
-            # Releases up to 0.9 began a join with the real URL.
+            # Hide the learner here too, because releases up to 0.9 began a join with the real
+            # client URL.
             learner.hide_until_promotion(run, instance)
         readiness.start_member(run, instance, session.client, run.waits.start, watch)
     if learner.must_be_promoted(run, instance, session.client):

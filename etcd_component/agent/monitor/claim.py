@@ -33,7 +33,8 @@ def authorize(run: Run[Options]) -> Verdict:
     """Decide whether the command may run on this machine."""
     options = run.options
     removal = options if isinstance(options, RemovalOptions) else RemovalOptions()
-    # The configuration directory proves nothing: an uninstall keeps it if it has others' files.
+    # The configuration directory proves nothing: an uninstall keeps it if an administrator has put
+    # files there.
     is_there = OWNER.exists() or DATA.exists() or bool(own_files.names())
     return decide(
         Holding(is_there, recorded(OWNER), recorded(DATA)),

@@ -110,7 +110,7 @@ def _own_data_directory(data: Path) -> None:
     files.atomic_write(DATA, f"{data}\n")
     files.atomic_write(REAL_DATA, f"{real}\n")
     data_directory.make(real, MADE_PARENT, USER)
-    # O_EXCL does not follow links: another user owns the directory.
+    # Another user owns the directory and could have put a link here. O_EXCL does not follow links.
     with contextlib.suppress(FileExistsError):
         os.close(os.open(real / MARK, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o644))
     files.synchronize(real)

@@ -63,10 +63,10 @@ def complaints(text: str) -> str:
 
 
 def _renew(unit: str, reloaded: Path) -> None:
-    """Restart the unit if its file changed; reload it if `reloaded` changed.
+    """Restart the unit if its file changed; reload it if the files at `reloaded` changed.
 
-    Targets and certificates are reloaded automatically. The stamp is written last, so an
-    interrupted run is repeated.
+    The servers reload targets and certificates by themselves. The checksums of both are saved last,
+    so the next run repeats an interrupted restart or reload.
     """
     path = RUN / f"{unit}.started"
     now = [files.sha256_of(UNITS / unit), _fingerprint(reloaded)]
