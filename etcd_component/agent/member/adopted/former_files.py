@@ -23,17 +23,17 @@ _SHARED_WRITE = stat.S_IWGRP | stat.S_IWOTH
 
 
 def copy_of(paths: Paths, path: Path) -> Path:
-    """Where the copy of a former file is."""
+    """Return the path of the saved copy of a former file."""
     return paths.former / path.relative_to(path.anchor)
 
 
 def is_theirs(path: Path) -> bool:
-    """Whether the path exists, and is not a unit of etcd-node."""
+    """Return whether the path exists and is not a unit of etcd-node."""
     return path.is_symlink() or (path.exists() and not files.is_ours(path))
 
 
 def source_of(paths: Paths, path: Path) -> Path:
-    """The file whose content the path has after `restore`."""
+    """Return the file whose content the path will have after `restore`."""
     return path if is_theirs(path) else copy_of(paths, path)
 
 
@@ -46,9 +46,10 @@ def keep(paths: Paths, record: NodeAdoption) -> None:
 
 
 def restore(paths: Paths, record: NodeAdoption) -> None:
-    """Put back the files that are missing or etcd-node's. Raises Refusal, OSError.
+    """Put back each former file that is missing or that etcd-node has replaced.
 
-    What the former tool has written since is newer than the copies, and stays.
+    A file that the former tool has written since is newer than its copy, so it is kept. Raises
+    Refusal, OSError.
     """
     for path in map(Path, record.former_files):
         if not is_theirs(path) and os.path.lexists(copy_of(paths, path)):
@@ -67,7 +68,7 @@ def copy(source: Path, path: Path) -> None:
 
 
 def write_like(path: Path, content: bytes, model: os.stat_result) -> None:
-    """Replace a file, with the owner and mode of another one. Raises OSError."""
+    """Replace a file, giving it the owner and mode in `model`. Raises OSError."""
     with files.replacing_among_others(path) as new:
         with open(new, "wb", closefd=False) as stream:
             stream.write(content)
@@ -81,7 +82,7 @@ def write_like(path: Path, content: bytes, model: os.stat_result) -> None:
 
 
 def owner_of(directory: Path) -> list[int]:
-    """User, group and mode, as the record has them."""
+    """Return the directory's user ID, group ID and mode, as the adoption's record stores them."""
     status = directory.stat()
     return [status.st_uid, status.st_gid, stat.S_IMODE(status.st_mode)]
 
@@ -105,7 +106,7 @@ def note_etc_owner(owners: dict[str, list[int]]) -> None:
 
 
 def noted_etc_owner() -> dict[str, list[int]]:
-    """What `note_etc_owner` has saved; empty if there is no note."""
+    """Return the owner that `note_etc_owner` saved; empty if none was saved."""
     return dict(json.loads(files.read_text(FORMER_ETC_OWNER) or "{}"))
 
 
@@ -116,7 +117,7 @@ def reopen_etc() -> None:
 
 
 def is_etc_open() -> bool:
-    """Whether a user other than root could replace the files in /etc/etcd that root acts on."""
+    """Return whether a user other than root could replace files in /etc/etcd."""
     if not CONFIGURATIONS.is_dir():
         return False
     user, _, mode = owner_of(CONFIGURATIONS)
@@ -130,7 +131,8 @@ def close_etc(paths: Paths) -> None:
     user, group, mode = owner_of(CONFIGURATIONS)
     if user != 0 and service_account.exists(service_account.name_of(user)):
         group, mode = pwd.getpwuid(user).pw_gid, mode | stat.S_IRGRP | stat.S_IXGRP
-    # The group first: the running etcd reads its certificate for every connection.
+    # Change the group first: the running etcd reads its certificate for every connection, so it
+    # must not lose access.
     os.chown(CONFIGURATIONS, -1, group)
     CONFIGURATIONS.chmod(mode & ~_SHARED_WRITE)
     os.chown(CONFIGURATIONS, 0, -1)
@@ -139,7 +141,7 @@ def close_etc(paths: Paths) -> None:
 
 
 def require_own_directory(paths: Paths) -> None:
-    """Raises Refusal if the instance's directory exists, but root has not made it."""
+    """Raise Refusal if the instance's directory is a link or does not belong to root."""
     if paths.etc.is_symlink() or (paths.etc.exists() and paths.etc.stat().st_uid != 0):
         refuse(
             codes.Coded(

@@ -1,12 +1,12 @@
 """Exchanging the former unit of an adopted member for ours, and back, on the same data.
 
-Whichever action is the last before a power failure, the next boot starts one etcd at most:
+Wherever a power failure interrupts the exchange, the next boot starts at most one etcd:
 
-- If both units have one name, systemd runs one process, and the drop-in decides which.
+- If both units have the same name, systemd runs one process, and the drop-in decides which.
 - If not, the former unit starts only while our unit file does not exist.
 
-Ours cannot bootstrap a cluster at any time. The former one could, so it is never given an empty
-data directory. Both functions may be run again.
+Our unit can never bootstrap a cluster. The former unit could, so it is never started on an empty
+data directory. The exchange is idempotent in both directions.
 """
 
 from __future__ import annotations
@@ -40,7 +40,10 @@ if TYPE_CHECKING:
 
 
 def runs_ours(paths: Paths) -> bool:
-    """Whether the unit's process reads our configuration, or the relay's copy of it."""
+    """Return whether the unit's process runs our program or reads our configuration.
+
+    The program alone is enough, because under the relay etcd reads a copy of the configuration.
+    """
     pid = systemd.known(paths.unit).main_pid
     words = files.read_text(Path(f"/proc/{pid}/cmdline")).split("\0")
     is_our_program = words[0] == str(paths.current / "bin" / "etcd")
@@ -48,12 +51,12 @@ def runs_ours(paths: Paths) -> bool:
 
 
 def runs_former(paths: Paths, record: NodeAdoption) -> bool:
-    """Whether the former etcd is running and ready."""
+    """Return whether the former etcd is running and ready."""
     return systemd.is_active(record.unit) and not (record.unit == paths.unit and runs_ours(paths))
 
 
 def install_ours(instance: Instance, record: NodeAdoption) -> None:
-    """Make the next start ours. The former etcd keeps running. Raises Refusal."""
+    """Install our unit for the next start. The former etcd keeps running. Raises Refusal."""
     paths = instance.paths
     doing(f"installing {paths.unit}")
     markers.note_adoption(paths, record.at(SWITCHING))
@@ -115,7 +118,7 @@ def put_back(instance: Instance, record: NodeAdoption) -> None:
 
 
 def require_data(instance: Instance, state: NodeState) -> None:
-    """Raises Refusal if the former unit would start without the member's data."""
+    """Raise Refusal if the former unit would start without the member's data."""
     if missing := mounts.missing_for_data(instance.data):
         refuse(str(missing))
     if not instance.holds_member or state.has_left:
@@ -135,7 +138,7 @@ def require_data(instance: Instance, state: NodeState) -> None:
 
 
 def require_no_other_stop(paths: Paths, record: NodeAdoption, denial: str) -> None:
-    """Raises Refusal if an exchange of the units would stop a unit of somebody else."""
+    """Raise Refusal if exchanging the units would also stop a dependent unit."""
     if not _is_one_restart(paths, record):
         for unit in sorted({paths.unit, record.unit}):
             dependents.require_none(unit, denial, BINDS_TO)
@@ -162,7 +165,10 @@ def _restore_unit(paths: Paths, record: NodeAdoption) -> None:
 
 
 def _is_one_restart(paths: Paths, record: NodeAdoption) -> bool:
-    """Whether one job of systemd does the exchange, which it finishes even if this run dies."""
+    """Return whether a single systemd restart job can exchange the units.
+
+    systemd finishes that job even if the agent is killed.
+    """
     return record.unit == paths.unit and record.user == SERVICE_USER
 
 

@@ -1,7 +1,7 @@
-"""Passing an installed member from the stack that claimed it to one that adopts it.
+"""Passing an installed member from the stack that claimed it to a stack that adopts it.
 
-The adopting stack counts rejoins, repairs and restores anew. A higher number of the former stack
-on the node would make it skip one of them as done.
+The adopting stack counts rejoins, repairs and restores from the start. If the former stack's higher
+counters stayed on the node, a new request would be skipped as already done.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 def require_not_superseded(paths: Paths, state: NodeState, owner: str) -> None:
-    """Raises Refusal if the member was adopted from this stack, which must not take it back."""
+    """Raise Refusal if another stack has adopted the member from the stack `owner`."""
     is_former = owner in state.superseded
     if is_former and claim_file.held(paths).owner != owner:
         refuse(
@@ -46,12 +46,13 @@ def take_over(
     """
     former = claim_file.held(paths).owner
     if former != claim.owner:
-        # A stack that was lost before it had finished is not one to return to.
+        # If an earlier takeover never finished, keep its record: `give_back` must return the member
+        # to the original stack.
         if not state.is_taken_over:
             markers.begin_takeover(paths)
         markers.note_superseded(paths, dict.fromkeys([*state.superseded, *former.split()]))
         say(f"{claim.name}: taken over from {f'stack {former}' if former else 'no stack'}")
-    # The claim first: the former stack must not act on the new counters.
+    # Write the claim first, so that the former stack cannot act on the new counters.
     files.atomic_write(paths.claim, str(claim))
     if state.is_taken_over or former != claim.owner:
         markers.forget_files_of_stack(paths)
@@ -68,7 +69,8 @@ def give_back(paths: Paths, state: NodeState) -> None:
         return
     if state.former_stack is None:
         refuse(f"{paths.former_stack} is damaged, so the member stays with this stack")
-    # The data comes first, because a repeated run leaves the former stack's member alone.
+    # Mark the data before the claim is put back, because a repeated run skips a member that the
+    # former stack has claimed.
     if owner := captured(r"^owner=(.*)$", state.former_stack.get(paths.claim.name, "")):
         _mark_data(paths, state, owner=owner)
     markers.put_back_files_of_stack(paths, state.former_stack)
@@ -83,9 +85,10 @@ def _mark_data(paths: Paths, state: NodeState, **fields: str) -> None:
 
 
 def finish(paths: Paths, state: NodeState) -> None:
-    """Forget the former stack's restores; the data that they replaced is kept as of restore 0.
+    """End the takeover, and forget the former stack's restores.
 
-    Until now, the fence needs their number in case the member is given back.
+    Data that those restores replaced is kept, relabelled as replaced by restore 0. This cannot be
+    done earlier: if the member is given back, the fence needs the restore numbers.
     """
     if not state.is_taken_over:
         return

@@ -1,7 +1,7 @@
-"""Compares the data on the disk with the files that a running etcd has open.
+"""Comparing the data on the disk with the files that a running etcd has open.
 
-etcd goes on with a file that was deleted or replaced, and misses it only at its next start. It
-keeps its database open, and the WAL files since its last Raft snapshot.
+etcd keeps using a file that was deleted or replaced, and misses it only at its next start. It keeps
+its database open, and the WAL files since its last Raft snapshot.
 """
 
 from __future__ import annotations
@@ -40,9 +40,10 @@ class _OpenFile(NamedTuple):
 
 
 def look(member: Path, pid: int, version: str) -> Iterator[StartObstacle]:
-    """What a start of this version would miss in a `member` directory. Raises OSError.
+    """Yield the faults in a `member` directory that would keep `version` from starting.
 
-    etcd replaces and deletes these files itself, so only what a second look finds too counts.
+    etcd replaces and deletes these files itself, so the caller must confirm each fault with a
+    second check. Raises OSError.
     """
     for directory in (member, member / "wal", member / "snap"):
         if not directory.is_dir():
@@ -58,7 +59,7 @@ def look(member: Path, pid: int, version: str) -> Iterator[StartObstacle]:
 
 
 def lost_database(data: Path, pid: int) -> Path | None:
-    """The link in /proc to the open database of a data directory, if the file `db` is not it."""
+    """Return the /proc link to etcd's open database if the file `db` was deleted or replaced."""
     held = [each for each in _open_files(pid) if each.is_database]
     if any(each.is_at(data / "member/snap/db") for each in held):
         return None
@@ -95,7 +96,10 @@ def _log_fault(directory: Path, held: Sequence[_OpenFile]) -> str:
 
 
 def _snapshot_fault(member: Path) -> str:
-    """A start needs a snapshot file after which the WAL has every entry, or else the whole log."""
+    """Return the fault if the snapshot file that a start needs is missing, or "".
+
+    A start needs either a snapshot file after which the WAL has every entry, or the whole log.
+    """
     snapshots = wal.numbered_files(member / "snap", "snap")
     newest = max((index for index, path in snapshots if files.has_content(path)), default=0)
     if wal.has_all_after(member, newest):
@@ -104,7 +108,8 @@ def _snapshot_fault(member: Path) -> str:
 
 
 def _of_database(path: Path, held: Sequence[_OpenFile]) -> Iterator[StartObstacle]:
-    # At the end of a defragmentation no database is open, and after a snapshot from the leader two.
+    # No database is open at the end of a defragmentation, and two are open after a snapshot from
+    # the leader.
     databases = [each for each in held if each.is_database]
     if not path.is_file():
         yield StartObstacle(DATABASE, f"{path} is missing")

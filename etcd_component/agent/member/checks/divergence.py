@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from etcd_component.shared.members.peer import Peer
 
 _SECONDS = 1.5
-"""For each request: `etcd-cluster status` waits eight seconds for the comparison."""
+"""The timeout of each request. `etcd-cluster status` waits eight seconds for the comparison."""
 _RECOVERY = 15
 """Seconds for crashed members to restart and elect a leader."""
 _RECENT = 60
@@ -33,22 +33,23 @@ _HASHED_BYTES = 256 << 20
 
 
 def log_if_failing(instance: Instance, state: NodeState, unit: UnitState) -> wal.Log:
-    """The Raft log of a member that is down or has just crashed; empty for any other."""
+    """Return the Raft log if the member is down or has just crashed, or else an empty log."""
     age = time.time() - state.started_at
     has_crashed = unit.restarts > 0 and age < _RECENT
     return wal.log(instance.data) if has_crashed or not unit.is_active else wal.Log()
 
 
 def look_before_rejoin(instance: Instance) -> str:
-    """Like `look`, but stops a member that is not ready: one that is ahead can crash any leader.
+    """Return the evidence of `look`, and stop a member that fails to become ready.
 
-    Raises Refusal.
+    A member that is ahead of the cluster can crash any leader. Raises Refusal.
     """
     unit = systemd.show(instance.paths.unit)
     if not unit.is_starting or not record.peers(instance):
         return look(instance, unit)
     client, cluster_id = EtcdClient(instance.paths.pki, _SECONDS), wal.cluster_id(instance.data)
-    # The update has just restarted it, and only a running member tells its revision.
+    # The update has just restarted the member. Wait for it, because only a running member reports
+    # its revision.
     for _ in attempts(_RECOVERY):
         unit = systemd.show(instance.paths.unit)
         if not unit.is_starting or client.members_or_none(instance.peer_url) is not None:
@@ -65,7 +66,7 @@ def look_before_rejoin(instance: Instance) -> str:
 
 
 def look(instance: Instance, unit: UnitState, log: wal.Log | None = None) -> str:
-    """What shows that it holds writes which the others lost; empty if nothing does."""
+    """Return evidence that the member holds writes which the others lost, or ""."""
     if unit.is_active:
         return _against_majority(instance)
     cluster_id = wal.cluster_id(instance.data)
@@ -82,7 +83,10 @@ def look(instance: Instance, unit: UnitState, log: wal.Log | None = None) -> str
 
 
 def _against_majority(instance: Instance) -> str:
-    """Raft takes entries with the same term and index for equal, so such a member may be ready."""
+    """Return evidence that a ready member's data differs from that of a quorum, or "".
+
+    Raft treats entries with the same term and index as equal, so a diverged member can be ready.
+    """
     client = EtcdClient(instance.paths.pki, _SECONDS)
     try:
         if (instance.data / "member/snap/db").stat().st_size > _HASHED_BYTES:
@@ -100,7 +104,7 @@ def _against_majority(instance: Instance) -> str:
 
 
 def _difference(instance: Instance, url: str, cluster_id: int) -> str:
-    """How a peer differs at the newest revision that both have; empty if it does not tell."""
+    """Describe how a peer differs at the newest common revision; empty if equal or unknown."""
     client = EtcdClient(instance.paths.pki, _SECONDS)
     try:
         is_peer = client.membership(url, _SECONDS).cluster_id == cluster_id
@@ -121,7 +125,7 @@ def _difference(instance: Instance, url: str, cluster_id: int) -> str:
 def _of_quorum(
     client: EtcdClient, peer: Peer, cluster_id: int, revision: int | None
 ) -> DataHistory:
-    """The history of a peer; empty unless it is part of a quorum of this cluster."""
+    """Return the peer's history; empty unless the peer is part of a quorum of this cluster."""
     try:
         answer = client.membership(peer.url, _SECONDS)
     except ApiError:

@@ -32,7 +32,7 @@ _OWNER = f"{SERVICE_USER}:{SERVICE_USER}"
 
 
 def look(instance: Instance, pid: int, program: Path) -> Iterator[StartObstacle]:
-    """What would keep this program from starting in the place of the process `pid`."""
+    """Yield the obstacles that would keep `program` from starting in place of the process `pid`."""
     paths = instance.paths
     settings = files.read_text(paths.settings)
     if not software.reported_version(program):
@@ -60,14 +60,20 @@ def _is_whole(path: Path) -> bool:
 
 
 def _user(pid: int) -> UnixUser:
-    """Raises KeyError. The further groups are the process's, since a search may wait for LDAP."""
+    """Return the service user. Raises KeyError if the user or its group is missing.
+
+    The supplementary groups are read from the process, because a lookup may wait for LDAP.
+    """
     groups = captured(r"^Groups:(.*)", files.read_text(host.PROC / str(pid) / "status")).split()
     uid, gid = pwd.getpwnam(SERVICE_USER).pw_uid, grp.getgrnam(SERVICE_USER).gr_gid
     return UnixUser(uid, gid, tuple(map(int, groups)))
 
 
 def _of_addresses(settings: str) -> Iterator[StartObstacle]:
-    """A listener outlives its address."""
+    """Yield an obstacle for each listen address that the machine lacks.
+
+    A running etcd keeps its socket after the address is removed, but could not bind it again.
+    """
     urls = ",".join(value_in(settings, f"listen-{side}-urls") for side in ("peer", "client"))
     addresses = {tcp.plain(urlsplit(url).hostname or "") for url in urls.split(",")}
     for address in filter(_is_gone, sorted(addresses - {""})):

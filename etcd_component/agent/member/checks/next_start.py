@@ -55,7 +55,7 @@ def in_data(instance: Instance, unit: str = "", version: str = "") -> list[Start
 
 
 def lost_database(unit: str, data: Path) -> Path | None:
-    """The link in /proc to a database that only the unit's process still has; None without one."""
+    """Return the /proc link to a database that only the unit's process still has, or None."""
     pid = _serving(unit)
     return data_check.lost_database(data.resolve(), pid) if pid else None
 
@@ -78,18 +78,18 @@ def _persistent_obstacles(
 
 
 def _serving(unit: str) -> int:
-    """The ID of the unit's process; 0 unless that is ready."""
+    """Return the PID of the unit's process if it is ready, or else 0."""
     state = systemd.show(unit)
     return state.main_pid if state.is_active else 0
 
 
 def advice(instance: Instance, obstacles: Sequence[StartObstacle]) -> str:
-    """What to do first about these obstacles."""
+    """Return what to do first about these obstacles."""
     return rules.advice(instance.name, obstacles, has_backups=_has_backups(instance))
 
 
 def require_none(instance: Instance, obstacles: Sequence[StartObstacle]) -> None:
-    """Raises Refusal if there are obstacles."""
+    """Raise Refusal if there are obstacles."""
     if obstacles:
         refuse(rules.objection(instance.name, obstacles, has_backups=_has_backups(instance)))
 

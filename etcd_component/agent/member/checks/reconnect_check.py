@@ -19,9 +19,9 @@ if TYPE_CHECKING:
 def require(
     instance: Instance, healthy: Sequence[Member], voters: int, *, is_recovery: bool = False
 ) -> None:
-    """Raises Refusal if new connections to the other, `healthy` voters fail twice in a row."""
+    """Raise Refusal if new connections to the other, `healthy` voters fail twice in a row."""
     peers = [Peer(each.label, each.peer_url) for each in healthy]
-    # The agent follows the restart at the member's own peer port.
+    # Check this member too: the agent watches the restart through the member's own peer port.
     peers.append(Peer(instance.name, instance.peer_url))
 
     def look() -> str:

@@ -1,4 +1,4 @@
-"""Comparing this member's cluster with those of its peers, before acting on the word of one."""
+"""Detecting a split brain by comparing this member's cluster with those of its peers."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ _PAUSE = 0.5
 
 
 def stored_members(data: Path) -> tuple[Member, ...]:
-    """The member list in a data directory; empty if it cannot be read."""
+    """Return the member list in a data directory; empty if it cannot be read."""
     try:
         values = database_file.values(data / "member/snap/db", b"members")
         return parse_members([json.loads(value) for value in values])
@@ -42,15 +42,15 @@ def stored_members(data: Path) -> tuple[Member, ...]:
 
 
 class SplitCheck(NamedTuple):
-    """What the answers of the peers show."""
+    """The sides of a split brain, and the peers that did not answer."""
 
     sides: tuple[Side, ...]
-    """Empty if this member and those that answer are one cluster."""
+    """Empty if this member and the peers that answered are one cluster."""
     silent: tuple[str, ...]
 
     @property
     def doubt(self) -> str:
-        """A clause on the silent peers; empty without any."""
+        """A clause that names the peers that did not answer; empty if all answered."""
         if not self.silent:
             return ""
         return codes.Coded(
@@ -61,7 +61,7 @@ class SplitCheck(NamedTuple):
 
 
 def compare(instance: Instance, declared: str = "") -> SplitCheck:
-    """Ask the peers. `declared` is the option --peers."""
+    """Compare the member lists of this member and its peers. `declared` is the option --peers."""
     found = _compare_once(instance, declared)
     if not found.sides:
         return found
@@ -71,7 +71,10 @@ def compare(instance: Instance, declared: str = "") -> SplitCheck:
 
 
 def look(instance: Instance, declared: str = "", *, warns: bool = True) -> tuple[Side, ...]:
-    """Return the sides that `compare` finds, and warn once in a run of the same silent peers."""
+    """Return the sides that `compare` finds, and warn about peers that did not answer.
+
+    The same warning is given only once in a run.
+    """
     found = compare(instance, declared)
     text = f"{instance.name}: {found.doubt}"
     if warns and found.silent and not any(text in each for each in warnings()):
@@ -85,7 +88,8 @@ def _compare_once(instance: Instance, declared: str) -> SplitCheck:
     by_url = {peer.url: peer for peer in (*record.peers(instance), *named, own)}
     known = [*by_url.values()]
     if instance.holds_member:
-        # A member that was alone at its last update knows the others only as callers.
+        # A member that was alone at its last update has no record of its peers, so add the machines
+        # that connect to it.
         former = [Peer(each.name, each.peer_url) for each in record.left_behind(instance, state)]
         known += callers.unknown(own.url, [*known, *former, *state.left_behind])
     answers = check.Poll(EtcdClient(instance.paths.pki), _SECONDS).ask(known)
@@ -116,7 +120,10 @@ def _compare_once(instance: Instance, declared: str) -> SplitCheck:
 
 
 def _members(instance: Instance, accounts: Iterable[Account]) -> set[str]:
-    """The names of those that may have data: not of removed members, nor of those yet to join."""
+    """Return the names of the members that may have data.
+
+    Members that were removed, or have not joined yet, are excluded.
+    """
     listed = {entry.name for each in accounts for entry in each.members if entry.started}
     if listed <= {instance.name} and instance.holds_member:
         # `force-new-cluster` leaves such a list, while the former members keep their data.
@@ -125,16 +132,16 @@ def _members(instance: Instance, accounts: Iterable[Account]) -> set[str]:
 
 
 def _named(account: Account) -> Account:
-    """A caller is known only by its address, until it has answered."""
+    """Return the account with the member's name, if the peer was known only by its address."""
     entry = account.entry_in(account.members)
     is_address = account.peer_url.startswith(f"https://{account.name}:")
     return replace(account, name=entry.label) if entry and is_address else account
 
 
 def is_stopped_side(instance: Instance, found: Sequence[Side]) -> bool:
-    """Whether a start of this member would bring a second cluster back.
+    """Return whether starting this member would bring back a second cluster.
 
-    It could also stop the one that runs: etcd exits when a peer says that it was removed.
+    The start could also stop the running cluster: etcd exits when a peer says that it was removed.
     """
     own = sides.side_of(instance.name, found)
     return own is not None and not own.running
@@ -143,7 +150,7 @@ def is_stopped_side(instance: Instance, found: Sequence[Side]) -> bool:
 def require_one_running(
     instance: Instance, denial: str, declared: str = "", *, warns: bool = True
 ) -> tuple[Side, ...]:
-    """Raises Refusal, which begins with `denial`, if several sides run. Returns all sides."""
+    """Return all sides, or raise Refusal if several run. The refusal begins with `denial`."""
     found = look(instance, declared, warns=warns)
     if len(sides.running(found)) > 1:
         refuse_until_chosen(denial, found)
@@ -151,14 +158,14 @@ def require_one_running(
 
 
 def require_safe_start(instance: Instance, declared: str) -> None:
-    """Raises Refusal if this member's side is stopped, and another one runs."""
+    """Raise Refusal if this member belongs to a stopped side of a split cluster."""
     found = look(instance, declared)
     if is_stopped_side(instance, found):
         refuse_until_chosen(f"{instance.name} is not started", found)
 
 
 def objection_to_join(instance: Instance, declared: str) -> str:
-    """Why it is open which cluster this instance should join; empty if at most one runs."""
+    """Return why this instance cannot join a split cluster; empty if at most one side runs."""
     found = sides.running(look(instance, declared))
     if not found[1:]:
         return ""
@@ -172,7 +179,7 @@ def objection_to_join(instance: Instance, declared: str) -> str:
 
 
 def objection_to_backup(name: str, found: Sequence[Side]) -> str:
-    """Why this member takes no backup; empty unless a larger side than its own runs.
+    """Return why this member takes no backup; empty unless a larger side than its own runs.
 
     Its backup would become `latest`, and would count for the schedule and retention of the others.
     """
@@ -188,7 +195,7 @@ def objection_to_backup(name: str, found: Sequence[Side]) -> str:
 
 
 def check_backup(instance: Instance) -> None:
-    """Raises Refusal with that objection. Otherwise it warns of each side that the backup lacks."""
+    """Raise Refusal if a larger side runs, or else warn of each side that the backup lacks."""
     found = look(instance)
     if reason := objection_to_backup(instance.name, found):
         refuse(reason)
@@ -200,5 +207,5 @@ def check_backup(instance: Instance) -> None:
 
 
 def refuse_until_chosen(denial: str, found: Iterable[Side]) -> NoReturn:
-    """Raises Refusal, which begins with `denial`."""
+    """Raise a Refusal that begins with `denial` and asks the user to choose a side."""
     refuse(denial + ": " + sides.in_a_clause(found) + ". " + CHOOSE)

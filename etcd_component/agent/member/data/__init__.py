@@ -1,1 +1,1 @@
-"""The member's data: its directory, its owner, and the room in its database."""
+"""The member's data: its directory, its owner, and the free space in its database."""

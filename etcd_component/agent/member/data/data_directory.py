@@ -36,7 +36,7 @@ _SYSTEM = re.compile(
     "|/var/(lib|log|tmp|cache|spool)|/(usr|dev|proc|sys|boot|run|etc)/.*"
 )
 LOST_AND_FOUND = "lost+found"
-"""It belongs to the file system, and may hold the recovered files of anybody."""
+"""A directory that belongs to the file system, and may hold any user's recovered files."""
 _NOT_DATA = (LOST_AND_FOUND, OWNER_FILE)
 _KEPT = tuple(f"member.{label}-" for label in KEPT_LABELS)
 _OF_A_MEMBER = ("member", f"{OWNER_FILE}.new", *_NOT_DATA)
@@ -44,7 +44,7 @@ _ELSEWHERE = another_directory()
 
 
 def system_directory(path: Path, real: Path, choose: Remedy = _ELSEWHERE) -> MachineFinding | None:
-    """The finding if this path cannot be a data directory; None if it can.
+    """Return a finding if the path is a system directory or has a broken link, or else None.
 
     `real` is the path with links resolved. Checks, creation and removal use that path; the links
     are kept.
@@ -63,9 +63,10 @@ def system_directory(path: Path, real: Path, choose: Remedy = _ELSEWHERE) -> Mac
 
 
 def foreign_content(real: Path) -> list[str]:
-    """The names in a data directory that keep a new member from using it; unsorted.
+    """Return the names in a data directory that keep a new member from using it, unsorted.
 
-    Kept data may stay, whoever has named it, because a restore can read it. Raises OSError.
+    Kept copies of data do not count, whoever made them, because a restore can read them. Raises
+    OSError.
     """
     try:
         names = [path.name for path in real.iterdir()]
@@ -75,31 +76,34 @@ def foreign_content(real: Path) -> list[str]:
 
 
 def files_of_others(real: Path, paths: Paths) -> list[str]:
-    """The names beside a member's data that neither etcd nor etcd-node made. Raises OSError."""
+    """Return the names in the data directory that neither etcd nor etcd-node made.
+
+    Raises OSError.
+    """
     own = {*_OF_A_MEMBER, *(path.name for path in own_data.directories(paths, real))}
     return sorted(path.name for path in real.iterdir() if path.name not in own)
 
 
 def is_unused(real: Path) -> bool:
-    """Whether the directory exists and contains nothing but the owner file."""
+    """Return whether the directory exists and contains nothing but the owner file."""
     return real.is_dir() and {path.name for path in real.iterdir()} <= {OWNER_FILE}
 
 
 def state(data: Path) -> str:
-    """`whole` if the member's WAL exists, `part` if only other files of it do, or `none`."""
+    """Return `whole` if the member's WAL exists, `part` if only other files do, or `none`."""
     if holds_member(data):
         return "whole"
     return "part" if next(files.walk(data / "member"), None) else "none"
 
 
 def kept_copy(data: Path, label: str) -> Path:
-    """An unused path for a copy of the member's data: `member.LABEL-TIME`, in UTC."""
+    """Return an unused path for a copy of the member's data: `member.LABEL-TIME`, in UTC."""
     copy = data / f"member.{label}-{time.strftime('%Y%m%d-%H%M%S', time.gmtime())}"
     return copy.with_name(f"{copy.name}-{os.getpid()}") if os.path.lexists(copy) else copy
 
 
 def require_movable(data: Path) -> None:
-    """Raises Refusal if a part of the member's data, such as its WAL, is a mount point.
+    """Raise Refusal if a part of the member's data, such as its WAL, is a mount point.
 
     The mount would move with the old data, and cover the new data after the next boot.
     """
@@ -140,7 +144,8 @@ def make(real: Path, made_parent: Path, user: str) -> None:
 
     `made_parent` is a file that records the nearest parent directory that already existed.
     """
-    # Directories that already existed are not removed later.
+    # Record which parent already exists, so that `remove` deletes only the directories created
+    # here.
     if not real.is_dir():
         files.atomic_write(made_parent, f"{host.existing_parent(real)}\n")
     files.make_directory(real)
@@ -173,7 +178,7 @@ def prepare(instance: Instance) -> None:
 
 
 def reason_to_stay(data: Path, real: Path) -> str:
-    """Why data cannot be deleted, as a sentence; empty if it can."""
+    """Return a sentence on why the data cannot be deleted; empty if it can."""
     leads_to, below = os.path.realpath(data), host.mounts_below(real)
     if leads_to != str(real):
         return f"{data} resolves to {leads_to}, but its data was in {real}: nothing was deleted."

@@ -18,14 +18,20 @@ if TYPE_CHECKING:
 
 
 def read(real: Path) -> dict[str, str]:
-    """The fields cluster, name, owner and `left` (a date); empty without an owner file."""
+    """Return the owner file's fields: cluster, name, owner and `left` (a date).
+
+    The result is empty if there is no owner file.
+    """
     path = real / OWNER_FILE
     text = files.read_text(path) if path.is_file() else ""
     return dict(line.split("=", 1) for line in text.splitlines() if "=" in line)
 
 
 def write(instance: Instance, **more: str) -> None:
-    """Write the owner file from the claim, with the fields of `more`, unless its disk is away."""
+    """Write the owner file from the claim and the fields in `more`.
+
+    Do nothing if there is no claim, or the data disk is not mounted.
+    """
     claimed = claim_file.read(instance.paths)
     if claimed is None or mounts.missing(instance.data):
         return
@@ -55,6 +61,9 @@ def write(instance: Instance, **more: str) -> None:
 
 
 def is_own(instance: Instance, options: NodeOptions) -> bool:
-    """Whether the owner file names this instance and its owner, and the instance has not left."""
+    """Return whether the owner file names this instance and its stack.
+
+    Return False if the file says that the instance has left.
+    """
     owner = options.owner or claim_file.held(instance.paths).owner
     return names_instance(read(instance.real), instance.cluster, instance.name, owner)

@@ -19,7 +19,7 @@ _OPEN_TREE, _AT_FDCWD, _CLONE = 428, -100, 1
 
 
 def look(data: Path) -> Iterator[HiddenData]:
-    """What the mounts above a data directory hide. Finds nothing before Linux 5.2."""
+    """Yield the data that the mounts above a data directory hide. This needs Linux 5.2 or later."""
     points = sorted({mount.point for mount in host.mounts()} - {"/"})
     for name in host.names_of(data / "member"):
         for point in points:
@@ -44,7 +44,10 @@ def _under(point: Path, member: Path) -> HiddenData | None:
 
 
 def _open_without_mounts(directory: Path) -> int:
-    """A descriptor of a directory without the mounts below it, or -1. No mount changes."""
+    """Return a descriptor that shows the directory without the mounts below it, or -1.
+
+    The machine's mounts do not change.
+    """
     try:
         import ctypes
     except ImportError:

@@ -1,4 +1,4 @@
-"""The room in the members' databases: refusing a quota that leaves none, and disarming NOSPACE."""
+"""Free space in the members' databases: refusing too low a quota, and disarming NOSPACE."""
 
 from __future__ import annotations
 
@@ -28,7 +28,10 @@ if TYPE_CHECKING:
 
 
 def desired_quota(instance: Instance) -> int:
-    """The quota of the settings, which reach the configuration late in a version change."""
+    """Return the quota in the settings file.
+
+    During a version change, etcd's configuration file may still have the previous quota.
+    """
     return quota_in(files.read_text(instance.paths.settings))
 
 
@@ -36,11 +39,15 @@ def desired_quota(instance: Instance) -> int:
 
 
 def require_room_here(instance: Instance, desired: int) -> None:
-    """Raises Refusal if `desired` is too low for the member's file. The member may be down."""
+    """Raise Refusal if the quota `desired` is too low for the member's database file.
+
+    The member may be down.
+    """
     present = quota_in(files.read_text(instance.paths.configuration))
     if desired >= present:
         return
-    # Without a readable file, it will join with the data of the others.
+    # A member without a readable database will join with the data of the others, so there is
+    # nothing to check.
     with contextlib.suppress(database_file.Damaged, OSError):
         size = database_file.read(instance.data / "member" / "snap" / "db").size
         if reason := quota.lowering_objection(instance.name, size, present, desired):
@@ -48,7 +55,7 @@ def require_room_here(instance: Instance, desired: int) -> None:
 
 
 def require_room_to_join(instance: Instance, client: EtcdClient, members: Sequence[Member]) -> None:
-    """Raises Refusal if the instance's quota is too low for the copy that a voter would send."""
+    """Raise Refusal if the instance's quota is too low for the copy that a voter would send."""
     desired = desired_quota(instance)
     voters = [each for each in members if each.is_voter and not each.is_at(instance.peer_urls)]
     for voter in sorted(observe.metrics_of_all(client, voters), key=lambda each: -each.size):
@@ -60,14 +67,14 @@ def require_room_to_join(instance: Instance, client: EtcdClient, members: Sequen
 
 
 def has_alarm(client: EtcdClient, client_url: str) -> bool:
-    """Whether a member reports NOSPACE. It needs no login. Raises ApiError."""
+    """Return whether a member reports NOSPACE. This needs no login. Raises ApiError."""
     return NOSPACE in client.text(client_url, "/health?serializable=true")
 
 
 def disarm(session: Session, look: Callable[[], Sequence[ObservedMember]]) -> str:
-    """Disarm NOSPACE if the members that `look` finds have room. Returns why it stays raised.
+    """Disarm NOSPACE if the members that `look` returns have enough free space.
 
-    Raises ApiError, Refusal.
+    Return why the alarm stays raised, or "". Raises ApiError, Refusal.
     """
     doing("checking the alarms")
     alarms = [alarm for alarm in session.alarms() if alarm.kind == NOSPACE]
@@ -76,7 +83,7 @@ def disarm(session: Session, look: Callable[[], Sequence[ObservedMember]]) -> st
     members = look()
     if reason := defrag.keeps_alarm(members):
         return reason
-    # Each member that ran out of space has its own, even if it is down or was removed since.
+    # Each member that ran out of space has its own alarm, even if it is down or was removed since.
     for alarm in alarms:
         body = {"action": "DEACTIVATE", "memberID": str(alarm.member_id), "alarm": NOSPACE}
         session.settle("maintenance/alarm", body)
@@ -90,7 +97,7 @@ def disarm(session: Session, look: Callable[[], Sequence[ObservedMember]]) -> st
 def finish_higher_quota(
     instance: Instance, client: EtcdClient, log_in: Callable[[], Session]
 ) -> None:
-    """After a member's rollout: disarm NOSPACE if all members have room now.
+    """Disarm NOSPACE after a member's rollout, if all members have enough free space.
 
     Raises Refusal.
     """
@@ -103,7 +110,8 @@ def finish_higher_quota(
         warn(f"{instance.name}: the alarms cannot be checked: {error}")
         return
     if reason:
-        # A later member's rollout may disarm it, and a warning is repeated at the update's end.
+        # Do not warn if a later member's rollout may still disarm the alarm, because warnings are
+        # repeated at the end of the update.
         report = say if defrag.raises_quota(members, desired_quota(instance)) else warn
         report(
             Text(

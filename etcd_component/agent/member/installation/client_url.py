@@ -29,7 +29,8 @@ def reveal_until_boot(paths: Paths) -> None:
     If the machine loses power before the promotion, the learner therefore comes back hidden.
     """
     if node_state.read(paths).hides_client_url:
-        # Patroni can learn of the member only after its next start. The wait for that begins then.
+        # Patroni can discover the member only after its next start, so the wait for Patroni counts
+        # from that start.
         markers.begin_endpoint_change(paths)
         markers.reveal_until_boot(paths)
     update_configuration(paths)
@@ -43,10 +44,10 @@ def end_hiding(paths: Paths) -> None:
 
 
 def update_configuration(paths: Paths) -> None:
-    """Give the URL in etcd's configuration file the scheme that is due. Raises Refusal.
+    """Hide or reveal the client URL in etcd's configuration file, as the markers require.
 
-    The rest of the file stays as it is, because the settings may be for a version of etcd that the
-    member does not run yet.
+    The rest of the file is not changed, because the settings may be for a version of etcd that the
+    member does not run yet. Raises Refusal.
     """
     state, present = node_state.read(paths), files.read_text(paths.configuration)
     is_hidden = state.hides_client_url or hides_client_url(files.read_text(paths.settings))

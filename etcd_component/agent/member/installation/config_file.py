@@ -27,9 +27,9 @@ _PEER_NAMES = re.compile(r"^  allowed-hostname:\n(?:  - .*\n)+", re.MULTILINE)
 
 
 def composition(paths: Paths, state: NodeState, membership: str = "") -> str:
-    """The content of etcd's configuration file, composed of the instance's files.
+    """Return the content of etcd's configuration file, composed of the instance's files.
 
-    `membership` takes the place of the membership file.
+    `membership`, if given, is used instead of the membership file.
     """
     settings = files.read_text(paths.settings)
     if state.accepts_any_peer_name:
@@ -68,15 +68,18 @@ def compose(paths: Paths, membership: str = "") -> None:
 
 
 def compose_if_configured(paths: Paths) -> None:
-    """Like `compose`, for a cleanup, which must also succeed without the settings file."""
+    """Write etcd's configuration file, unless the settings file is missing or empty.
+
+    A cleanup uses this, because it must also succeed without the settings.
+    """
     if files.has_content(paths.settings):
         compose(paths)
 
 
 def is_composed(paths: Paths, state: NodeState) -> bool:
-    """Whether etcd's configuration file is as composed.
+    """Return whether etcd's configuration file is what `compose` would write.
 
-    It is not while a version change is in progress, nor after a change by hand.
+    The file differs during a version change, and after an edit by hand.
     """
     return files.read_text(paths.configuration).rstrip("\n") == composition(paths, state).rstrip(
         "\n"
@@ -84,7 +87,7 @@ def is_composed(paths: Paths, state: NodeState) -> bool:
 
 
 def is_final(paths: Paths, state: NodeState) -> bool:
-    """Whether it is as composed, and no marker makes it differ from the settings."""
+    """Return whether the configuration file is as composed, and no marker overrides a setting."""
     return would_be_final(files.read_text(paths.configuration), paths, state)
 
 
@@ -96,13 +99,17 @@ def would_be_final(text: str, paths: Paths, state: NodeState) -> bool:
 
 
 def require_peer_names(paths: Paths, state: NodeState) -> None:
-    """Add that check for the next start, once all members have been adopted. Raises Refusal."""
+    """Make etcd check its peers' host names from its next start on. Raises Refusal.
+
+    Call this once all members have been adopted.
+    """
     if not state.accepts_any_peer_name:
         return
     if is_composed(paths, state):
         final = composition(paths, replace(state, accepts_any_peer_name=False))
         files.atomic_write(paths.configuration, final)
-    # The marker last: without it, the next run would take the former file for an edit by hand.
+    # Change the marker last. If the run were interrupted with the marker changed and the file not,
+    # the next run would take the file for an edit by hand.
     markers.require_peer_names(paths)
 
 
@@ -131,6 +138,6 @@ def write_joined(instance: Instance, state: NodeState) -> None:
         f"initial-cluster: {instance.name}={instance.new_peer_url}\n"
     )
     if state.membership != text:
-        # The record last: after an interruption, it would keep the next run from finishing.
+        # Write the membership file last: once it has this text, a repeated run skips both writes.
         compose(instance.paths, text)
         markers.note_membership(instance.paths, text)

@@ -20,7 +20,7 @@ def note_as_put(paths: Paths, which: str, put: Iterable[Path]) -> None:
 
 
 def note_again(paths: Paths, which: str, put: Path) -> None:
-    """Save a new checksum for one file of a step, so that changes to its others still show."""
+    """Save a new checksum for one file of a step, so that drift in its other files still shows."""
     note, ending = paths.etc / f"as-put.{which}", f"  {put}\n"
     lines = files.read_text(note).splitlines(keepends=True)
     new = (files.sha256_of(put) + ending if line.endswith(ending) else line for line in lines)
@@ -28,17 +28,17 @@ def note_again(paths: Paths, which: str, put: Path) -> None:
 
 
 def all_notes(paths: Paths) -> list[Path]:
-    """The files in which steps may have saved checksums."""
+    """Return the files in which steps may have saved checksums."""
     return [paths.etc / f"as-put.{step}" for step in ("config", "pigsty", "tls")]
 
 
 def changed_files(paths: Paths) -> list[str]:
-    """The files that were changed or deleted since they were installed."""
+    """Return the files that were changed or deleted since they were installed."""
     return [path for note in all_notes(paths) for path in _changed(note)]
 
 
 def is_as_put(paths: Paths, *steps: str) -> bool:
-    """Whether the files of these steps are unchanged; false if a step has no checksums."""
+    """Return whether the files of these steps are unchanged; False if a step has no checksums."""
     notes = [paths.etc / f"as-put.{step}" for step in steps]
     return all(files.has_content(note) for note in notes) and not any(map(_changed, notes))
 

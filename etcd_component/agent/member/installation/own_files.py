@@ -1,4 +1,4 @@
-"""Telling etcd-node's files from others in the same directory, and removing them."""
+"""Distinguishing etcd-node's files from others in the same directory, and removing them."""
 
 from __future__ import annotations
 
@@ -32,14 +32,14 @@ def new_pki_directory(paths: Paths) -> Path:
 
 
 def pki_directories(paths: Paths) -> list[Path]:
-    """The directories with the current certificates, and with those of killed runs."""
+    """Return the directory of the current certificates, and any that killed runs left behind."""
     found, linked = files.matching(paths.etc, "pki-[0-9a-f]{16}"), files.link_target(paths.pki)
     # Up to release 0.5 the names were as short as `pki-backup`, so only the link identifies one.
     return [*found, paths.etc / linked] if re.fullmatch(r"pki-(\w{6}|\w{8})", linked) else found
 
 
 def snapshots(paths: Paths, suffix: str = "") -> list[Path]:
-    """The snapshots from before upgrades and adoptions; with `.part`, the incomplete ones."""
+    """Return the snapshots taken before upgrades and adoptions; with `.part`, incomplete ones."""
     name = rf"before-(adoption|{_VERSION}-from-{_VERSION})\.db"
     return files.matching(paths.snapshots, name + re.escape(suffix))
 
@@ -55,7 +55,8 @@ def remove_configuration(paths: Paths) -> None:
 def remove_uploads(name: str, address: str) -> None:
     """Delete an instance's uploaded archives and snapshots that were never used."""
     label = re.escape(f"{name}-{address}")
-    # A longer number in the place of the rejoin counter is rather the date of somebody's copy.
+    # The rejoin counter has at most three digits here. A longer number is more likely the date on a
+    # user's own copy.
     counters = r"(-\d{1,3})?(-repair-\d+)?(-restore-\d+)?"
     # Root may have no access to a home on NFS, which must not stop the removal.
     with contextlib.suppress(OSError, KeyError, ValueError):
@@ -90,7 +91,7 @@ def remove_programs() -> None:
 
 
 def kept_files(directories: Iterable[Path]) -> str:
-    """A sentence about the files that remain in these directories; empty if there are none."""
+    """Return a sentence about the files that remain in these directories; empty without any."""
     names = [str(path) for directory in directories for path in sorted(files.walk(directory))]
     if not names:
         return ""

@@ -21,7 +21,7 @@ _ANSWER_SECONDS = 30
 
 
 def reported_version(program: Path) -> str:
-    """The version in `etcd --version`; empty if the program is missing or does not run."""
+    """Return the version in `etcd --version`; empty if the program is missing or does not run."""
     if not is_program(program):
         return ""
     done = run(str(program), "--version", seconds=_ANSWER_SECONDS)
@@ -29,12 +29,12 @@ def reported_version(program: Path) -> str:
 
 
 def is_program(path: Path) -> bool:
-    """Whether the path is an executable file."""
+    """Return whether the path is an executable file."""
     return path.is_file() and os.access(path, os.X_OK)
 
 
 def system_program(name: str) -> str:
-    """The path of a program of the machine itself; empty if there is none.
+    """Return the path of a program in the system's directories; empty if there is none.
 
     etcd-node's wrapper of etcdctl is skipped.
     """
@@ -46,28 +46,28 @@ def system_program(name: str) -> str:
 
 
 def is_wrapper(path: Path) -> bool:
-    """Whether the file is etcd-node's wrapper of etcdctl."""
+    """Return whether the file is etcd-node's wrapper of etcdctl."""
     with path.open("rb") as stream:
         return b"Written by etcd-node" in stream.read(1024)
 
 
 def linked_version(paths: Paths) -> str:
-    """The version for the member's next start; empty if none is linked."""
+    """Return the version for the member's next start; empty if none is linked."""
     return Path(files.link_target(paths.current)).name
 
 
 def is_linked(paths: Paths, version: str) -> bool:
-    """Whether the member's next start uses this version, as installed by etcd-node."""
+    """Return whether the member's next start uses this version, as installed by etcd-node."""
     return files.link_target(paths.current) == f"../versions/{version}"
 
 
 def has_program(paths: Paths) -> bool:
-    """Whether the linked etcd exists; a link that was changed by hand may be broken."""
+    """Return whether the linked etcd exists. A link that was changed by hand may be broken."""
     return (paths.current / "bin" / "etcd").exists()
 
 
 def require_installed(version: str) -> None:
-    """Raises Refusal if this version of etcd is not on this machine."""
+    """Raise Refusal if this version of etcd is not on this machine."""
     if not is_program(VERSIONS / version / "bin" / "etcd"):
         refuse(f"etcd {version} is not on this machine; run `pulumi up` to install it")
 

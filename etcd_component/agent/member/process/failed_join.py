@@ -31,15 +31,15 @@ LABEL = "attempt"
 def objection(
     instance: Instance, state: NodeState, *clients: EtcdClient, founders: str = ""
 ) -> str:
-    """Why a cluster may depend on this instance's data; empty if none does.
+    """Return why a cluster may depend on this instance's data; empty if none does.
 
     `clients` use different certificates, since the peers may accept only one of them. `founders`
-    are the members to bootstrap with now: their cluster does not depend on data that was started
-    with other founders.
+    are the members of the bootstrap that is requested now. Their cluster does not depend on data
+    that was started with other founders.
     """
     if state.has_joined or state.has_left or state.was_adopted:
         return f"{instance.name} has joined its cluster"
-    # Without a WAL it has neither voted nor stored anything, unless the WAL was lost.
+    # A member without a WAL has neither voted nor stored anything, unless the WAL was lost.
     if not instance.holds_member and not state.has_written_data:
         return ""
     began_with = parse_peers(state.initial_cluster)
@@ -57,7 +57,7 @@ def objection(
 
 
 def _members(peer: Peer, clients: Sequence[EtcdClient]) -> set[Peer]:
-    """The members of the peer's cluster; empty if the peer does not answer."""
+    """Return the members of the peer's cluster; empty if the peer does not answer."""
     for client in clients:
         members = client.members_or_none(peer.url)
         if members:
@@ -73,10 +73,10 @@ def discard_blank(instance: Instance) -> None:
 
 
 def discard(instance: Instance) -> None:
-    """Remove what the attempt left; its data is kept as a copy. Raises Refusal."""
+    """Remove what the failed attempt left, but keep a copy of its data. Raises Refusal."""
     paths = instance.paths
     systemd.stop(paths.unit)
-    # The identity first: if this run is interrupted after it, the next run is not refused.
+    # Forget the identity first, so that the next run is not refused if this one is interrupted.
     markers.forget_identity(paths)
     copy = data_directory.set_aside(instance.data, paths, LABEL)
     markers.forget_attempt(paths)

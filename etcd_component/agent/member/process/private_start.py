@@ -1,8 +1,8 @@
-"""Runs a member for a moment so that root on its machine can act as etcd's root.
+"""Running a member briefly so that root on its machine can act as etcd's user root.
 
 The member stays in its cluster with authentication on. But it serves clients only on a port of the
-loopback interface, and accepts only tokens that are signed with a key of this run. systemd ends
-that when the run ends, in whatever way, and starts the member's own unit again.
+loopback interface, and accepts only tokens that are signed with a key of this run. However the run
+ends, systemd then stops this process and starts the member's own unit again.
 """
 
 from __future__ import annotations
@@ -34,7 +34,10 @@ if TYPE_CHECKING:
 
 _RUN = Path("/run")
 _ANY_REVISION = 1 << 52
-"""etcd refuses a token from before the last change of a user."""
+"""An auth revision higher than any real one.
+
+etcd refuses a token whose revision is older than the last change of a user.
+"""
 _UNIT = """\
 # Written by etcd-node. It deletes itself.
 [Unit]
@@ -66,19 +69,20 @@ ExecStopPost=-+rm -f {file}
 
 @dataclass(frozen=True)
 class PrivateMember:
-    """The member while it runs like this. It may not be ready yet."""
+    """The member while it serves only this run. It may not be ready yet."""
 
     unit: str
     connection: Connection
     token: str = field(repr=False)
-    """Root's."""
+    """A token of etcd's user root."""
 
 
 @contextlib.contextmanager
 def serving(instance: Instance, seconds: float) -> Iterator[PrivateMember]:
-    """Restart the member, for `seconds` at most; then its own unit starts. Raises Refusal.
+    """Run the member privately for the block, and then start its own unit again.
 
-    A leader hands over by itself when it stops.
+    The private run lasts at most `seconds`. A leader transfers its leadership by itself when it
+    stops. Raises Refusal.
     """
     paths, key, (port,) = instance.paths, secrets.token_hex(32), free_ports(1)
     directory, url = _RUN / f"etcd-reset-{paths.cluster}", f"https://{LOOPBACK}:{port}"
@@ -118,13 +122,13 @@ def serving(instance: Instance, seconds: float) -> Iterator[PrivateMember]:
 
 
 def configuration(text: str, url: str, key: Path) -> str:
-    """The configuration file with another client listener, and another kind of token."""
+    """Return the configuration `text` with `url` as its client listener, and `key` for tokens."""
     others = re.sub(r"(?m)^(listen-client-urls|auth-token):.*\n", "", text)
     return f"listen-client-urls: {url}\nauth-token: jwt,priv-key={key},sign-method=HS256\n{others}"
 
 
 def root_token(key: str, seconds: float) -> str:
-    """A JSON Web Token with the claims that etcd reads (`server/auth/jwt.go`)."""
+    """Return a JSON Web Token for root, with the claims that etcd reads (`server/auth/jwt.go`)."""
 
     def encoded(content: bytes) -> str:
         return base64.urlsafe_b64encode(content).decode().rstrip("=")

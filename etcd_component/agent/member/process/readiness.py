@@ -37,16 +37,17 @@ if TYPE_CHECKING:
     from etcd_component.agent.system.systemd import UnitState
 
 _PAUSE = 0.1
-"""The least seconds between two checks."""
+"""The minimum number of seconds between two checks."""
 _SILENCE = 5.0
 """Seconds until a message lists the missing members."""
 _IDLE = 4.0
-"""Seconds between two entries for a member that may be waiting for one; see `_advance_log`."""
+"""Seconds between two calls of `_advance_log`, for a member that may be waiting for a log entry."""
 _ADVANCE_SECONDS = 1.0
 _FAILOVER = 0.2
-"""Seconds that clients have to move to the other members before a restarted one returns.
+"""Seconds that clients get to move to the other members before a restarted member returns.
 
-Many must log in again there, and its start makes each of those members hash its database.
+Many clients must log in again there, and the member's start also makes each of the other members
+hash its database.
 """
 _FAILURES = 3
 """The number of failed starts after which waiting is useless."""
@@ -88,9 +89,9 @@ def await_member(
 def takes_part_within(
     instance: Instance, client: EtcdClient, seconds: float, unit: str = ""
 ) -> str:
-    """Why a started member is not ready within `seconds`; empty if it is.
+    """Wait up to `seconds` for a started member. Return why it is not ready, or "" if it is.
 
-    `unit` runs the member, if not its own one.
+    `unit` is the unit that runs the member, if that is not ours.
     """
     doing(f"checking whether {instance.name} can run with its data")
     return _why_not_ready(instance, client, seconds, _FAILURES - 1, lambda *_: None, unit)
@@ -104,7 +105,7 @@ def _why_not_ready(
     check: Callable[[UnitState, float], None],
     unit: str = "",
 ) -> str:
-    """Wait until the member is ready. Returns why waiting is useless, or an empty text.
+    """Wait until the member is ready. Return why the wait was given up, or "" on success.
 
     `limit` is the maximum number of failed starts; `check` is called while the member is not ready.
     """
@@ -145,9 +146,10 @@ def _advance_log(instance: Instance, client: EtcdClient, turn: int) -> None:
 
 
 def why_given_up(state: UnitState, failures: int, limit: int) -> str:
-    """Why waiting is useless; empty if it is not.
+    """Return why further waiting for the unit is useless; empty if it may still become ready.
 
-    `failures` is the number of restarts before, `limit` the maximum number of further ones.
+    `failures` is the unit's restart count before the wait, and `limit` the maximum number of
+    further restarts.
     """
     # A queued job has not changed the unit's state yet.
     if not state.has_job and state.active == "inactive":
@@ -158,7 +160,7 @@ def why_given_up(state: UnitState, failures: int, limit: int) -> str:
 
 
 def describe_peers(client: EtcdClient, known: Iterable[Peer]) -> list[str]:
-    """One line for each peer: name, address and state."""
+    """Return one line for each peer: name, address and state."""
     return [str(report) for report in peers.observe(client, known).all]
 
 
@@ -172,7 +174,7 @@ def _say_who_is_missing(instance: Instance, client: EtcdClient, named: str) -> N
 
 
 def break_off(run: Run[PeerOptions], instance: Instance, client: EtcdClient, reason: str) -> None:
-    """Raises Refusal with what keeps the member from becoming ready, and the fix."""
+    """Raise Refusal with what keeps the member from becoming ready, and the fix."""
     unit = instance.paths.unit
     last_crash = crash.look(instance, systemd.show(unit))
     reports = describe_peers(client, instance.known_peers(run.options.peers))
@@ -262,7 +264,7 @@ def start_member(
 
 
 def as_it_runs(instance: Instance, state: NodeState, client: EtcdClient) -> Instance:
-    """The instance with the client URL that its process uses.
+    """Return the instance with the client URL that its running process uses.
 
     A changed client URL in the configuration only applies after the rollout.
     """
@@ -304,7 +306,8 @@ def record_joined(instance: Instance, client: EtcdClient) -> None:
 def remember_peers(instance: Instance, state: NodeState, client: EtcdClient) -> None:
     """Save the other members, so that this one can find its cluster again."""
     members = client.members_or_none(instance.peer_url, 10)
-    # An empty file would mean that this is the only member.
+    # Keep the saved peers if the member does not answer: an empty file would mean that this is the
+    # only member.
     if members is None:
         return
     others = (member for member in members if not member.is_at(instance.peer_urls))

@@ -1,4 +1,4 @@
-"""Command `relay`: run etcd so that it reaches peers that its member list has at former addresses.
+"""Command `relay`: run etcd so that it reaches peers whose addresses in its member list are old.
 
 etcd dials the peer URLs in its data, and only a quorum can change them. It honours HTTPS_PROXY for
 peers (`NewTransport` in `client/pkg/transport`), so a proxy on loopback connects it to the new
@@ -45,12 +45,15 @@ _SECONDS = 1.0
 
 
 def drop_in(paths: Paths) -> Path:
-    """The drop-in, which outlasts a boot. Its name comes after that of `unit_pin`."""
+    """Return the drop-in's path. It survives a reboot, and sorts after that of `unit_pin`."""
     return drop_ins.path(paths.unit_file.parent, paths.unit, "zzz-etcd-node-relay")
 
 
 def install(paths: Paths, moved: str) -> None:
-    """Use the relay from the next start on; `moved` are `name=peer-url`. Does not reload."""
+    """Use the relay from the next start on. Does not reload systemd.
+
+    `moved` lists the moved peers as `name=peer-url`.
+    """
     markers.note_moved_peers(paths, moved)
     drop_ins.write(drop_in(paths), _DROP_IN.format(program=PROGRAM, cluster=paths.cluster))
 
@@ -62,7 +65,10 @@ def remove(paths: Paths) -> None:
 
 
 def run(run: Run) -> None:
-    """Become etcd, with the proxy as a child, which systemd ends with it. Called by the unit."""
+    """Fork the proxy, and replace this process with etcd. Called by the unit.
+
+    systemd ends the proxy together with etcd.
+    """
     paths = Paths("".join(run.argv))
     listener = socket.create_server(("127.0.0.1", 0))
     if not os.fork():
@@ -81,7 +87,7 @@ def run(run: Run) -> None:
 
 
 def unnamed_file(text: str) -> int:
-    """The descriptor of a file with this text, which a new program inherits."""
+    """Return an inheritable descriptor of an anonymous file with this text."""
     if hasattr(os, "memfd_create"):
         descriptor = os.memfd_create("etcd.yaml")
     else:
@@ -94,16 +100,17 @@ def unnamed_file(text: str) -> int:
 
 
 def configuration(text: str, cluster: str) -> str:
-    """The configuration with which etcd expects the cluster's name in its peers' certificates.
+    """Return the configuration with which etcd expects the cluster's name in peer certificates.
 
-    Only those of members have it, and they no longer have the former addresses.
+    The certificates of moved members lack their former addresses. Only members' certificates have
+    the cluster's name.
     """
     return text.replace("\nPeerTLSInfo:\n", f"\nPeerTLSInfo:\n  ServerName: '{cluster}'\n")
 
 
 def _destination(paths: Paths, authority: str) -> str:
-    # The current list counts: an address may pass from one member to another. etcd does not serve
-    # it during its first check for corruption.
+    # Prefer the live member list, because an address may pass from one member to another. Fall back
+    # to the saved lists: etcd does not serve its list during its first check for corruption.
     members = EtcdClient(paths.pki).members_or_none(Instance.load(paths).new_peer_url, _SECONDS)
     listed = [Peer(member.name, url) for member in members or () for url in member.peer_urls]
     state = node_state.read(paths)
@@ -112,7 +119,7 @@ def _destination(paths: Paths, authority: str) -> str:
 
 
 def serve(listener: socket.socket, destination: Callable[[str], str]) -> None:
-    """Answer CONNECT requests for ever. `destination` gives the URL for `host:port`, or nothing."""
+    """Answer CONNECT requests forever. `destination` maps `host:port` to a URL, or to ""."""
     while True:
         connection, _ = listener.accept()
         threading.Thread(target=tunnel, args=(connection, destination), daemon=True).start()
@@ -135,7 +142,7 @@ def tunnel(near: socket.socket, destination: Callable[[str], str]) -> None:
 
 
 def _requested(connection: socket.socket) -> str:
-    """`host:port` of a CONNECT request; empty for anything else."""
+    """Read a CONNECT request and return its `host:port`; empty for any other request."""
     head = b""
     while b"\r\n\r\n" not in head and len(head) < _PIECE and (piece := connection.recv(_PIECE)):
         head += piece

@@ -40,7 +40,7 @@ class ScratchEtcd:
     log: Path
 
     def require_running(self) -> None:
-        """Raises NotRestorable if the process has exited."""
+        """Raise NotRestorable if the process has exited."""
         if self.process.poll() is not None:
             last_words = crash.read(files.read_text(self.log)).text
             raise NotRestorable(f"etcd does not start with it: {last_words or 'it logged nothing'}")
@@ -121,7 +121,7 @@ def _ending_with_this_thread() -> Callable[[], None] | None:
 
 
 def free_ports(count: int) -> list[int]:
-    """Free ports on the loopback interface."""
+    """Return `count` free ports on the loopback interface."""
     with contextlib.ExitStack() as stack:
         sockets = [stack.enter_context(socket.socket()) for _ in range(count)]
         for each in sockets:

@@ -21,15 +21,17 @@ _PATIENCE = 5.0
 
 
 def begin(job: str, unit: str, data: Path, linger: float = 0) -> None:
-    """Start the job `stop` or `restart`, and wait briefly until etcd has exited.
+    """Start the job `stop` or `restart`, and end etcd as soon as it has closed its data.
 
-    `data` is the member's data directory. For `linger` seconds etcd is not hurried. Raises Refusal.
+    `data` is the member's data directory. For the first `linger` seconds, etcd is left to exit by
+    itself. Raises Refusal.
     """
     pid = systemd.show(unit).main_pid
     try:
         process = os.pidfd_open(pid)
     except (OSError, AttributeError):
-        # etcd is not running, or the kernel is older than 5.3, or Python was built for such a one.
+        # etcd is not running, or the kernel is older than 5.3, or Python was built for such a
+        # kernel.
         _request(job, unit)
         return
     try:
@@ -60,7 +62,10 @@ def _end_when_closed(process: int, pid: int, data: Path) -> None:
 
 
 def _has_open_files(pid: int, directory: Path) -> bool:
-    """Whether the process has files open below a directory. Raises OSError if it has exited."""
+    """Return whether the process has files open below a directory.
+
+    Raises OSError if the process has exited.
+    """
     descriptors = Path(f"/proc/{pid}/fd").iterdir()
     # A descriptor may have been closed in the meantime.
     return any(directory in Path(files.link_target(path)).parents for path in descriptors)

@@ -35,9 +35,9 @@ _BOOTSTRAP_SECONDS = 660
 
 
 def fingerprint(paths: Paths) -> str:
-    """A checksum of the files that take effect at a restart, except the version.
+    """Return a checksum of the files that take effect at a restart, except the program.
 
-    Settings, unit, CA bundle, and the keys that sign tokens, if any.
+    These are the settings, the unit, the CA bundle, and the public key for tokens, if any.
     """
     parts = (paths.settings, paths.unit_file, paths.pki / "ca.crt", paths.pki / "token.pub")
     content = b"".join(part.read_bytes() for part in parts if part.exists())
@@ -45,12 +45,12 @@ def fingerprint(paths: Paths) -> str:
 
 
 def start_inputs(paths: Paths) -> str:
-    """The fingerprint and the version that a start would use now, on one line."""
+    """Return the fingerprint and the version that a start would use now, on one line."""
     return f"{fingerprint(paths)} {files.link_target(paths.current)}"
 
 
 def is_up_to_date(paths: Paths, state: NodeState) -> bool:
-    """Whether a restart would change nothing."""
+    """Return whether the member runs with its current files, so a restart would change nothing."""
     unit = systemd.show(paths.unit)
     return (
         unit.is_active
@@ -60,7 +60,7 @@ def is_up_to_date(paths: Paths, state: NodeState) -> bool:
 
 
 def _runs_the_program(paths: Paths, pid: int) -> bool:
-    """Whether the process runs the current program file, which may have been replaced."""
+    """Return whether the process runs the current program file, which may have been replaced."""
     running, desired = Path(f"/proc/{pid}/exe"), paths.current / "bin" / "etcd"
     try:
         if running.samefile(desired):
@@ -79,8 +79,8 @@ def stamp(run: Run) -> None:
     _await_disks(paths)
     try:
         instance = Instance.load(paths)
-        # This comes first: the unit ignores errors of this command, and a full disk causes one
-        # soon.
+        # Do this first. On a full disk a later step fails, and the unit starts etcd even if this
+        # command fails.
         _withdraw_bootstrap(instance)
     finally:
         # Remove the record of the last start, in case the new one cannot be written.
@@ -90,8 +90,8 @@ def stamp(run: Run) -> None:
             # The machine may have gone down just before the promotion, with the real URL in place.
             client_url.update_configuration(paths)
         user_namespaces.adapt_unit(paths)
-        # What an interrupted defragmentation has left is as large as the database, and etcd 3.7.3
-        # no longer deletes it: https://github.com/etcd-io/etcd/pull/22341
+        # An interrupted defragmentation leaves a file as large as the database, which etcd 3.7.3
+        # does not delete: https://github.com/etcd-io/etcd/pull/22341
         files.remove(*files.matching(instance.data / "member" / "snap", r"db\.tmp\.\d+"))
     except (Refusal, OSError) as error:
         # The checks below must run in any case.
@@ -109,8 +109,8 @@ def stamp(run: Run) -> None:
         )
         systemd.cancel_start(paths.unit)
     elif state.has_joined and not (instance.data / "member" / "snap" / "db").exists():
-        # Seen with 3.5.35: a cluster with authentication then lacked users and all that they had
-        # written.
+        # Seen with 3.5.35: after such a rebuild, a cluster with authentication lacked users and
+        # everything that they had written.
         say(
             f"the database in {instance.data}/member/snap is missing, so etcd is not started: it"
             " would rebuild it from its WAL, which may lack entries"
@@ -167,7 +167,7 @@ def _withdraw_bootstrap(instance: Instance) -> None:
 
 
 def bootstrap_is_allowed(state: NodeState) -> bool:
-    """Whether a process that allowed bootstrapping is still running."""
+    """Return whether a process that allowed bootstrapping is still running."""
     permit = state.bootstrap_permit
     if permit is None:
         return False
@@ -182,7 +182,7 @@ def bootstrap_is_allowed(state: NodeState) -> bool:
 
 
 def require_joined(instance: Instance, state: NodeState) -> None:
-    """Raises Refusal if the instance has left or never joined: it would become a new member."""
+    """Raise Refusal if the instance has left or never joined: it would become a new member."""
     # This also covers an interrupted `leave`.
     if state.has_left:
         refuse(
@@ -214,7 +214,7 @@ def require_joined(instance: Instance, state: NodeState) -> None:
 
 
 def repair_is_requested(state: NodeState, options: NodeOptions) -> bool:
-    """Whether etcd_repair was raised since the last repair."""
+    """Return whether etcd_repair was raised since the last repair."""
     return options.repair > state.repair_done
 
 

@@ -1,1 +1,1 @@
-"""Turns among the members: who may stop or pause now, and moving the leadership in a turn."""
+"""Coordinating restarts: which member may stop or pause now, and moving the leadership."""

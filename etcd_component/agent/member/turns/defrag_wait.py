@@ -1,4 +1,4 @@
-"""Waits until no member defragments. That needs no login."""
+"""Waiting until no member is being defragmented. This needs no login."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ if TYPE_CHECKING:
 
 
 def await_defragmentation(client: EtcdClient, members: Sequence[Member], seconds: float) -> bool:
-    """Wait for up to `seconds` while a member defragments. Returns whether one did, and ended."""
+    """Wait up to `seconds` while a member is being defragmented.
+
+    Return True only if a defragmentation was running and has ended.
+    """
     waited = False
     for _ in attempts(seconds, 0.5):
         seen = observe.metrics_of_all(client, members)

@@ -142,7 +142,10 @@ def _is_open(view: View) -> bool:
 
 
 def _try_disarm(session: Session, view: View) -> bool:
-    """Disarm NOSPACE if the members have room, as after a move or an adoption raised the quota."""
+    """Disarm NOSPACE if the members have enough free space. Return whether the alarm is off.
+
+    A move or an adoption may have raised the quota.
+    """
     with refusing(ApiError, "the alarm NOSPACE cannot be checked", "Run `pulumi up` again"):
         return not space.disarm(
             session, partial(observe.metrics_of_all, session.client, view.listed)
@@ -186,7 +189,10 @@ def await_others(run: Run, instance: Instance, client: EtcdClient, turn: Turn, v
 
 
 def view_of(instance: Instance, session: Session, down: Collection[int] = ()) -> View:
-    """Query the state of all members, the others in parallel, except the IDs known to be `down`."""
+    """Return the state of all members, querying the others in parallel.
+
+    Members whose IDs are in `down` are not queried.
+    """
     preferred = preferred_leaders.read(instance.paths)
     reference = ObservedMember(address=session.endpoint)
     view = View(instance.name, reference, preferred=preferred)
@@ -236,8 +242,8 @@ def _handle_learners(instance: Instance, session: Session, passed: Pass) -> None
 def await_reconnection(run: Run, instance: Instance, client: EtcdClient) -> Member:
     """Wait until the other voters are connected to the restarted member. Raises Refusal.
 
-    Returns its entry in the member list. The next member may only restart after this. Needs no
-    login, since the restarted member would require a new one.
+    Return the member's entry in the member list. The next member may only restart after this. The
+    check uses no login, since the restarted member would require a new one.
     """
     doing("waiting until the others see the restarted member")
     with refusing(ApiError, f"{instance.name} was restarted, but does not return its member list"):

@@ -52,13 +52,14 @@ def place(run: Run[LeaderOptions]) -> None:
     """Make one of the voters the leader. Raises Refusal."""
     instance, session = Instance.load(run.paths), Session.of(run)
     session.choose_near(instance)
-    # The holder of the turn has handed the leadership over, and must not get it back as it stops.
+    # Take the restart lock for the transfer. A member that holds the lock has handed its leadership
+    # over, and must not get it back while it stops.
     with Turn(instance, run.waits.gate / 2, f"{instance.name}.place-leader") as turn:
         run.result.new_leader = _move_to(session, run.options.voters, turn.take)
 
 
 def take_back(instance: Instance, session: Session) -> None:
-    """After a pause of a member in the leader's zone, return the leadership there, or warn."""
+    """Move the leadership back to its zone after a pause of a member there. A failure warns."""
     names = preferred_leaders.read(instance.paths)
     if instance.name in names:
         try:
@@ -68,7 +69,10 @@ def take_back(instance: Instance, session: Session) -> None:
 
 
 def successor(session: Session, leader: Member, names: Collection[str]) -> Member | Refuse:
-    """The one of these voters that can take over from the leader now. Raises ApiError."""
+    """Return the voter among `names` that can take over as leader now, or why none can.
+
+    Raises ApiError.
+    """
     others = [each for each in session.list_members() if each.id != leader.id]
     named = [each for each in others if each.name in names]
     reference = ObservedMember.of(leader).with_status(session.status(leader.client_url))
@@ -78,7 +82,10 @@ def successor(session: Session, leader: Member, names: Collection[str]) -> Membe
 def _move_to(
     session: Session, names: Collection[str], take_turn: Callable[[], None] = lambda: None
 ) -> str:
-    """The name of the new leader; empty if one of these members leads already. Raises Refusal."""
+    """Transfer the leadership to one of `names`, and return the new leader's name.
+
+    Return "" if one of them leads already. Raises Refusal.
+    """
     doing("handing the leadership to its zone")
     for _ in attempts(session.waits.place_leader):
         try:

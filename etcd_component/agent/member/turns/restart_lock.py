@@ -35,24 +35,24 @@ _RENEWAL = 2.0
 """Seconds between two renewals."""
 _PAUSE = 0.1
 _LOOKS = 5
-"""How often the members may look healthy while the turn cannot be taken or kept."""
+"""How often `Turn.look` tries to take the turn for a healthy cluster before it gives up."""
 
 
 class Occupied(Refusal):
-    """Another run has held the turn for as long as this one waits."""
+    """Another run still held the turn when the wait timed out."""
 
 
 class Turn:
-    """A block in which the local member may stop, once `look` has allowed it.
+    """A context manager in which the local member may stop, once `look` has allowed it.
 
     The block ends when the member serves again. The caller also holds the node's local lock file,
-    so a flag with its name can only be left from a run that has ended.
+    so a flag with this member's name can only be a leftover of a run that has ended.
     """
 
     def __init__(self, instance: Instance, patience: float, holder: str = "") -> None:
-        """Sends no requests yet. It waits `patience` seconds for other holders.
+        """Prepare the lock without sending requests. `patience` is the timeout of `take`.
 
-        A run without the node's lock needs a name of its own as `holder`.
+        A run that does not hold the node's lock must pass a name of its own as `holder`.
         """
         self._instance, self._patience = instance, patience
         self._holder = holder or instance.name
@@ -83,9 +83,10 @@ class Turn:
         return self._valid_until is not None and time.monotonic() < self._valid_until
 
     def take(self) -> None:
-        """Wait for the turn. Raises Occupied.
+        """Wait for the turn and take it. Raises Occupied.
 
-        Returns without it if no majority of the voters answers; the caller's look names them.
+        If no majority of the voters answers, return without the turn. The caller's health check
+        then reports those voters.
         """
         if self.is_held:
             return
@@ -99,7 +100,8 @@ class Turn:
                 doing(f"waiting for the turn of {rival} to end")
                 progress(f"{name}: waiting, because {rival} has the turn to stop or pause")
                 told.add(rival)
-            # Two runs that have seen each other's flags must not try again together.
+            # Add random jitter, so that two runs that have seen each other's flags do not retry
+            # together.
             time.sleep(os.urandom(1)[0] / 1000)
         raise Occupied(
             f"{name} has to wait, because {rival} still has the turn to stop or pause, as for a"
@@ -107,10 +109,10 @@ class Turn:
         )
 
     def look(self, observe: Callable[[], _T], allows: Callable[[_T], bool]) -> _T:
-        """An observation of the members. One that `allows` the stop was made during the turn.
+        """Return the result of `observe`; if it `allows` the stop, it was made during the turn.
 
-        Any other observation releases the turn, so that a repair can take it while this run waits
-        for a healthy cluster. Raises Refusal.
+        Any other result releases the turn, so that a repair can take it while this run waits for a
+        healthy cluster. Raises Refusal.
         """
         for _ in range(_LOOKS):
             seen = observe()
@@ -123,12 +125,12 @@ class Turn:
         raise Refusal(self._lost())
 
     def confirm(self) -> None:
-        """The last check before the stop. Raises Refusal if the turn was taken and has expired."""
+        """Raise Refusal if the turn was taken and has expired. Call this just before the stop."""
         if self._valid_until is not None and not self.is_held:
             refuse(self._lost())
 
     def release(self) -> None:
-        """Let the next run go. A flag that cannot be lowered expires."""
+        """Release the turn. A flag that cannot be lowered expires by itself."""
         self._ended.set()
         if self._renewer is not None:
             self._renewer.join()
@@ -145,7 +147,7 @@ class Turn:
         )
 
     def _try(self) -> str:
-        """Take the turn if that is possible now. Returns the holder that is in the way, if any."""
+        """Try once to take the turn. Return the name of another holder that blocks it, or ""."""
         members = self._members()
         if len(members) == 1:
             self._valid_until = float("inf")
@@ -204,7 +206,10 @@ class Turn:
         return flags.raise_or_renew(self._client, before, self._holder)
 
     def _lower_expired(self, reading: FlagsReading) -> None:
-        """Else every later run would wait for them to expire again."""
+        """Lower the flags of all other holders, which the caller has found to be expired.
+
+        Each run times the expiry itself, so every later run would wait for these flags again.
+        """
         for holder in reading.flags.keys() - {self._holder}:
             flags.lower(self._client, reading, holder)
 
@@ -212,7 +217,11 @@ class Turn:
         return min((rival for each in readings for rival in self._rivals.alive(each)), default="")
 
     def _is_confirmed(self, readings: Sequence[FlagsReading]) -> bool:
-        """An etcd that keeps no flags counts too: it could never be restarted otherwise."""
+        """Return whether a majority of the voters confirms this run's flag.
+
+        A voter whose etcd keeps no flags counts as confirming, or its cluster could never be
+        restarted.
+        """
         agree = [each.shows(self._holder) or self._holder not in each.flags for each in readings]
         return sum(agree) >= self._majority
 

@@ -34,7 +34,7 @@ JobRunningTimeoutSec=90s
 
 
 def drop_in(paths: Paths) -> Path:
-    """The drop-in. Its name comes early, so that those of `systemctl edit` override it."""
+    """Return the drop-in's path. Its name sorts early, so that `systemctl edit` overrides it."""
     return drop_ins.path(paths.unit_file.parent, paths.unit, "10-etcd-node-boot")
 
 
@@ -44,12 +44,15 @@ def write(paths: Paths) -> None:
 
 
 def is_intact(paths: Paths) -> bool:
-    """Whether the drop-in is as it was written."""
+    """Return whether the drop-in is as it was written."""
     return files.read_text(drop_in(paths)) == _DROP_IN
 
 
 def ensure(paths: Paths) -> None:
-    """Write it and reload systemd, unless it is in effect. Restarts nothing. Raises Refusal."""
+    """Write the drop-in and reload systemd, unless it is already in effect.
+
+    Nothing is restarted. Raises Refusal.
+    """
     if not (is_intact(paths) and str(drop_in(paths)) in systemd.show(paths.unit).drop_ins):
         write(paths)
         systemd.require("daemon-reload")

@@ -1,6 +1,7 @@
-"""The commands of all optional services, which of them are here, and their removal.
+"""Installing, listing and removing the optional services of a node.
 
-The table only names a service's module. That module decides what is ours and how it is undone.
+The table `SERVICES` only names each service's module. That module decides which files are ours, and
+how to remove them.
 """
 
 from __future__ import annotations
@@ -23,10 +24,13 @@ class Installer(Protocol):
     """The functions of a service's module. Each may run again after an interruption."""
 
     def install(self, run: Run[Any]) -> None:
-        """Install or update the service, whose units' names are free. Raises Refusal."""
+        """Install or update the service. Raises Refusal.
+
+        The caller has checked that no other unit has the name of one of the service's units.
+        """
 
     def is_installed(self, paths: Paths) -> bool:
-        """Return whether a part is here that this agent has installed."""
+        """Return whether this agent has installed any part of the service."""
 
     def uninstall(self, paths: Paths) -> None:
         """Undo the installation, if any, and leave alone what is not ours. Raises Refusal."""
@@ -53,7 +57,7 @@ def run(run: Run[RemovableOptions]) -> None:
 
 
 def installed(paths: Paths) -> tuple[str, ...]:
-    """Return the names of the services of which a part is here."""
+    """Return the names of the services that are installed, even if only in part."""
     return tuple(each.name for each in SERVICES if installer(each).is_installed(paths))
 
 

@@ -1,4 +1,4 @@
-"""Units of others that have the names of ours: finding them, and leaving them as they were."""
+"""Foreign units that have the same names as ours: finding them, and leaving them as they were."""
 
 from __future__ import annotations
 
@@ -29,12 +29,15 @@ _KEEP = "to keep it, rename it, or "
 
 
 def observe(name: str) -> LoadedUnit:
-    """What systemd has under the name of a unit that runs no etcd of ours."""
+    """Return what systemd has under a unit name, other than that of a member's unit."""
     return _observe(name, runs_etcd=False)
 
 
 def observe_etcd(name: str) -> LoadedUnit:
-    """The same for the name of a member's unit, whose process shows whose it is."""
+    """Return what systemd has under the name of an etcd unit.
+
+    The command line of its process shows whether that etcd is ours.
+    """
     return _observe(name, runs_etcd=True)
 
 
@@ -61,7 +64,7 @@ def _observe(name: str, *, runs_etcd: bool) -> LoadedUnit:
 
 def _is_our_process(pid: int) -> bool:
     words = systemd.command_of(pid)
-    # It has just ended, or systemd has not executed the program yet.
+    # The process has just ended, or systemd has not executed the program yet.
     if not words or words[0].startswith("(") or words[0].endswith("/systemd-executor"):
         return True
     configurations = (Paths(cluster).configuration for cluster in paths.clusters())
@@ -70,9 +73,9 @@ def _is_our_process(pid: int) -> bool:
 
 
 def other_etcd() -> LoadedUnit | None:
-    """The unit `etcd.service`, if somebody else runs it or has it enabled."""
+    """Return the unit `etcd.service` if another tool runs it or has enabled it, or else None."""
     unit = observe_etcd(PACKAGES_UNIT)
-    # A drop-in of ours makes it start a member, or nothing at all.
+    # With our drop-in, the unit starts either our member or nothing at all.
     is_pinned = any(
         unit_pin.file_of(Paths(each), PACKAGES_UNIT).exists() for each in paths.clusters()
     )
@@ -80,7 +83,7 @@ def other_etcd() -> LoadedUnit | None:
 
 
 def package_conflict() -> MachineFinding | None:
-    """The finding if installing the distribution's package would disturb another etcd."""
+    """Return a finding if installing the distribution's package would stop another etcd."""
     unit = other_etcd()
     if unit is None:
         return None
@@ -100,7 +103,7 @@ def package_conflict() -> MachineFinding | None:
 
 
 def member_conflict(own: Paths, *, may_hide_dormant: bool) -> MachineFinding | None:
-    """The finding if the unit of a new member would replace another; None if it would not."""
+    """Return a finding if the unit of a new member would replace another unit, or else None."""
     unit = observe_etcd(own.unit)
     if (
         unit_pin.is_pinned(own)
@@ -116,24 +119,27 @@ def member_conflict(own: Paths, *, may_hide_dormant: bool) -> MachineFinding | N
 
 
 def service_conflicts(own: Paths, service: NodeService) -> Iterator[MachineFinding]:
-    """The same for the units of an optional service."""
+    """Yield a finding for each unit name of an optional service that is already in use."""
     return conflicts(service.unit_names(own), _KEEP + service.without)
 
 
 def fence_conflicts(own: Paths) -> Iterator[MachineFinding]:
-    """The same for the unit of the fence."""
+    """Yield a finding if the name of the fence's unit is already in use."""
     return conflicts([own.fence_unit_file.name], _KEEP + Text("use another machine"))
 
 
 def conflicts(names: Iterable[str], otherwise: str) -> Iterator[MachineFinding]:
-    """A finding for each of these names that is not free. `otherwise`: how to do without it."""
+    """Yield a finding for each of these unit names that is already in use.
+
+    `otherwise` tells the user how to do without the name.
+    """
     for unit in map(observe, names):
         if unit.use is not NameUse.NONE:
             yield conflict(unit, otherwise)
 
 
 def require_none(findings: Iterable[MachineFinding | None]) -> None:
-    """Raises Refusal for the first of these findings. A unit may be newer than the preflight."""
+    """Raise Refusal for the first finding. A unit may have appeared since the preflight."""
     for found in filter(None, findings):
         refuse(found.problem + "; no changes were made. Fix: " + found.fix)
 
@@ -148,7 +154,10 @@ def keep_mask(own: Paths) -> None:
 
 
 def restore_mask(own: Paths) -> None:
-    """Put that mask back once the member's unit is deleted. Raises Refusal, OSError."""
+    """Put back the mask that `keep_mask` saved, once the member's unit is deleted.
+
+    Raises Refusal, OSError.
+    """
     if not _kept_mask(own).is_symlink():
         return
     if not own.unit_file.exists():
@@ -162,16 +171,20 @@ def _kept_mask(own: Paths) -> Path:
 
 
 def hides_running_etcd(own: Paths) -> bool:
-    """Whether releases up to 0.3 have put the member's unit over that of an etcd that runs on."""
+    """Return whether our unit file hides the unit of another etcd that is still running.
+
+    Releases up to 0.3 could install the member's unit like that.
+    """
     return (
         files.is_ours(own.unit_file) and not unit_pin.is_pinned(own) and observe_etcd(own.unit).runs
     )
 
 
 def hides_enabled_unit(own: Paths) -> bool:
-    """Whether a link that starts the unit at boot was made for the unit that ours hides.
+    """Return whether the unit that ours hides is enabled, according to its boot links.
 
-    The unit of an adopted member does not count: without its data it would form a new cluster.
+    The former unit of an adopted member does not count: without its data it would form a new
+    cluster.
     """
     if unit_pin.is_pinned(own):
         return False
@@ -180,7 +193,7 @@ def hides_enabled_unit(own: Paths) -> bool:
 
 
 def hides_etcd_in_use(own: Paths) -> bool:
-    """Whether the hidden etcd runs, or would have been started by the last boot."""
+    """Return whether the hidden etcd runs, or would have been started by the last boot."""
     was_masked = _kept_mask(own).is_symlink()
     is_stopped = files.is_ours(own.unit_file) and hides_enabled_unit(own) and not was_masked
     return is_stopped or hides_running_etcd(own)

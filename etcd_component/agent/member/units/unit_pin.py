@@ -36,28 +36,28 @@ ConditionPathExists=!{paths.unit_file}
 
 
 def file_of(paths: Paths, unit: str) -> Path:
-    """The drop-in for a unit. Its name comes last, so that it overrides the others."""
+    """Return the path of a unit's drop-in. Its name sorts late, so that it overrides others."""
     return drop_ins.path(paths.unit_file.parent, unit, f"zz-etcd-node-{paths.cluster}")
 
 
 def text_of(paths: Paths, unit: str) -> str:
-    """For the member's own unit what it starts; for another unit, that it does not start."""
+    """Return the drop-in's text, which pins our unit's command or blocks any other unit."""
     return (_PIN if unit == paths.unit else _BLOCK).format(program=PROGRAM, paths=paths)
 
 
 def installed(paths: Paths) -> list[Path]:
-    """The drop-ins of this cluster, of any unit."""
+    """Return this cluster's drop-ins, for all units."""
     name = file_of(paths, paths.unit).name
     return sorted(paths.unit_file.parent.glob(f"*.service.d/{name}"))
 
 
 def is_pinned(paths: Paths) -> bool:
-    """Whether the unit starts this member, whatever its unit file says."""
+    """Return whether the unit starts this member, whatever its unit file says."""
     return file_of(paths, paths.unit).exists()
 
 
 def is_intact(paths: Paths, unit: str) -> bool:
-    """Whether the drop-in for a unit is as it was written."""
+    """Return whether the drop-in for a unit is as it was written."""
     return files.read_text(file_of(paths, unit)) == text_of(paths, unit)
 
 
@@ -67,7 +67,7 @@ def write(paths: Paths, unit: str) -> None:
 
 
 def ensure(paths: Paths, unit: str) -> None:
-    """The same, and reload systemd, unless it has the intact drop-in. Raises Refusal."""
+    """Write the drop-in and reload systemd, unless it is intact and loaded. Raises Refusal."""
     if not is_intact(paths, unit) or systemd.show(unit).needs_reload:
         write(paths, unit)
         systemd.require("daemon-reload")
@@ -80,9 +80,9 @@ def remove(paths: Paths) -> None:
 
 
 def disable_blocked(paths: Paths) -> None:
-    """Disable the other units, which could bootstrap a cluster at a boot without ours.
+    """Disable the units that our drop-ins block. Raises Refusal.
 
-    Raises Refusal.
+    At a boot without our unit file, they could bootstrap a cluster.
     """
     for file in installed(paths):
         if file != file_of(paths, paths.unit):

@@ -26,7 +26,7 @@ PrivateUsers=no
 
 
 def drop_in(paths: Paths) -> Path:
-    """The drop-in. It lasts until the next boot, and can be written when the disk is full."""
+    """Return the drop-in's path in /run, which is writable on a full disk and cleared at boot."""
     return drop_ins.path(_UNITS, paths.unit, "etcd-node-user-namespaces")
 
 
