@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
 _SECONDS = 5
 _ATTEMPTS = 3
-"""Another member may be replacing its own files at this moment."""
+"""How often to try a member, which may be replacing its own files at this moment."""
 _PAUSE = 0.3
 SYNCHRONISE = "Synchronise the clocks with chrony or systemd-timesyncd, and run `pulumi up` again"
 _OUT_OF_DATE = "certificate expired"
@@ -44,9 +44,10 @@ _OUT_OF_DATE = "certificate expired"
 
 
 def await_begin(directory: Path) -> None:
-    """Wait until the certificates are valid here. Raises Refusal if the member's is far ahead.
+    """Wait until the new certificates are valid by this machine's clock.
 
-    New certificates are valid from the time of the machine that runs Pulumi, which may be ahead.
+    They are valid from the time of the machine that runs Pulumi, whose clock may be ahead. Raises
+    Refusal if the wait for the member's own certificate would be too long.
     """
     own = max(_seconds_until_valid(directory / "server.crt"), default=0)
     if own > CLOCK_SECONDS:
@@ -60,7 +61,7 @@ def await_begin(directory: Path) -> None:
                 synchronise=SYNCHRONISE,
             )
         )
-    # A CA may be trusted long before it signs.
+    # Do not wait for a CA that becomes valid much later: it may be trusted long before it signs.
     soon = [wait for wait in _seconds_until_valid(directory / "ca.crt") if wait <= CLOCK_SECONDS]
     if (wait := max([own, *soon])) > 0:
         doing("waiting for the new certificate to become valid")
@@ -74,12 +75,14 @@ def _seconds_until_valid(file: Path) -> list[float]:
 def check_new_certificate(
     instance: Instance, state: NodeState, new: Path, options: NodeOptions
 ) -> None:
-    """Raises Refusal if a running member would reject the files in directory `new`.
+    """Raise Refusal if a running member would reject the files in directory `new`.
 
-    If a CA is removed from the bundle, all members must answer: one that is down may still need it.
+    If a CA is removed from the bundle, all members must answer, because a member that is down may
+    still need that CA.
     """
     paths = instance.paths
-    # The other members never trusted a file that was changed by hand, but this one may.
+    # In a repair, the present bundle may have been edited by hand. Only this member can have loaded
+    # it, so ignore dropped CAs and skip the test against this member.
     repairs = repair_is_requested(state, options)
     present = files.read_text(paths.pki / "ca.crt")
     drops = not repairs and bool(dropped_authorities(present, files.read_text(new / "ca.crt")))
@@ -134,7 +137,10 @@ def _objection(name: str, member: Peer, error: ApiError, *, drops: bool) -> str:
 
 
 def dropped_authorities(present: str, new: str) -> list[str]:
-    """The certificates of the PEM bundle `present` that are valid, and whose CA `new` lacks."""
+    """Return the unexpired CA certificates that the bundle `present` has and `new` lacks.
+
+    A renewed certificate of the same CA counts as present in `new`.
+    """
     kept, renewals = certificates.bodies(new), certificates.parse(new)
 
     def is_needed(body: str) -> bool:
@@ -145,7 +151,10 @@ def dropped_authorities(present: str, new: str) -> list[str]:
 
 
 def _members_to_check(instance: Instance) -> list[Peer]:
-    """All members; this one only if it is running."""
+    """Return the listed members, or the saved peers if this member does not answer.
+
+    In the second case, this member is included only if its unit is active.
+    """
     try:
         members = EtcdClient(instance.paths.pki).members(instance.peer_url)
     except ApiError:
@@ -155,7 +164,7 @@ def _members_to_check(instance: Instance) -> list[Peer]:
 
 
 def _attempt(pki: Path, url: str) -> ApiError | None:
-    """Why a connection with the files in `pki` fails; None if the member accepts it."""
+    """Connect with the files in `pki`. Return the error, or None if the member accepts them."""
     # A new client each time: a connection that is already open proves nothing.
     try:
         EtcdClient(pki, _SECONDS).text(url, "/version")
@@ -165,7 +174,7 @@ def _attempt(pki: Path, url: str) -> ApiError | None:
 
 
 def _attempt_when_valid(present: Path, new: Path, url: str) -> ApiError | None:
-    """An attempt with the new files, which waits for a member whose clock is behind."""
+    """Connect with the new files, retrying while the member's clock is behind their start."""
     for _ in attempts(CLOCK_SECONDS, _PAUSE):
         error = _attempt(new, url)
         # If the member's CA has expired, the current files fail too.
@@ -175,16 +184,16 @@ def _attempt_when_valid(present: Path, new: Path, url: str) -> ApiError | None:
 
 
 def rejection_reason(present: Path, new: Path, url: str, *, drops: bool) -> ApiError | None:
-    """Why the member rejects the new files; None if it accepts them.
+    """Return why the member rejects the new files; None if it accepts them.
 
-    `drops`: whether a CA is removed from the bundle; then an unreachable member counts as a
+    `drops` says that a CA is removed from the bundle. An unreachable member then counts as a
     rejection.
     """
     for _ in range(_ATTEMPTS):
         error = _attempt_when_valid(present, new, url)
         if error is None:
             return None
-        # That the member is unreachable has nothing to do with the files.
+        # Do not retry an unreachable member: the files are not the cause.
         if isinstance(error, (ConnectionRefused, ConnectTimeout)):
             break
         if _is_out_of_date(error):

@@ -30,23 +30,26 @@ if TYPE_CHECKING:
     from etcd_component.shared.machine.paths import Paths
 
 _NOTE = "former-ca"
-"""A file beside a new bundle: when the former CA expires, then the start that uses it."""
+"""The name of a file beside a new bundle.
+
+It has the expiry time of the former CA, followed by the inputs of the start that loaded that CA.
+"""
 
 
 def has_expired(pki: Path) -> bool:
-    """Whether the CA that signed the certificate in this directory has expired."""
+    """Return whether the CA that signed the certificate in this directory has expired."""
     end = _end(pki)
     return end is not None and end < time.time()
 
 
 def prevents_connections(pki: Path) -> bool:
-    """Whether the certificate in this directory or its CA has expired."""
+    """Return whether the certificate in this directory or its CA has expired."""
     own = files.read_text(pki / "server.crt")
     return has_expired(pki) or certificates.has_expired(own, time.time())
 
 
 def note_former(paths: Paths, state: NodeState, new: Path) -> None:
-    """Record in the directory `new` until when the running process can do without its bundle."""
+    """Record in the directory `new` when the CA that the running process loaded expires."""
     end = _noted_end(paths, state)
     if end is None and files.read_text(paths.pki / "ca.crt") != files.read_text(new / "ca.crt"):
         end = _end(paths.pki)
@@ -55,19 +58,23 @@ def note_former(paths: Paths, state: NodeState, new: Path) -> None:
 
 
 def is_locked_out(paths: Paths, state: NodeState) -> bool:
-    """Whether the member was last started with a CA that has expired, and has a valid one now."""
+    """Return whether the member was started with a CA that has expired, and has a valid one now."""
     end = _noted_end(paths, state)
     return end is not None and end < time.time() and not has_expired(paths.pki)
 
 
 def restart_if_locked_out(instance: Instance, state: NodeState) -> bool:
-    """Restart such a member without waiting for it; whether it was one. Raises Refusal."""
+    """Restart a locked-out member without waiting for it. Raises Refusal.
+
+    Return False if the member is not locked out, or its data would keep it from starting.
+    """
     paths = instance.paths
     is_member = state.has_joined and instance.holds_member and not state.has_left
     if not (is_member and is_locked_out(paths, state)):
         return False
     if obstacles := next_start.in_data(instance):
-        # A refusal would also hold up its rejoin or a restore, which come later in the update.
+        # Only warn: a refusal would also block the member's rejoin or a restore, which come later
+        # in the update.
         warn(f"{instance.name} is not restarted for its new CA: {described(obstacles)}")
         return False
     if systemd.is_active(paths.unit):
@@ -81,7 +88,7 @@ def restart_if_locked_out(instance: Instance, state: NodeState) -> bool:
 
 
 def rejecting_peers(instance: Instance, client: EtcdClient) -> list[str]:
-    """The names of the peers that reject this member's certificate."""
+    """Return the names of the peers that reject this member's certificate."""
     return [peer.name for peer in record.peers(instance) if _rejects(client, peer.url)]
 
 
@@ -101,6 +108,9 @@ def _end(pki: Path) -> int | None:
 
 
 def _noted_end(paths: Paths, state: NodeState) -> int | None:
-    """None without a note, and once the member has started with other files."""
+    """Return the recorded expiry of the former CA.
+
+    Return None if there is no record, or the member has since started with other files.
+    """
     end, _, started = files.read_text(paths.pki / _NOTE).partition("\n")
     return int(end) if end.isdecimal() and started == state.started_with else None

@@ -18,7 +18,11 @@ _CERTIFICATE, _KEY = "CERTIFICATE", "[A-Z ]*PRIVATE KEY"
 
 
 def read(paths: Paths, state: NodeState) -> dict[str, str]:
-    """`server.crt` and `server.key`: the installed ones, else the former unit's. Raises Refusal."""
+    """Return the PEM texts of the kept `server.crt` and `server.key`. Raises Refusal.
+
+    The former unit's files are preferred until the adoption has switched units, and the installed
+    ones afterwards.
+    """
     pairs = [(paths.pki / "server.crt", paths.pki / "server.key")]
     record = state.adoption
     if record and record.cert_file:
@@ -26,7 +30,8 @@ def read(paths: Paths, state: NodeState) -> dict[str, str]:
         former = Path(record.cert_file), Path(record.key_file)
         pairs.insert(0 if record.awaits_switch else 1, former)
     for certificate, key in pairs:
-        # One file may hold both, and the certificate is printed.
+        # Extract the blocks: one file may hold both, and the key must not be printed with the
+        # certificate.
         pair = {"server.crt": _blocks(certificate, _CERTIFICATE), "server.key": _blocks(key, _KEY)}
         if all(pair.values()):
             return pair

@@ -29,14 +29,14 @@ if TYPE_CHECKING:
 
 NAMES = ("ca.crt", "server.crt", "server.key")
 SYSTEM_ETCDCTL = Path("/usr/bin/etcdctl")
-"""On some distributions, sudo's path has nothing below /usr/local."""
+"""A link to our etcdctl. On some distributions, sudo's path has nothing below /usr/local."""
 _STEP = "pigsty"
 _PIGSTYS = Paths("etcd")
 """The cluster whose unit has the name that Pigsty uses."""
 
 
 def install(run: Run[PigstyOptions]) -> None:
-    """Provide the files from now on. Raises Refusal."""
+    """Install the files, which follow the member's certificates from then on. Raises Refusal."""
     paths, state = run.paths, node_state.read(run.paths)
     if not is_installed(paths):
         _refuse_taken(paths, state)
@@ -45,7 +45,8 @@ def install(run: Run[PigstyOptions]) -> None:
     provide(paths)
     names = [*NAMES]
     if run.options.with_password and (file := api.PIGSTY_PASSWORD).is_file():
-        # Pigsty's profile of root's shell reads it. No original is kept: it would be a wrong one.
+        # Root's shell profile from Pigsty reads this file. No original is kept, because its
+        # password would be out of date.
         password = session.Credentials(run.stdin).desired["password"]
         former_files.write_like(file, password.encode(), file.stat())
         names.append(file.name)
@@ -53,7 +54,7 @@ def install(run: Run[PigstyOptions]) -> None:
 
 
 def unit_of_playbook(paths: Paths) -> str:
-    """The unit that Pigsty's playbook would start here; empty if it is another cluster's."""
+    """Return the unit that Pigsty's playbook would start; empty if another cluster owns it."""
     return _PIGSTYS.unit if paths == _PIGSTYS or _PIGSTYS.cluster not in clusters() else ""
 
 
@@ -70,7 +71,7 @@ def provide(paths: Paths) -> None:
 
 
 def is_installed(paths: Paths) -> bool:
-    """Whether the files are those of this cluster."""
+    """Return whether this cluster provides the files."""
     return _note(paths).exists()
 
 
@@ -86,7 +87,7 @@ def refresh(paths: Paths) -> None:
 
 
 def outdated(paths: Paths) -> tuple[str, ...]:
-    """The provided files that differ from the member's own."""
+    """Return the provided files that differ from the member's own."""
     pairs = ((CONFIGURATIONS / name, paths.pki / name) for name in NAMES if is_installed(paths))
     return tuple(str(copy) for copy, own in pairs if files.sha256_of(copy) != files.sha256_of(own))
 
@@ -98,7 +99,8 @@ def uninstall(paths: Paths) -> None:
         _put_back(provided)
         files.remove(_note(paths))
     if not any(is_installed(Paths(cluster)) for cluster in clusters()):
-        # Only after the note: with it, a file without an original counts as ours.
+        # Delete the saved originals only after the checksum file. While that exists, a repeated run
+        # deletes every file that has no saved original.
         files.remove(*(_original(path) for path in provided if _is_original(path)))
 
 
@@ -117,7 +119,7 @@ def _is_original(path: Path) -> bool:
 
 
 def _refuse_taken(paths: Paths, state: NodeState) -> None:
-    """Raises Refusal if something else may use the files."""
+    """Raise Refusal if something else may use the files."""
     for cluster in clusters():
         if is_installed(Paths(cluster)):
             refuse(

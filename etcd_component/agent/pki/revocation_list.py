@@ -1,4 +1,7 @@
-"""The revocation list that etcd reads: the stack's, without the certificates of a hold."""
+"""The revocation list that etcd reads: the stack's list, minus the certificates on hold.
+
+A credential rotation holds former certificates, so that they stay valid until it ends.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +34,10 @@ def write(paths: Paths, directory: Path, declared: bytes, hold: Hold) -> None:
 
 
 def catch_up(paths: Paths, hold: Hold) -> None:
-    """Revoke the certificates that were spared, and that this hold lacks. Raises Refusal."""
+    """Revoke the certificates that were on hold and that `hold` no longer lists.
+
+    Raises Refusal.
+    """
     kept, in_use = paths.pki / _DECLARED, paths.pki / _IN_USE
     if not kept.exists():
         return

@@ -93,9 +93,9 @@ def run(run: Run[TlsOptions]) -> None:
 
 
 def _try_out(paths: Paths, state: NodeState, new: Path, options: TlsOptions) -> bool:
-    """Raises Refusal if a running member would reject the files in `new`.
+    """Raise Refusal if a running member would reject the files in `new`.
 
-    Returns whether the CA changes before any cluster was formed with the current one.
+    Return whether etcd needs a restart, because the CA changes before any cluster was formed.
     """
     instance, present = Instance.find(paths), files.read_text(paths.pki / "ca.crt")
     is_same = present == files.read_text(new / "ca.crt")
@@ -143,7 +143,7 @@ def _write(paths: Paths, new: Path, parts: Mapping[str, str]) -> None:
 
 
 def _refuse_unfit(new: Path) -> None:
-    """Raises Refusal if etcd could not use the certificate and the key."""
+    """Raise Refusal if etcd could not use the certificate and the key."""
     try:
         client_context(*(new / name for name in _REQUIRED))
     except OSError as error:

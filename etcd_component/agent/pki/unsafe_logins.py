@@ -1,4 +1,4 @@
-"""The guard against logins by certificates that are not meant as such, for `config` and `tls`."""
+"""The guard against ordinary certificates becoming logins, for the commands `config` and `tls`."""
 
 from __future__ import annotations
 
@@ -28,7 +28,10 @@ class Trust(NamedTuple):
 
     @property
     def is_unsafe(self) -> bool:
-        """Whether certificates are logins while a trusted CA names all its certificates."""
+        """Whether certificates log in while a trusted CA was not made for certificate logins.
+
+        Such a CA puts a name into all its certificates.
+        """
         return (
             bool(self.bundle)
             and cert_logins.are_allowed(self.configuration)
@@ -37,9 +40,9 @@ class Trust(NamedTuple):
 
 
 def refuse_unsafe_logins(state: NodeState, before: Trust, after: Trust) -> None:
-    """Raises Refusal if a member would allow certificate logins and trust an ordinary CA.
+    """Raise Refusal if a member would allow certificate logins and trust an ordinary CA.
 
-    A node that has both already is not refused, because its repair must go on.
+    A node that is already in that state is not refused, so that it can be repaired.
     """
     if after.is_unsafe and not before.is_unsafe and state.has_membership:
         refuse(_REFUSAL)
