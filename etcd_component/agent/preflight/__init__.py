@@ -1,1 +1,1 @@
-"""Checks whether this machine can run a member. They change nothing."""
+"""Read-only checks of whether this machine can run a member."""

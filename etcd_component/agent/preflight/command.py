@@ -76,13 +76,16 @@ def run(run: Run[PreflightCommandOptions]) -> None:
     """Check the specified instance, or each instance that has claimed this machine."""
     checks = (firewall.own_ports,) if run.options.only_firewall else _CHECKS
     reports = [(each, look(each, checks)) for each in map(Subject.of, subjects(run.options))]
-    # The first failure ends the run, so those that passed come first.
+    # Report the instances that passed first, because the first failure ends the run.
     for subject, findings in sorted(reports, key=lambda report: bool(report[1])):
         conclude(subject, findings, with_json=run.options.json)
 
 
 def look(subject: Subject, checks: Iterable[_Check] = ()) -> list[MachineFinding]:
-    """Run these checks or all, and print warnings. No network requests except to peers."""
+    """Run `checks`, or all checks, print their warnings, and return their findings.
+
+    The checks send no network requests except to peers.
+    """
     findings = []
     for check in checks or _CHECKS:
         for finding in check(subject):
@@ -121,7 +124,7 @@ def _facts(subject: Subject) -> str:
 
 
 def subjects(options: PreflightOptions) -> list[PreflightOptions]:
-    """The instances to check, completed from their claims."""
+    """Return the options of the instances to check, completed from their claims."""
     if options.data and options.name:
         return [options]
     found_options = []

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 def causes(subject: Subject) -> Iterator[MachineFinding | Remark]:
-    """The probes show nothing that would keep a new member from working."""
+    """Run the probes, and yield each diagnosed cause that would keep a member from working."""
     target = _target(subject)
     readings = survey.take(target)
     for each in readings.unknown:
@@ -25,7 +25,7 @@ def causes(subject: Subject) -> Iterator[MachineFinding | Remark]:
     for cause in diagnose({target.name: readings}):
         problem = cause.problem if cause.member == target.name else cause.line
         finding = MachineFinding(problem, cause.remedy)
-        # The update of a member may be the cure.
+        # Only warn for an existing member, because this update may be the fix.
         yield Remark(in_sentences(finding)) if cause.is_note or subject.has_joined else finding
 
 

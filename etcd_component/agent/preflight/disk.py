@@ -21,7 +21,7 @@ _VOLATILE = {"tmpfs", "ramfs"}
 
 
 def room(subject: Subject) -> Iterator[MachineFinding | Remark]:
-    """The data directory has free space."""
+    """Check that the data directory has enough free space."""
     if mounts.missing(subject.data):
         return  # This would measure the disk below.
     directory = host.existing_parent(subject.real)
@@ -30,12 +30,13 @@ def room(subject: Subject) -> Iterator[MachineFinding | Remark]:
         problem = f"only {free} MiB are free for {subject.data}"
         words = f"free at least {_LEAST_MIB} MiB (twice the quota is a good size)"
         fix = by_hand(Action.FREE_DISK, words, subject.options.name)
-        # A change of a member may fix a full disk, for example a higher etcd_repair.
+        # Only warn for an existing member: the update may fix the full disk, for example with a
+        # higher etcd_repair.
         yield Remark(problem) if subject.has_joined else MachineFinding(problem, fix)
 
 
 def kind(subject: Subject) -> Iterator[MachineFinding | Remark]:
-    """The data is not on a file system in memory, which a reboot would empty."""
+    """Check that the data is not on a file system in memory, which a reboot would empty."""
     name = host.file_system_type(subject.real)
     if name not in _VOLATILE:
         return
@@ -53,22 +54,24 @@ def kind(subject: Subject) -> Iterator[MachineFinding | Remark]:
 
 
 def mounted(subject: Subject) -> Iterator[MachineFinding | Remark]:
-    """The disks of the data, the configuration and the programs are mounted."""
+    """Check that the disks of the data, the configuration and the programs are mounted."""
     missing = required_disks.missing(subject.paths, subject.options.data)
     if missing is None:
         return
     is_member = subject.is_ours and subject.state.has_membership
     if is_member and not subject.options.adopt:
-        # Its claim installs the agent, which holds etcd back. The steps that need the disk refuse.
+        # Only warn: this step installs the guard that keeps etcd from starting without its disk.
+        # The steps that need the disk refuse.
         yield Remark(str(missing))
     else:
         yield MachineFinding(missing.problem, missing.fix())
 
 
 def quota(subject: Subject) -> Iterator[MachineFinding | Remark]:
-    """The disk has room for a database of the size of its quota.
+    """Check that the disk can hold a database as large as the quota.
 
-    The default quota is only a warning: it is as large as the whole disk of many cloud machines.
+    With the default quota this only warns, since that is as large as the whole disk of many cloud
+    machines.
     """
     desired = subject.options.quota
     directory = host.existing_parent(subject.real)

@@ -23,7 +23,10 @@ _RULE = re.compile(r"^(allow|deny)\w*\s+perm=(?:any|execute)\s+(.*?)\s+:\s+(.*?)
 
 
 def programs(subject: Subject) -> Iterator[MachineFinding | Remark]:
-    """Etcd's user may run etcd, and the users of the exporter and the relay may run the agent."""
+    """Check that fapolicyd lets users other than root run etcd and the agent.
+
+    The exporter and the relay run the agent as such users.
+    """
     if not _is_enforcing():
         return
     # Before version 1.1, all rules were in one file.
@@ -46,7 +49,7 @@ def programs(subject: Subject) -> Iterator[MachineFinding | Remark]:
         add=Manual(Action.OTHER, f"add {lines} to {CONFIGURATION}/{place}", name),
         restart=Command("systemctl restart fapolicyd", name),
     )
-    # An adopted member has run another program so far.
+    # An adopted member has run another program so far, so its running proves nothing about ours.
     if etcd in denied and (subject.is_adopted or not subject.has_joined):
         yield MachineFinding(f"{problem}, so etcd would not start", fix)
     else:
@@ -55,7 +58,10 @@ def programs(subject: Subject) -> Iterator[MachineFinding | Remark]:
 
 
 def _rules_file(path: str) -> str:
-    """Where new rules precede the one that denies a path: the first matching rule counts."""
+    """Return where to add rules so that they precede the rule that denies `path`.
+
+    fapolicyd applies the first rule that matches.
+    """
     own = "35-etcd.rules"
     for file in sorted(CONFIGURATION.glob("rules.d/*.rules")):
         if file.name <= own and is_denied(files.read_text(file), path):
@@ -64,7 +70,7 @@ def _rules_file(path: str) -> str:
 
 
 def _unpackaged_etcd(method: str) -> str:
-    """The directory or the file of etcd; empty if that is, or may be, of a package."""
+    """Return the directory or file of etcd; empty if it belongs, or may belong, to a package."""
     if method in {"archive", "upload"}:
         return f"{paths.VERSIONS}/"
     program = software.system_program("etcd") if method == "preinstalled" else None
@@ -73,9 +79,10 @@ def _unpackaged_etcd(method: str) -> str:
 
 
 def is_denied(rules: str, path: str) -> bool:
-    """Whether a rule denies everybody everything before any rule allows running what is at `path`.
+    """Return whether a deny-all rule comes before every rule that allows running `path`.
 
-    In doubt it is not denied: a rule for that place, or for any user but root, allows it.
+    In doubt, return False: any rule for that location, or for any user but root, counts as allowing
+    it.
     """
     for decision, who, what in _RULE.findall(rules):
         if decision == "deny":

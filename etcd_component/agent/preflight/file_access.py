@@ -33,7 +33,7 @@ _PROGRAMS_MIB = 150
 
 
 def hidden(subject: Subject) -> Iterator[MachineFinding]:
-    """The unit's sandbox does not hide the data directory, not even through a link."""
+    """Check that the unit's sandbox does not hide the data directory, or a link on its path."""
     if problem := _hidden_step(subject.data):
         yield MachineFinding(
             problem,
@@ -47,7 +47,10 @@ def hidden(subject: Subject) -> Iterator[MachineFinding]:
 
 
 def hidden_program(subject: Subject) -> Iterator[MachineFinding | Remark]:
-    """Nor does it hide a preinstalled etcd, which may be a link into a home directory."""
+    """Check that the unit's sandbox does not hide a preinstalled etcd.
+
+    That program may be a link into a home directory.
+    """
     etcd = software.system_program("etcd") if subject.options.method == "preinstalled" else ""
     if etcd and (problem := _hidden_step(Path(etcd))):
         fix = Remedy(
@@ -65,7 +68,7 @@ def hidden_program(subject: Subject) -> Iterator[MachineFinding | Remark]:
 
 
 def _hidden_step(target: Path) -> str:
-    """How the sandbox hides the way to a file; empty if it does not."""
+    """Describe how the sandbox hides the path to a file; empty if it does not."""
     for hidden_path, setting in _HIDDEN.items():
         real = os.path.realpath(hidden_path)
         for path in host.visited(target):
@@ -78,7 +81,7 @@ def _hidden_step(target: Path) -> str:
 
 
 def reachable(subject: Subject) -> Iterator[MachineFinding]:
-    """The user etcd can enter all directories on the paths that it needs."""
+    """Check that the user etcd can enter all directories on the paths that it needs."""
     ways = {target: host.visited(target) for target in (subject.paths.etc, VERSIONS)}
     if not any(hidden(subject)):
         # The data directory itself will belong to this user.
@@ -90,7 +93,7 @@ def reachable(subject: Subject) -> Iterator[MachineFinding]:
         ways[program] = host.visited(program)
 
     def closed() -> str:
-        """The first inaccessible path for each target, or an empty line."""
+        """Return one line for each target: its first inaccessible path, or nothing."""
         return "\n".join(
             next((path for path in way if _is_closed(path, str(target))), "")
             for target, way in ways.items()
@@ -117,7 +120,7 @@ def reachable(subject: Subject) -> Iterator[MachineFinding]:
 
 
 def _is_closed(path: str, target: str) -> bool:
-    """Whether this process cannot enter a directory, or cannot run the target."""
+    """Return whether this process cannot enter a directory, or cannot run the target."""
     try:
         is_needed = Path(path).is_dir() or (path == target and Path(path).is_file())
     except PermissionError:
@@ -126,7 +129,10 @@ def _is_closed(path: str, target: str) -> bool:
 
 
 def _class_of_etcd(path: Path) -> str:
-    """`u`, `g` or `o`: the bits for others do not count for a file's owner or its group."""
+    """Return the permission class that applies to the user etcd: `u`, `g` or `o`.
+
+    The bits for others do not apply to a file's owner or its group.
+    """
     status, etcd = path.stat(), privileges.user("etcd")
     return "u" if status.st_uid == etcd.uid else "g" if status.st_gid == etcd.gid else "o"
 
@@ -137,7 +143,7 @@ def _rights(path: Path) -> str:
 
 
 def system(subject: Subject) -> Iterator[MachineFinding]:
-    """The system directories for the installation exist and are writable."""
+    """Check that the system directories of the installation can be created and written."""
     desired = {
         PROGRAM.parent: "etcd-node must be installed",
         VERSIONS: "etcd's programs must be installed",
@@ -170,7 +176,7 @@ def system(subject: Subject) -> Iterator[MachineFinding]:
 
 
 def programs(subject: Subject) -> Iterator[MachineFinding]:
-    """Programs can be installed and run: enough space, and not mounted with noexec."""
+    """Check that the programs' directories have enough space and are not mounted noexec."""
     directories = [PROGRAM.parent]
     if subject.options.method in {"archive", "upload"}:
         directories.append(SOFTWARE)

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class _Caller(NamedTuple):
-    """Says who needs which TCP ports of this machine."""
+    """A machine, or a kind of client, and the TCP ports that it needs on this machine."""
 
     name: str
     ports: Sequence[int]
@@ -98,7 +98,7 @@ def _for_each(command: str, sources: Sequence[str]) -> str:
 
 
 def _origins(caller: str, own: str) -> Iterator[PacketOrigin]:
-    """Yield the ways from the host `caller` to the host `own`, which is this machine."""
+    """Yield the possible origins of packets from the host `caller` to this machine, `own`."""
     here = host.own_addresses()
     sources = resolver.look_up(caller) if caller else [""]
     for advertised in (own and resolver.look_up(own)) or [""]:

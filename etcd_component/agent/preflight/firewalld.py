@@ -28,7 +28,7 @@ _FIRST_PRIORITY = -32768
 _TCP = {"tcp", "6"}
 _MAC = re.compile(r"\w\w(:\w\w){5}")
 _BLOCKLISTS = {"block", "drop"}
-"""The sources of these zones are banned, so they are no clients."""
+"""Zones whose sources are banned on purpose, and so are not counted as clients."""
 
 
 class UnreadableError(Exception):
@@ -36,7 +36,7 @@ class UnreadableError(Exception):
 
 
 class _Section(NamedTuple):
-    """Holds the listing of one zone, policy, service or ipset."""
+    """The listing of one zone, policy, service or ipset."""
 
     kind: str
     text: str
@@ -54,7 +54,7 @@ class _Section(NamedTuple):
 
 
 class _Verdict(NamedTuple):
-    """Says what happens to a packet, and which zone or policy decides that."""
+    """What happens to a packet, and which zone or policy decides that."""
 
     accepts: bool
     section: _Section
@@ -71,7 +71,7 @@ class _Configuration:
         self._answers: dict[str, str] = {}
 
     def denials(self, origin: PacketOrigin, ports: Sequence[int]) -> dict[_Verdict, list[int]]:
-        """Return the closed ports by what closes them."""
+        """Return the closed ports, grouped by the verdict that closes them."""
         denials: dict[_Verdict, list[int]] = {}
         for port in sorted(ports):
             verdicts = [self._verdict(zone, origin, port) for zone in self._zones(origin)]
@@ -199,22 +199,26 @@ class Firewalld:
     """Evaluates a running firewalld, as it is now and as a reload or a reboot leaves it."""
 
     def __init__(self, default_zone: str) -> None:
-        """Nothing is read until it is needed, and then only once."""
+        """Prepare both configurations. Each listing is read once, when it is first needed."""
         self._runtime = _Configuration(default_zone)
         self._permanent = _Configuration(default_zone, "--permanent")
 
     @classmethod
     def find(cls) -> Firewalld | None:
-        """Return None if firewalld is missing or off."""
+        """Return the running firewalld; None if it is missing or off."""
         done = process.run("firewall-cmd", "--get-default-zone", seconds=_SECONDS)
         return cls(done.out.strip()) if done.ok and done.out.strip() else None
 
     def block(self, origin: PacketOrigin, ports: Sequence[int]) -> Block | None:
-        """Return what is closed of these ports; None if all are open. Raises UnreadableError."""
+        """Return which of these ports are closed, and the fix; None if all are open.
+
+        Raises UnreadableError.
+        """
         now, later = (each.denials(origin, ports) for each in (self._runtime, self._permanent))
         if not (now or later):
             return None
-        # A reload would drop all rules that are not permanent, perhaps also the one for SSH.
+        # Change both configurations instead of reloading. A reload would drop all rules that are
+        # not permanent, perhaps also the one for SSH.
         commands = [
             " ".join([*configuration.command, *_options(verdict, origin, closed)])
             for configuration, denials in ((self._runtime, now), (self._permanent, later))

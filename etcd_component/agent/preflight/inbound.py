@@ -1,4 +1,4 @@
-"""The terms in which the rules of ufw and firewalld are evaluated. Pure."""
+"""Types and pure helpers for evaluating the rules of ufw and firewalld."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
 SOURCE = "ADDRESS"
-"""A command has this word in the place of the caller's address."""
+"""The placeholder for the caller's address in a command."""
 
 
 class PacketOrigin(NamedTuple):
@@ -29,7 +29,7 @@ class PacketOrigin(NamedTuple):
 
 
 class Block(NamedTuple):
-    """Says which ports a firewall closes to one origin, and how to open them to that alone."""
+    """The ports that a firewall closes to one origin, and how to open them to that origin alone."""
 
     summary: str
     """Such as "ufw closes port 2380"."""
@@ -39,7 +39,10 @@ class Block(NamedTuple):
 
 
 def contains(addresses: str, address: str) -> bool:
-    """Return whether a network or a range `FIRST-LAST` has an address. Other text has none."""
+    """Return whether a network or a range `FIRST-LAST` contains an address.
+
+    Return False if either cannot be parsed.
+    """
     first, _, last = addresses.partition("-")
     try:
         low, high = (ipaddress.ip_network(each, strict=False) for each in (first, last or first))

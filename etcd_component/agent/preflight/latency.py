@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 def round_trips(subject: Subject) -> Iterator[Remark]:
-    """The heartbeat interval and the election timeout are long enough for the network."""
+    """Warn if the heartbeat interval or the election timeout is too short for the network."""
     timing, trips = _timing(subject.options), measure(subject.options)
     if text := objection(timing, trips):
         yield Remark(text, is_urgent=endangers_patroni(timing, max(trips.values())))
@@ -28,9 +28,10 @@ def round_trips(subject: Subject) -> Iterator[Remark]:
 
 @cache  # The last line of a preflight has the figure too.
 def measure(options: PreflightOptions) -> dict[str, float]:
-    """The round trips in ms, by peer. Omits peers that do not answer: the diagnosis names them.
+    """Return the round trip to each voter in ms, by name.
 
-    Learners take no part in elections, so their links are not measured.
+    Peers that do not answer are omitted, since the diagnosis reports them. Learners take no part in
+    elections, so their links are not measured.
     """
     if options.name in options.learners:
         return {}

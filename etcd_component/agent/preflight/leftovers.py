@@ -41,7 +41,10 @@ _DECISIVE = re.compile(
 
 
 def user(_subject: Subject) -> Iterator[MachineFinding]:
-    """The user and group are not root by another name. Other problems are fixed later."""
+    """Check that neither the user etcd nor its group has the ID 0.
+
+    Other problems with them are fixed later.
+    """
     numbers = {"user": privileges.user(SERVICE_USER).uid}
     with contextlib.suppress(KeyError):
         numbers["group"] = grp.getgrnam(SERVICE_USER).gr_gid
@@ -58,7 +61,7 @@ def user(_subject: Subject) -> Iterator[MachineFinding]:
 
 
 def drop_ins(subject: Subject) -> Iterator[MachineFinding | Remark]:
-    """No drop-in changes how the unit starts."""
+    """Check that no foreign drop-in changes how the unit starts."""
     unit = subject.paths.unit
     for path, is_general in _drop_ins_of(unit):
         own = (module.drop_in(subject.paths) for module in (boot_drop_in, relay, user_namespaces))
@@ -82,13 +85,13 @@ def drop_ins(subject: Subject) -> Iterator[MachineFinding | Remark]:
 
 
 def foreign_drop_ins(paths: Paths, loaded: Iterable[str]) -> tuple[str, ...]:
-    """Those of the unit's drop-ins that are neither etcd-node's permanent ones nor the system's."""
+    """Return the `loaded` drop-ins, except etcd-node's permanent ones and system defaults."""
     own = {*unit_pin.installed(paths), boot_drop_in.drop_in(paths), user_namespaces.drop_in(paths)}
     return tuple(file for file in loaded if Path(file) not in own and not is_system_default(file))
 
 
 def is_system_default(drop_in: str) -> bool:
-    """Whether a drop-in is the system's own for all services, and leaves their start alone.
+    """Return whether the system ships this drop-in for all services, and it leaves starts alone.
 
     Fedora ships one, and LXC generates one. What an administrator writes is below /etc.
     """
@@ -98,7 +101,7 @@ def is_system_default(drop_in: str) -> bool:
 
 
 def _without(drop_in: Path, unit: str, instance: str) -> Remedy:
-    """How to take a drop-in from one unit. Other units or a package may need the file."""
+    """Return how to remove a drop-in from one unit. Other units or a package may need the file."""
     if drop_in.parent.name == f"{unit}.d" and drop_in.parts[1] not in {"usr", "lib"}:
         return Remedy(
             "remove it ({remove})",
@@ -115,7 +118,7 @@ def _without(drop_in: Path, unit: str, instance: str) -> Remedy:
 
 
 def _drop_ins_of(unit: str) -> Iterable[tuple[Path, bool]]:
-    """The drop-ins of a unit, and whether each applies to all services.
+    """Return the drop-ins of a unit, and whether each applies to all services.
 
     Of several files with the same name, only the first counts.
     """
@@ -128,13 +131,13 @@ def _drop_ins_of(unit: str) -> Iterable[tuple[Path, bool]]:
 
 
 def names_of_directories(unit: str) -> list[str]:
-    """The names with drop-in directories: for a-b.service also a-.service."""
+    """Return the unit names whose drop-ins apply to `unit`: for a-b.service, also a-.service."""
     parts = unit[: -len(".service")].split("-")
     begun = ["-".join(parts[:count]) + "-" for count in range(len(parts) - 1, 0, -1)]
     return [unit, *(f"{name}.service" for name in begun)]
 
 
 def settings(text: str) -> list[str]:
-    """The names of the settings in a drop-in, without duplicates."""
+    """Return the names of the settings in a drop-in, without duplicates."""
     keys = re.findall(r"^[ \t]*([A-Z][A-Za-z]*)[ \t]*=", text, re.MULTILINE)
     return list(dict.fromkeys(keys))

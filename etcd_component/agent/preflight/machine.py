@@ -30,7 +30,7 @@ _EARLY, _A_LITTLE_EARLY = 900, 120
 
 
 def system() -> Iterator[MachineFinding]:
-    """The machine has systemd and the required programs."""
+    """Check that the machine has systemd and the required programs."""
     if not _SYSTEMD.is_dir():
         yield MachineFinding(
             "systemd is not the init system",
@@ -52,7 +52,7 @@ def system() -> Iterator[MachineFinding]:
 
 
 def programs(subject: Subject) -> Iterator[MachineFinding]:
-    """The required programs are installed, and etcd too if it is preinstalled."""
+    """Check the required programs, the architecture, and that a preinstalled etcd exists."""
     yield from system()
     if host.architecture() not in {"amd64", "arm64"}:
         yield MachineFinding(
@@ -75,7 +75,7 @@ def programs(subject: Subject) -> Iterator[MachineFinding]:
 
 
 def age(subject: Subject) -> Iterator[MachineFinding | Remark]:
-    """The program for encrypted backups is installed, or the update can install it."""
+    """Check that `age`, which encrypts backups, is installed or can be installed."""
     if not subject.options.needs_age or process.exists("age"):
         return
     problem = "encrypted backups need the program age, which is not installed"
@@ -92,7 +92,7 @@ def age(subject: Subject) -> Iterator[MachineFinding | Remark]:
 
 
 def upload(subject: Subject) -> Iterator[MachineFinding]:
-    """The upload directory, which is the login's home, is not writable for all users."""
+    """Check that the upload directory, which is the login's home, is not world-writable."""
     here = Path.cwd()
     # A home that is closed to root is reported before an upload.
     is_used = subject.options.method == "upload" and os.access(here, os.X_OK)
@@ -107,9 +107,9 @@ def upload(subject: Subject) -> Iterator[MachineFinding]:
 
 
 def clock(subject: Subject) -> Iterator[MachineFinding | Remark]:
-    """The clock agrees with that of the machine that runs Pulumi.
+    """Check that the clock agrees with that of the machine that runs Pulumi.
 
-    Since this holds for all nodes, their clocks agree too. Certificates are dated by that clock.
+    Certificates are dated by that clock. If all nodes pass, their clocks agree with each other too.
     """
     if not subject.options.clock:
         return

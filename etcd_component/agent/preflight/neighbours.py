@@ -16,12 +16,13 @@ if TYPE_CHECKING:
 
 
 def dependent_units(subject: Subject) -> Iterator[MachineFinding | Remark]:
-    """Only a new member is refused, and only if its start would stop a running unit.
+    """Report the units that depend on the member's unit, or conflict with it.
 
-    A member must stay open to updates, which may be its repair.
+    Only a new member is refused, and only if its start would stop a running unit. An existing
+    member gets warnings, because the update may be its repair.
     """
     own, adoption = subject.paths.unit, subject.state.adoption
-    # The etcd of another tool is usually disabled once this one serves.
+    # Also check the other tool's etcd unit, which is usually disabled once this member serves.
     for unit in sorted({own, adoption.unit if adoption else PACKAGES_UNIT} - {""}):
         found = dependents.of(unit)
         is_new = unit == own and not subject.has_joined

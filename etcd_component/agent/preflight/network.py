@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 
 def address(subject: Subject) -> Iterator[MachineFinding | Remark]:
-    """The address that the other members use is on this machine, or is forwarded to it."""
+    """Check that the address which the other members use is on this machine, or is forwarded."""
     desired = subject.options.address
     if not desired:
         return
@@ -51,7 +51,7 @@ def address(subject: Subject) -> Iterator[MachineFinding | Remark]:
 
 
 def _without_loopback(name: str, loopback: str) -> Remedy:
-    """The fix for a name that resolves to a loopback address, by where that answer comes from."""
+    """Return the fix for a name that resolves to loopback, depending on what /etc/hosts has."""
     text = files.read_text(tcp.HOSTS)
     fix = f"add a line with the machine's own address and {name} to {tcp.HOSTS}"
     if name.lower() in re.sub("#.*", "", text).lower().split():
@@ -65,7 +65,7 @@ def _without_loopback(name: str, loopback: str) -> Remedy:
 
 
 def listen_address(subject: Subject) -> Iterator[MachineFinding]:
-    """The further address to listen on is on this machine, or etcd would not start."""
+    """Check that the additional listen address is on this machine, or etcd would not start."""
     desired = tcp.plain(subject.options.listen_address)
     if not desired or desired in host.own_addresses():
         return
@@ -128,7 +128,7 @@ def _on_this_machine(subject: Subject, resolved: list[str]) -> Iterator[MachineF
 
 
 def _lacks_private_network(address: str) -> bool:
-    """Whether this is a private IPv4 address that no route covers but the default one."""
+    """Return whether this is a private IPv4 address that only the default route covers."""
     if ":" in address or not tcp.plain(address) or not ipaddress.ip_address(address).is_private:
         return False
     number = int.from_bytes(socket.inet_aton(address), sys.byteorder)
@@ -138,7 +138,7 @@ def _lacks_private_network(address: str) -> bool:
 
 
 def source_address(subject: Subject) -> Iterator[MachineFinding | Remark]:
-    """The certificate has the addresses that connections to peer ports come from.
+    """Check that the certificate has the source addresses of connections to peer ports.
 
     etcd rejects all others (`checkCertSAN` in `client/pkg/transport`). The kernel does not choose a
     secondary address, not even for the agent's connection to its own member.
@@ -169,19 +169,20 @@ def source_address(subject: Subject) -> Iterator[MachineFinding | Remark]:
     if not subject.has_joined or subject.moves_from:
         yield MachineFinding(problem, fix)
     elif options.peers:
-        # Only a command line with the peers has the certificate's names too.
+        # The certificate's names are passed only together with --peers. Without them, the warning
+        # could be false.
         yield Remark(Text("{problem}; {fix}", problem=problem, fix=fix))
 
 
 def _matching(name: str, sources: set[str]) -> set[str]:
-    """The sources that etcd accepts for this name in a certificate."""
+    """Return the source addresses that etcd accepts for this name in a certificate."""
     if name.startswith("*."):
         return {source for source in sources if socket.getfqdn(source).endswith(name[1:])}
     return sources.intersection(tcp.addresses_of(name))
 
 
 def ports(subject: Subject) -> Iterator[MachineFinding]:
-    """The ports are free, or in use by this instance's own etcd."""
+    """Check that the ports are free, or in use by this instance's own etcd."""
     if subject.is_adopted:
         return
     options = subject.options
@@ -198,7 +199,7 @@ def ports(subject: Subject) -> Iterator[MachineFinding]:
 
 
 def exporter_port(subject: Subject) -> Iterator[Remark]:
-    """The port for node metrics is free, or in use by this instance's own exporter."""
+    """Warn if a program other than this instance's exporter uses the port for node metrics."""
     port = subject.options.exporter_port
     if port and (holder := holder_of_exporter_port(subject.paths, port)):
         yield Remark(
@@ -212,7 +213,7 @@ def exporter_port(subject: Subject) -> Iterator[Remark]:
 
 
 def holder_of_exporter_port(paths: Paths, port: int) -> str:
-    """What listens on a port, other than this cluster's exporter; empty if nothing does."""
+    """Return what listens on a port, other than this cluster's exporter; empty if nothing does."""
     unit = f"{EXPORTER.unit(paths)}.socket"
     # systemd itself listens on the port of a socket unit.
     if f":{port}\n" in files.read_text(paths.unit_file.with_name(unit)) and systemd.is_active(unit):

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
 
 def holder(subject: Subject) -> Iterator[MachineFinding]:
-    """No other instance uses this machine, and the data directory is unchanged."""
+    """Check that no other instance uses this machine, and that the data directory is unchanged."""
     if isinstance(subject.holding, MachineFinding):
         yield subject.holding
     if subject.holding != MachineUse.OURS or subject.is_corrected:
@@ -68,7 +68,7 @@ def holder(subject: Subject) -> Iterator[MachineFinding]:
 
 
 def moved_data(subject: Subject) -> Iterator[MachineFinding]:
-    """A member with a new address has its data here."""
+    """Check that a member with a new address has its data on this machine."""
     options = subject.options
     if not (options.moved_from and subject.moves_from):
         return
@@ -89,9 +89,9 @@ def moved_data(subject: Subject) -> Iterator[MachineFinding]:
 
 
 def other_claims(subject: Subject) -> Iterator[MachineFinding]:
-    """No other cluster on this machine has claimed the same port or directory.
+    """Check that no other cluster on this machine has claimed the same port or directory.
 
-    Its claim counts even if etcd is not running yet.
+    A claim counts even if its etcd is not running yet.
     """
     options = subject.options
     ports = (options.client_port, options.peer_port)
@@ -106,7 +106,7 @@ def other_claims(subject: Subject) -> Iterator[MachineFinding]:
 
 
 def _shared_by_another_name(subject: Subject) -> Iterator[MachineFinding]:
-    """No link or bind mount makes the data overlap with a directory that has another use.
+    """Check that no link or bind mount makes the data overlap with another of our directories.
 
     The inventory and `data_conflicts` compare only names. A removal would delete both directories.
     """
@@ -131,7 +131,7 @@ def _shared_by_another_name(subject: Subject) -> Iterator[MachineFinding]:
 
 
 def data(subject: Subject) -> Iterator[MachineFinding]:
-    """The data directory is allowed, and its data belongs to this instance."""
+    """Check that the data directory is allowed, and that its data belongs to this instance."""
     real = subject.real
     if wrong := data_directory.system_directory(subject.data, real):
         yield wrong
@@ -157,13 +157,14 @@ def _data_of_another(subject: Subject) -> Iterator[MachineFinding]:
 
 
 def units(subject: Subject) -> Iterator[MachineFinding]:
-    """No unit of somebody else has the name of one that is to be installed."""
+    """Check that no foreign unit has the name of a unit that is to be installed."""
     paths, options = subject.paths, subject.options
     yield from unit_names.fence_conflicts(paths)
     for service in SERVICES:
         if service.name in options.services:
             yield from unit_names.service_conflicts(paths, service)
-    # A package's unit shows while that of a member is deleted, which must not stop its repair.
+    # Skip an existing member. If its unit file was deleted, systemd shows the package's unit, which
+    # must not block the repair.
     if subject.is_adopted or (subject.has_joined and not systemd.is_foreign(paths.unit_file)):
         return
     # These methods need the package, whose unit comes with it.
@@ -176,9 +177,9 @@ def units(subject: Subject) -> Iterator[MachineFinding]:
 
 
 def running_etcd(subject: Subject) -> list[MachineFinding]:
-    """The advice for a machine that fails its preflight because an etcd runs there already.
+    """Return the advice for a machine that fails its preflight because an etcd already runs.
 
-    It precedes the findings, whose fixes would stop that etcd or move its data.
+    The advice precedes the findings, whose fixes would stop that etcd or move its data.
     """
     options = subject.options
     if options.adopt or subject.is_ours:

@@ -20,11 +20,14 @@ if TYPE_CHECKING:
 
 ENFORCE = Path("/sys/fs/selinux/enforce")
 _NOT_FOR_SERVICES = ("_home_t", "tmp_t", "tmpfs_t", "unlabeled_t")
-"""How the types of files from home and temporary directories end."""
+"""The suffixes of the SELinux types of files from home and temporary directories."""
 
 
 def program(subject: Subject) -> Iterator[MachineFinding | Remark]:
-    """A preinstalled etcd has a label that systemd can run. The other methods label it."""
+    """Check that a preinstalled etcd has a label that systemd can run.
+
+    The other installation methods set the label themselves.
+    """
     if subject.options.method != "preinstalled" or files.read_text(ENFORCE).strip() != "1":
         return
     etcd = software.system_program("etcd")
@@ -39,7 +42,7 @@ def program(subject: Subject) -> Iterator[MachineFinding | Remark]:
 
 
 def _type_of(path: str) -> str:
-    """The third field of a label such as `system_u:object_r:bin_t:s0`; empty without one."""
+    """Return the type in a file's label, such as `bin_t` in `system_u:object_r:bin_t:s0`, or ""."""
     try:
         label = os.getxattr(path, "security.selinux").decode(errors="replace")
     except OSError:

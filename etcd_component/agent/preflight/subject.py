@@ -45,11 +45,17 @@ class Subject:
     differs_from_claim: bool = False
     """Whether the address, a port or the data directory is not the claimed one."""
     is_corrected: bool = False
-    """A failed attempt of the same instance with other settings; no cluster depends on it."""
+    """Whether these options correct a failed attempt of the same instance.
+
+    The attempt had other settings, and no cluster depends on it.
+    """
 
     @classmethod
     def of(cls, options: PreflightOptions) -> Subject:
-        """Collect what exists on the machine. Queries peers only if it holds another number."""
+        """Collect what exists on the machine for these options.
+
+        Peers are queried only if an instance with another number has claimed the machine.
+        """
         data_disk.require_answer(options.name or options.cluster, Path(options.data))
         paths = Paths(options.cluster)
         state = node_state.read(paths)
@@ -87,7 +93,7 @@ class Subject:
 
     @property
     def moves_from(self) -> str:
-        """The former address of a member that has a new one in this run; else empty."""
+        """The member's former address if this run gives it a new one; otherwise empty."""
         if self.claimed is None:
             return self.options.moved_from  # Its data disk is in another machine.
         is_member = self.holding == MachineUse.OURS and self.state.has_joined and not self.succeeds
@@ -127,7 +133,7 @@ class Subject:
 
 
 def _is_other(claimed: claim_file.Claim | None, options: PreflightOptions) -> bool:
-    """Whether the declared settings differ from those of the claim."""
+    """Return whether the declared settings differ from those of the claim."""
     if claimed is None:
         return False
     before = (claimed.address, claimed.client_port, claimed.peer_port, claimed.data)
@@ -136,7 +142,7 @@ def _is_other(claimed: claim_file.Claim | None, options: PreflightOptions) -> bo
 
 
 def _was_only_tried(paths: Paths, state: NodeState) -> bool:
-    """Whether the instance is a failed attempt that no cluster depends on."""
+    """Return whether the instance is a failed attempt that no cluster depends on."""
     instance = Instance.find(paths)
     return instance is not None and not failed_join.objection(
         instance, state, EtcdClient(paths.pki)
@@ -144,14 +150,17 @@ def _was_only_tried(paths: Paths, state: NodeState) -> bool:
 
 
 def former_instance(paths: Paths, state: NodeState, peers: str) -> MachineUse:
-    """Whether an instance with another number still matters; `peers` are from the command line."""
+    """Return the state of the instance with another number that has claimed this machine.
+
+    `peers` is the option --peers.
+    """
     if _never_joined(paths, state):
         return MachineUse.NEVER_JOINED
     instance = Instance.find(paths)
     if instance is None or not files.has_content(paths.pki / "server.key"):
         return MachineUse.UNKNOWN
     client = EtcdClient(paths.pki)
-    # Without a usable certificate no peer can be queried, so it may still matter.
+    # Without a usable certificate no peer can be queried, so the instance may still be a member.
     if client.fault():
         return MachineUse.UNKNOWN
     if client.takes_part(instance.client_url):
@@ -162,7 +171,10 @@ def former_instance(paths: Paths, state: NodeState, peers: str) -> MachineUse:
 
 
 def _never_joined(paths: Paths, state: NodeState) -> bool:
-    """Whether it never joined and has no data: for example a first run with a wrong number."""
+    """Return whether the claimed instance never joined and has no data.
+
+    A first run with a wrong number leaves such an instance.
+    """
     claimed = claim_file.read(paths)
     return (
         claimed is not None

@@ -32,7 +32,7 @@ _RULE = re.compile(
 
 
 class UfwRule(NamedTuple):
-    """Describes a rule for incoming TCP."""
+    """A rule for incoming TCP."""
 
     action: str
     ports: str
@@ -79,7 +79,7 @@ def ssh_limit() -> str:
 
 
 def block(origin: PacketOrigin, ports: Sequence[int]) -> Block | None:
-    """Return what an enabled ufw closes of these ports; None if all are open."""
+    """Return which of these ports an enabled ufw closes, and the fix; None if all are open."""
     default = "allow" if _setting("default/ufw", "DEFAULT_INPUT_POLICY") == "accept" else "deny"
     matching = {port: [rule for rule in rules(port) if rule.matches(origin)] for port in ports}
     actions = {port: found[0].action if found else default for port, found in matching.items()}
