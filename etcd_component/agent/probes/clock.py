@@ -12,5 +12,5 @@ if TYPE_CHECKING:
 
 
 def look(_target: ProbeTarget) -> Clock:
-    """The time now."""
+    """Return the current time."""
     return Clock(time.time())

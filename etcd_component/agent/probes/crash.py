@@ -26,7 +26,7 @@ _LINES = 3000
 """Number of journal lines to read."""
 
 _BAD_BLOCK = "input/output error|structure needs cleaning|bad message"
-"""The disk or its file system is faulty, perhaps only in one file."""
+"""Errors that show a faulty disk or file system, perhaps only in one file."""
 _MACHINE = re.compile(
     # Limits
     r"no space left|disk quota exceeded|file too large|too many open files|file descriptor limit"
@@ -62,8 +62,11 @@ _DATA = re.compile(
     r"|tocommit|inconsistency|conflict with committed|permanently removed|another member"
     r"|cluster ID mismatch|^fenced: "
 )
-"""Evidence of damage. etcd names the WAL, a snapshot or the database in any error of their
-files, so those words alone prove nothing."""
+"""Evidence of damaged data.
+
+etcd mentions the WAL, a snapshot or the database in every error about those files, so those words
+alone prove nothing.
+"""
 _PATH = re.compile(r"(?<![\w/])/[^\s:)]*")
 _OUR_SETTINGS = "/etc/etcd/"
 _REPAIR_FAILED = "failed to repair WAL"
@@ -94,11 +97,11 @@ class Crash:
     text: str = ""
     """From the log: at most 300 characters."""
     is_disk_full: bool = False
-    """Then `text` names the disk and the remedy instead."""
+    """If set, `text` names the full disk and the remedy instead of a log message."""
 
     @property
     def kind(self) -> str:
-        """data, machine (other data would not fix it) or unknown; empty without a crash."""
+        """`data`, `machine` (other data would not fix it) or `unknown`; empty without a crash."""
         if not self:
             return ""
         # The name of a directory may contain any word.
@@ -114,7 +117,7 @@ class Crash:
 
     @property
     def is_local(self) -> bool:
-        """Whether it is known that no repair of the network would end it."""
+        """Whether the cause is known to be on this machine, and not in the network."""
         return self.kind in {DATA, MACHINE} and not _NETWORK.search(self.text)
 
     def __bool__(self) -> bool:
@@ -133,12 +136,13 @@ class Crash:
 
 
 def look(instance: Instance, state: UnitState) -> Crash:
-    """Why the member is down, from its disk and its journal since the last boot."""
+    """Return why the member is down, from its disk and its journal since the last boot."""
     if state.is_active:
         return Crash()
     if missing := required_disks.missing(instance.paths, str(instance.data), mounts.BRIEF):
         return Crash(str(missing))
-    # What etcd logs then often reads like damaged data, and the journal may lack space too.
+    # Check for a full disk before the log: its errors often read like damaged data, and the journal
+    # may lack space too.
     disk = disks.of_instance(instance)[0]
     if disk.is_full(is_running=False):
         text = Text(
@@ -152,24 +156,24 @@ def look(instance: Instance, state: UnitState) -> Crash:
 
 
 def in_journal(unit: str) -> Crash:
-    """The last error that a unit has logged since the last boot."""
+    """Return the last error that a unit has logged since the last boot."""
     return read(systemd.journal(unit, _LINES, this_boot=True))
 
 
 def read(journal: str) -> Crash:
-    """The crash in the journal of a unit that is down (messages only)."""
+    """Return the crash in the journal of a unit that is down. `journal` has only the messages."""
     return Crash(_shorten(last_words(journal.splitlines())))
 
 
 def _shorten(message: str) -> str:
-    """Cut a long message, but keep its end if the error of the machine is there."""
+    """Truncate a long message, but keep its end if that names a fault of the machine."""
     if len(message) > _LENGTH and _MACHINE.search(end := message[-_LENGTH // 3 :]):
         return f"{message[: _LENGTH // 2]} ... {end}"
     return message[:_LENGTH]
 
 
 def last_words(lines: Iterable[str]) -> str:
-    """The last fatal error in etcd's journal; empty if etcd was ready after it."""
+    """Return the last fatal error in etcd's journal; empty if etcd was ready after it."""
     message, is_known, repair_error = "", False, ""
     for line in lines:
         if _RUNS.search(line):

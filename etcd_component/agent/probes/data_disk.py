@@ -29,7 +29,7 @@ _FAULTS = {errno.EIO, errno.ESTALE, errno.ENOTCONN, errno.EBADMSG}
 
 
 def look(target: ProbeTarget) -> DataDisk:
-    """Whether the disk answers, and how it is mounted. Writes nothing."""
+    """Return whether the disk responds, and whether it is read-only. Writes nothing."""
     seen = _listing(target.data)
     if seen.silence or seen.error or target.is_preflight:
         return seen
@@ -41,7 +41,10 @@ def look(target: ProbeTarget) -> DataDisk:
 
 
 def require_answer(name: str, data: Path) -> None:
-    """Raises Refusal if the disk hangs. No time limit could end a step that has touched it."""
+    """Raise Refusal if the disk hangs.
+
+    A step that has touched a hanging disk could not be ended by any timeout.
+    """
     if (seen := _listing(data)).silence:
         found = causes.diagnose({name: readings.Readings(data_disk=seen)})
         refuse(cause.before_symptom(found, "this step has not begun"))
@@ -58,11 +61,16 @@ def _listing(data: Path) -> DataDisk:
 
 
 def _listing_error(data: Path, way: list[str]) -> str:
-    """`way` gets each path before it is touched, so its last one is where this blocks."""
+    """Return the I/O error from listing the data directories, or "".
+
+    Each path is appended to `way` before it is touched, so if this call blocks, the last entry
+    shows where.
+    """
     for directory in (data, data / "member/wal", data / "member/snap"):
         way.extend(host.way_to(directory))
         try:
-            # A server is always asked for this, while a listing may come from the cache.
+            # On a network file system, statvfs always reaches the server, while a listing may be
+            # cached.
             os.statvfs(directory)
             next(directory.iterdir(), None)
         except OSError as error:
@@ -72,12 +80,15 @@ def _listing_error(data: Path, way: list[str]) -> str:
 
 
 def space(target: ProbeTarget) -> tuple[Disk, ...]:
-    """The disks of a configured instance. The preflight asks for more room than etcd needs."""
+    """Return the disks of a configured instance.
+
+    Return nothing in a preflight, which has its own, stricter check of free space.
+    """
     return () if target.is_preflight else disks.of_instance(Instance.load(target.paths))
 
 
 def trial_write(target: ProbeTarget) -> TrialWrite:
-    """How the disk takes writes like etcd's. Only the preflight writes."""
+    """Time synchronous writes like etcd's. Outside a preflight, write nothing."""
     if not target.is_preflight or mounts.missing(target.data, seconds=mounts.BRIEF):
         return TrialWrite()  # Without its mount, this would measure the disk below.
     directory = host.existing_parent(Path(os.path.realpath(target.data)))
@@ -90,7 +101,7 @@ def trial_write(target: ProbeTarget) -> TrialWrite:
 
 
 def synchronous_write(directory: Path) -> float:
-    """The duration of a synchronous write in milliseconds. Raises OSError.
+    """Return the mean duration of a synchronous write in milliseconds. Raises OSError.
 
     Like etcd, this writes small records and waits for the disk after each one. The directory is
     left unchanged.

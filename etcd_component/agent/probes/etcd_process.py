@@ -17,7 +17,10 @@ GROUPS = Path("/sys/fs/cgroup")
 
 
 def look(target: ProbeTarget) -> EtcdProcess:
-    """What systemd and the kernel say about it. Raises Refusal if systemd does not answer."""
+    """Return what systemd and the kernel report about etcd's process.
+
+    Raises Refusal if systemd does not answer.
+    """
     if not target.is_member:
         return EtcdProcess()
     unit = systemd.known(target.paths.unit)
@@ -41,5 +44,5 @@ def look(target: ProbeTarget) -> EtcdProcess:
 
 
 def _field(file: Path, label: str) -> str:
-    """The word after the label that begins a line."""
+    """Return the word after `label`, in the line of the file that begins with it."""
     return captured(rf"^{label}[ \t]*(\S+)", files.read_text(file))

@@ -1,7 +1,8 @@
-"""The probe of how long etcd's flushes take now.
+"""The probe of how long etcd's WAL flushes currently take.
 
-etcd's histogram covers its whole life, so only its growth counts. It lacks a flush that has not
-ended, and a starting etcd serves no metrics; so the probe also watches etcd's system calls.
+etcd's histogram covers the whole life of the process, so only its growth counts. The histogram
+lacks a flush that has not ended, and a starting etcd serves no metrics, so the probe also watches
+etcd's system calls.
 """
 
 from __future__ import annotations
@@ -26,12 +27,12 @@ _HISTOGRAM = "etcd_disk_wal_fsync_duration_seconds"
 _LONGEST, _ENOUGH = 4.5, 2.0
 """Seconds of watching at most, and those after which slow flushes, or none at all, are certain."""
 _OVERTIME = 1.5
-"""Further seconds for a first flush that has begun late, as in an election."""
+"""Extra seconds to wait for a first flush that began late, as in an election."""
 _ANSWER, _PAUSE = 1.0, 0.2
 
 
 def look(target: ProbeTarget) -> Flushes:
-    """Watch until a flush is quick, which on a healthy member is the first one."""
+    """Watch flushes until one is quick or the time is up. A healthy member's first one is quick."""
     unit = systemd.show(target.paths.unit) if target.is_member else None
     if unit is None or not unit.main_pid:
         return Flushes()
@@ -44,7 +45,8 @@ def look(target: ProbeTarget) -> Flushes:
             return Flushes(more, took)
         count, seconds = count + more, seconds + took
         is_flushing = calls.sample()
-        # A flush that has just ended is in neither source, so one that was seen still counts.
+        # A flush that has just ended shows in neither the metrics nor the system calls, so a member
+        # that was once seen flushing is not idle.
         is_idle = is_idle and not is_flushing and not count
         if not (unit.is_active or is_flushing) or (is_idle and time.monotonic() - begun >= _ENOUGH):
             break
@@ -63,7 +65,7 @@ class _Log:
         self._metrics = ""
 
     def flush(self, *, is_under_way: bool) -> tuple[int, float]:
-        """Cause a flush. Returns the number and the seconds of those since the last call."""
+        """Cause a flush. Return the count and total seconds of the flushes since the last call."""
         before = self._metrics or self._client.metrics(self._target.client_url)
         if not before:
             return 0, 0.0
@@ -79,7 +81,10 @@ class _Log:
         return (int(count), seconds) if count > 0 else (0, 0.0)
 
     def _append(self, *, is_learner: bool) -> None:
-        """An idle cluster flushes nothing, and a learner takes no request for the log."""
+        """Append an entry to the Raft log, because an idle cluster flushes nothing.
+
+        A learner rejects the request, so it is then sent to a voter.
+        """
         urls = [self._target.client_url]
         if is_learner:
             members = self._client.members_or_none(self._target.peer_url, _ANSWER)
@@ -89,7 +94,7 @@ class _Log:
 
 
 class _Calls:
-    """The system calls of a process on the files of its log."""
+    """The system calls of a process on its WAL files."""
 
     def __init__(self, pid: int) -> None:
         self._process = host.PROC / str(pid)
@@ -97,7 +102,7 @@ class _Calls:
         self.longest = 0.0
 
     def sample(self) -> bool:
-        """Whether a thread is in such a call now."""
+        """Update `longest`, and return whether a thread is in a call on a WAL file now."""
         now = time.monotonic()
         self._since = {call: self._since.get(call, now) for call in self._current()}
         self.longest = max(self.longest, now - min(self._since.values(), default=now))

@@ -31,7 +31,7 @@ _SYSTEMDS_OWN = 200
 
 
 def look(target: ProbeTarget) -> EtcdExit:
-    """The last exit of an etcd that is down, or that systemd has restarted by itself."""
+    """Return the last exit of an etcd that is down, or that systemd has restarted by itself."""
     name = target.paths.unit
     unit = systemd.known(name) if target.is_member else None
     if unit is None or (unit.is_active and not unit.restarts):
@@ -40,14 +40,14 @@ def look(target: ProbeTarget) -> EtcdExit:
     is_new_process = unit.is_starting and (last.age >= _SETTLED or not unit.restarts)
     if unit.is_active or is_new_process:
         return replace(last, is_overcome=True) if unit.restarts else EtcdExit()
-    # The errors of an etcd that was stopped since may be cured by now.
+    # Ignore the errors of an etcd that was stopped afterwards: they may have been fixed since.
     last_words = "" if unit.active == "inactive" else crash.in_journal(name).text
     hit_start_limit = last.hit_start_limit and unit.active == "failed"
     return replace(last, last_words=last_words, hit_start_limit=hit_start_limit, unit=name)
 
 
 def read(events: Iterable[tuple[float, str]], now: float) -> EtcdExit:
-    """The last exit in systemd's messages about a unit, which come with their times."""
+    """Return the last exit in systemd's messages about a unit, each given with its time."""
     last, is_requested, is_automatic = EtcdExit(), False, False
     for when, message in events:
         age = int(now - when)

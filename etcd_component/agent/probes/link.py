@@ -33,23 +33,30 @@ if TYPE_CHECKING:
 _STEP_SECONDS = 3.0
 _ANSWER_SECONDS = 1.0
 _HEALTH = "/raft/probing"
-"""What members ask each other. Unlike `/version`, it never waits for the database."""
+"""The path with which members probe each other.
+
+Unlike `/version`, it never waits for the database.
+"""
 _ECHO = f"/{_HEALTH}?" + "0" * 20_000
 """Go's HTTP server redirects a doubled slash and repeats the query, so both directions carry full
 packets. etcd logs nothing."""
 _SMALL_SEGMENTS = ((socket.IPPROTO_TCP, socket.TCP_MAXSEG, struct.pack("i", 536)),)
 _LEAST_TUNNEL = 1200
-"""A lower limit that spares real traffic is a filter against padded handshakes, and no MTU."""
+"""The smallest plausible MTU of a tunnel.
+
+If a lower limit is measured but real traffic passes, the cause is a filter against padded
+handshakes.
+"""
 _STALLED, _CLOSED = "stalled", "closed"
 
 
 def to_client_port(peer: Peer) -> Link:
-    """A connection as far as TCP. `peer` has the client URL."""
+    """Probe a client port with a TCP handshake only. `peer` has the client URL."""
     return replace(_connect(peer)[0], is_peer_port=False)
 
 
 def to_peer_port(peer: Peer, tls: ssl.SSLContext | None) -> Link:
-    """A connection as far as it gets; without a certificate, it ends before TLS."""
+    """Probe a peer port, step by step until one fails. Without `tls`, stop before TLS."""
     link, handshake = _connect(peer)
     if link.outcome in links.BLOCKED:
         return link
@@ -62,7 +69,7 @@ def to_peer_port(peer: Peer, tls: ssl.SSLContext | None) -> Link:
 
 
 def _connect(peer: Peer) -> tuple[Link, tcp.Handshake]:
-    """Like etcd, it is content with one address of several."""
+    """Try all addresses of the peer, and return the best outcome. etcd needs only one, too."""
     url = urlsplit(peer.url)
     host, port = url.hostname or "", url.port or 0
     addresses = resolver.look_up(host)
@@ -80,7 +87,11 @@ def _connect(peer: Peer) -> tuple[Link, tcp.Handshake]:
 
 
 def _converse(link: Link, url: str, tls: ssl.SSLContext, seconds: float) -> Link:
-    """A failure counts only if it is repeated, because the member may be busy or restarting."""
+    """Send requests over TLS, and return the link with their outcome.
+
+    A stalled or closed connection counts only if it is repeated, because the member may be busy or
+    restarting.
+    """
     ask = partial(_ask, link.address, url, tls)
     outcome, detail = ask(seconds, is_large=True)
     if outcome == _STALLED:
@@ -101,7 +112,7 @@ def _converse(link: Link, url: str, tls: ssl.SSLContext, seconds: float) -> Link
 def _ask(
     address: str, url: str, tls: ssl.SSLContext, seconds: float, *, is_large: bool
 ) -> tuple[str, str]:
-    """The outcome and the error of a request, in full packets or in small ones."""
+    """Send a request in full-size or in small packets, and return its outcome and error."""
     options = () if is_large else _SMALL_SEGMENTS
     connection = Connection(url, tls, lambda _, port, limit: dial(address, port, limit, options))
     try:

@@ -28,16 +28,20 @@ if TYPE_CHECKING:
     from etcd_component.shared.machine.paths import Paths
 
 _SECONDS = 6.0
-"""A link that takes longer is left out."""
+"""The timeout of a probe. A link that takes longer is left out of the result."""
 _OWN_SECONDS = 1.0
 _SETTLED_SECONDS = 5.0
-"""The nodes are not probed at the same moment, so a younger etcd may have refused one of them."""
+"""The age from which etcd's own ports are reported.
+
+The nodes are not probed at the same moment, so a younger etcd may have refused another node's
+probe.
+"""
 _START_TIME = 19
-"""Its place in /proc/PID/stat, after the name of the program."""
+"""The index of the start time in /proc/PID/stat, counted after the program's name."""
 
 
 def look(target: ProbeTarget) -> Network:
-    """The links to the members that its etcd lists, or else to those of `target`."""
+    """Probe the links to the members that the local etcd lists, or else to those of `target`."""
     client = EtcdClient(target.paths.pki)
     own = urlsplit(target.peer_url)
     ports = (own.port or 0, urlsplit(target.client_url).port or 0)
@@ -51,12 +55,14 @@ def look(target: ProbeTarget) -> Network:
         peers = [Peer(each.label, each.peer_url) for each in others]
         clients = [Peer(each.label, each.client_url) for each in others if each.client_url]
     else:
-        # Only their peer URLs are known. With the same peer port they have the same client port.
+        # Only the peer URLs are known. Assume that a member with our peer port has our client port
+        # too.
         peers = [*target.peers, *([Peer(target.name, target.peer_url)] if is_settled else [])]
         alike = (each for each in target.peers if urlsplit(each.url).port == ports[0])
         clients = [Peer(each.name, f"{each.url.rpartition(':')[0]}:{ports[1]}") for each in alike]
     if addresses is None:
-        # The only member has no other link that would show this.
+        # This member's own name could not be looked up. Probe it too: in a cluster of one, no other
+        # link would show the failure.
         clients.append(Peer(target.name, target.client_url))
     network = Network(
         links_to(target.paths, peers, clients),
@@ -76,7 +82,7 @@ def _addresses(url: str) -> list[str] | None:
 
 
 def links_to(paths: Paths, peers: Sequence[Peer], clients: Sequence[Peer] = ()) -> tuple[Link, ...]:
-    """The links to these peer URLs and client URLs, all tried at once."""
+    """Probe the links to these peer URLs and client URLs, all at once."""
     client = EtcdClient(paths.pki)
     tls = None if client.fault() else client.tls
     # A NAT gateway may not lead back to this machine.
@@ -84,7 +90,8 @@ def links_to(paths: Paths, peers: Sequence[Peer], clients: Sequence[Peer] = ()) 
     probes = {each.url: partial(link.to_peer_port, each, tls) for each in direct}
     probes.update({each.url: partial(link.to_client_port, each) for each in clients})
     found, _ = runner.gather(probes, _SECONDS)
-    # etcd opens its peer port first and closes it last, but may have done so between two tries.
+    # If one port of a member refused and the other was open, try again: etcd may have started or
+    # stopped between the two probes.
     refusing = {each.name for each in found.values() if each.outcome == REFUSED}
     doubtful = refusing & {each.name for each in found.values() if each.outcome == OPEN}
     again = {url: probes[url] for url, each in found.items() if each.name in doubtful}
@@ -110,7 +117,7 @@ def _with_own_view(
 
 
 def _age(paths: Paths) -> float:
-    """The seconds since its etcd was started; 0 if it does not run."""
+    """Return the seconds since the local etcd was started; 0 if it does not run."""
     stat = files.read_text(host.PROC / str(systemd.show(paths.unit).main_pid) / "stat")
     if not stat:
         return 0

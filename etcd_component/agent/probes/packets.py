@@ -32,7 +32,7 @@ _NEVER_FRAGMENT = 2
 
 
 class _Family(NamedTuple):
-    """The size of its header, and socket options that Python 3.9 does not name."""
+    """An address family's IP header size, and socket options that Python 3.9 does not name."""
 
     header: int
     level: int
@@ -47,9 +47,10 @@ _FAMILIES = {
 
 
 def hidden_mtu(address: str, port: int, handshake: tcp.Handshake) -> int:
-    """The largest packet that arrives, if TCP would send larger ones; otherwise, or if unknown, 0.
+    """Return the largest packet size that arrives, if TCP would send larger ones; else 0.
 
-    A router that reports its limit causes an error here. That is no fault, because TCP adapts.
+    The result is also 0 if the size is unknown. A router that reports its limit causes an OSError
+    here, which is not a fault, because TCP adapts to it.
     """
     family = _FAMILIES[tcp.family_of(address)]
     with contextlib.suppress(OSError), _raw_socket(address) as raw:
@@ -63,7 +64,10 @@ def hidden_mtu(address: str, port: int, handshake: tcp.Handshake) -> int:
 
 
 def search(send: Callable[[Sequence[int]], int], full: int) -> int:
-    """The limit of a path below `full`, or 0. `send` returns the largest size that has arrived."""
+    """Return the size limit of a path if it is below `full`, or else 0.
+
+    `send` sends packets of the given sizes, and returns the largest size that arrived.
+    """
     if full <= SMALL or any(send([full, SMALL]) != SMALL for _ in range(_ROUNDS)):
         return 0
     arrives, step = SMALL, full - SMALL
@@ -76,7 +80,7 @@ def search(send: Callable[[Sequence[int]], int], full: int) -> int:
 
 
 def is_forbidden(address: str, port: int) -> bool:
-    """Whether this machine's own firewall stops the packet, which only a raw socket is told."""
+    """Return whether this machine's firewall drops the packet. Only a raw socket reports that."""
     with contextlib.suppress(OSError), _raw_socket(address) as raw:
         raw.connect((address, 0))
         with socket.socket(raw.family) as reserved:
@@ -91,7 +95,10 @@ def _raw_socket(address: str) -> socket.socket:
 def _largest_answered(
     raw: socket.socket, address: str, port: int, wait: float, sizes: Sequence[int]
 ) -> int:
-    """Send a packet of each size from a port of its own, by which its reply is recognised."""
+    """Send a packet of each size, and return the largest size that gets a reply.
+
+    Each packet has its own source port, by which its reply is recognised.
+    """
     with contextlib.ExitStack() as ports:
         sent, largest = {}, 0
         for size in sizes:
@@ -111,7 +118,7 @@ def _largest_answered(
 def _send(
     raw: socket.socket, reserved: socket.socket, address: str, port: int, padding: int
 ) -> bool:
-    """Bind `reserved` and send a SYN from its port; whether the local firewall lets it out."""
+    """Bind `reserved` and send a SYN from its port. Return whether the firewall let it out."""
     source = raw.getsockname()[0]
     reserved.bind((source, 0))
     ports = struct.pack("!HH", reserved.getsockname()[1], port)

@@ -32,7 +32,7 @@ _MOST_OF_A_KIND = 300
 _LENGTH = 200
 
 _HANDSHAKES = ("rejected connection on client endpoint", "rejected connection")
-"""Early releases of 3.5 do not name the port."""
+"""The log messages for a failed handshake. Early releases of 3.5 do not name the port."""
 _LOGIN = "invalid authentication was requested"
 _WRITE = "failed to apply request"
 
@@ -50,7 +50,10 @@ _REASONS = (
     ("unsupported versions|protocol version", NO_VERSION),
     ("no cipher suite", NO_SUITE),
 )
-"""Other errors, such as EOF, a reset or plain HTTP, come from port scanners and health checks."""
+"""Patterns of TLS errors, and what each means.
+
+Other errors, such as EOF, a reset or plain HTTP, come from port scanners and health checks.
+"""
 
 
 def look(unit: str) -> tuple[Rejection, ...]:
@@ -59,7 +62,7 @@ def look(unit: str) -> tuple[Rejection, ...]:
 
 
 def log(unit: str, seconds: float) -> list[tuple[float, str]]:
-    """Return a limited number of lines from the last seconds, for `read`."""
+    """Return a limited number of log lines from the last `seconds`, for `read`."""
     return systemd.recent_journal(unit, seconds, _LINES)
 
 

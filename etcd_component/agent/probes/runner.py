@@ -20,10 +20,10 @@ def gather(
     seconds: float,
     shorter: Mapping[str, float] | None = None,
 ) -> tuple[dict[str, _T], tuple[readings.Unknown, ...]]:
-    """The results that are ready within `seconds`, by name, and why each other one is missing.
+    """Run the probes in parallel. Return their results by name, and why others are missing.
 
-    A probe that is late keeps running until the program ends, so it must change nothing.
-    `shorter` has the limits of probes that are not worth the whole wait.
+    Each probe has `seconds`, unless `shorter` gives it a lower limit. A late probe keeps running
+    until the program ends, so it must change nothing.
     """
     results: dict[str, _T] = {}
     errors: dict[str, readings.Unknown] = {}
@@ -51,7 +51,10 @@ def gather(
 
 
 def once(function: Callable[[], _T]) -> Callable[[], _T]:
-    """A function whose result several probes share. Only those that call it wait for it."""
+    """Return a wrapper that calls `function` once, so that several probes share its result.
+
+    Only the probes that call the wrapper wait for it.
+    """
     lock, cached = threading.Lock(), functools.cache(function)
 
     def shared() -> _T:

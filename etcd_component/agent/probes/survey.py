@@ -1,4 +1,4 @@
-"""The one list of probes, and the diagnosis of this node from their readings."""
+"""The list of all probes, and the diagnosis of this node from their readings."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from etcd_component.shared.machine.paths import Paths
 
 SECONDS = 8.0
-"""The limit of each probe. One that waits gives up after 5 s, which leaves time on a busy node."""
+"""The timeout of each probe. Probes stop waiting after 5 s, which leaves slack on a busy node."""
 
 PROBES: dict[str, Callable[[ProbeTarget], Any]] = {
     "clock": clock.look,
@@ -43,11 +43,11 @@ PROBES: dict[str, Callable[[ProbeTarget], Any]] = {
     "process": etcd_process.look,
     "ending": last_exit.look,
 }
-"""By the field of `Readings` that takes the result."""
+"""The probes, by the field of `Readings` that takes the result."""
 
 
 def aimed_at(target: ProbeTarget) -> dict[str, Callable[[], Any]]:
-    """All probes, for `runner.gather`."""
+    """Return all probes bound to `target`, for `runner.gather`."""
     return {name: partial(probe, target) for name, probe in PROBES.items()}
 
 
@@ -58,7 +58,7 @@ def take(target: ProbeTarget) -> Readings:
 
 
 def causes(target: ProbeTarget, scope: CauseScope) -> list[Cause]:
-    """What this node alone can tell to be wrong within that scope."""
+    """Return the causes within `scope` that this node can diagnose on its own."""
     seen = take(target)
     if scope is CauseScope.NETWORK:
         seen = Readings(network=seen.network)
@@ -68,7 +68,7 @@ def causes(target: ProbeTarget, scope: CauseScope) -> list[Cause]:
 
 
 def explain(paths: Paths, peers: str, symptom: str, scope: CauseScope = CauseScope.ANY) -> str:
-    """The message of a step that has failed with `symptom`; empty if no cause is seen."""
+    """Return the message for a step that failed with `symptom`; empty if no cause is found."""
     target = ProbeTarget.find(paths, peers)
     found = [cause for cause in causes(target, scope) if not cause.is_note] if target else []
     return (
@@ -77,5 +77,5 @@ def explain(paths: Paths, peers: str, symptom: str, scope: CauseScope = CauseSco
 
 
 def explain_run(run: Run, symptom: str, scope: CauseScope) -> str:
-    """The same for the frame."""
+    """Call `explain` with the paths and peers of a run. The command frame uses this."""
     return explain(run.paths, getattr(run.options, "peers", ""), symptom, scope)

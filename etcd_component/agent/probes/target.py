@@ -30,11 +30,14 @@ class ProbeTarget:
     """The other members: as the update declares them, or else as the node last recorded them."""
     is_preflight: bool = False
     is_member: bool = True
-    """False in the preflight of a new member: an etcd that runs here is not the one in question."""
+    """False in the preflight of a new member, since an etcd that runs here is then another one."""
 
     @classmethod
     def find(cls, paths: Paths, peers: str = "") -> ProbeTarget | None:
-        """The configured instance. Unlike `Instance.find`, this does not touch the data disk."""
+        """Return the configured instance, or None.
+
+        Unlike `Instance.find`, this does not touch the data disk.
+        """
         text = files.read_text(paths.configuration)
         if not text:
             return None
