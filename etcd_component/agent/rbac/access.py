@@ -46,8 +46,8 @@ def run(run: Run[AccessOptions]) -> None:
     if not session.token:
         state = node_state.read(instance.paths)
         if state.was_adopted:
-            # etcd never accepts a password for a user that another tool has created without one.
-            # That would only show once authentication is on, when it is too late.
+            # Recreate root: etcd never accepts a password for a user that another tool has created
+            # without one. That would only show once authentication is on, when it is too late.
             session.settle("auth/user/delete", {"name": "root"}, NotFound)
         _make_root(session, enable=not run.options.auth_off)
         if run.options.auth_off:
@@ -68,14 +68,14 @@ def run(run: Run[AccessOptions]) -> None:
 
 
 def names_present(session: Session) -> Names:
-    """The users and roles in etcd. Raises Refusal."""
+    """Return the users and roles in etcd. Raises Refusal."""
     users = session.settle("auth/user/list", {}) or {}
     roles = session.settle("auth/role/list", {}) or {}
     return Names(tuple(users.get("users") or ()), tuple(roles.get("roles") or ()))
 
 
 def names_of_last_update(paths: Paths) -> Names:
-    """The users and roles that the last update declared."""
+    """Return the users and roles that the last update declared."""
     declared = sections(files.read_text(paths.desired_access))
     users, roles = (tuple(declared.get(kind, "").split("\n")) for kind in ("users", "roles"))
     return Names(tuple(filter(None, users)), tuple(filter(None, roles)))
@@ -101,8 +101,8 @@ def _make_root(session: Session, *, enable: bool = True) -> None:
     session.settle("auth/user/add", root, AlreadyExists)
     session.settle("auth/role/add", {"name": "root"}, AlreadyExists)
     session.settle("auth/user/grant", {"user": "root", "role": "root"})
-    # An interrupted run may have created root with an older password: set it again. Not before
-    # the grant: etcd 3.5 may read a second write of root again after it is outdated
+    # An interrupted run may have created root with an older password, so set it again. Do this only
+    # after the grant: etcd 3.5 may return a second write of root even after it is outdated
     # (`bucketBuffer.Range`), and a member would then skip the next change of a user.
     session.settle("auth/user/changepw", root)
     if enable:

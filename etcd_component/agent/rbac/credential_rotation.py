@@ -54,7 +54,10 @@ def admit_interim(run: Run[AccountOptions]) -> None:
 
 
 def retire(run: Run[RetireOptions]) -> None:
-    """Set the new passwords, then delete users and roles, held or not. Raises Refusal."""
+    """Set the new passwords, then delete the given users and roles, even those on hold.
+
+    Raises Refusal.
+    """
     options = run.options
     users = [declarable("user", name) for name in options.users]
     roles = [declarable("role", name) for name in options.roles]
@@ -74,7 +77,10 @@ def _session(run: Run[AccountOptions]) -> Session:
 
 
 def _interim_name(session: Session, login: Mapping[str, str], present: Sequence[str]) -> str:
-    """Skip the interim users of earlier edits, because servers may still use their passwords."""
+    """Return the first name for an interim user that is free or has the new password.
+
+    The interim users of earlier edits are skipped, because servers may still use their passwords.
+    """
     names = (interim_user(login["name"], number) for number in itertools.count(1))
     return next(
         name

@@ -72,7 +72,7 @@ def declare(run: Run[DeclareOptions]) -> None:
 
 
 def drop_role(run: Run[AccountOptions]) -> None:
-    """Remove a role, unless it is held. Raises Refusal."""
+    """Remove a role, unless a credential rotation holds it. Raises Refusal."""
     session, name = Session.of(run), declarable("role", run.options.name)
     if name in hold_file.require(run.paths).roles:
         say(f"role {name} stays {_UNTIL}")
@@ -86,7 +86,7 @@ def drop_role(run: Run[AccountOptions]) -> None:
 
 
 def drop_user(run: Run[AccountOptions]) -> None:
-    """Remove a user, unless it is held. Raises Refusal."""
+    """Remove a user, unless a credential rotation holds it. Raises Refusal."""
     session, name = Session.of(run), declarable("user", run.options.name)
     if hold_file.require(run.paths).keeps_user(name):
         say(f"user {name} stays {_UNTIL}")
@@ -156,7 +156,10 @@ def log_in(run: Run[AccountOptions], session: Session) -> None:
 
 
 def _update(what: str, session: Session, apply: Callable[[], list[str]]) -> bool:
-    """Print the changes or the error of `apply` with its role or user; whether it changed any."""
+    """Run `apply` for a role or user and print its changes. Return whether there were any.
+
+    `what` names the role or user, also in an error.
+    """
     doing(f"setting up {what} at {session.endpoint}")
     with refusing(Refusal, what):
         changes = apply()
@@ -219,7 +222,7 @@ def set_user(session: Session, login: Mapping[str, str], roles: Sequence[str]) -
 
 
 def take(session: Session, steps: Iterable[AccessStep]) -> list[str]:
-    """Take the steps, and return their changes. Raises Refusal."""
+    """Apply the steps, and return descriptions of their changes. Raises Refusal."""
     changes = []
     for step in steps:
         session.settle(step.method, step.body, step.done_before)
@@ -228,7 +231,7 @@ def take(session: Session, steps: Iterable[AccessStep]) -> list[str]:
 
 
 def accepts_login(session: Session, login: Mapping[str, str]) -> bool:
-    """Whether etcd accepts a login. Raises Refusal if that cannot be checked."""
+    """Return whether etcd accepts a login. Raises Refusal if that cannot be checked."""
     try:
         session.retry(
             lambda: session.client.connection(session.endpoint).call("auth/authenticate", login),
@@ -242,7 +245,7 @@ def accepts_login(session: Session, login: Mapping[str, str]) -> bool:
 
 
 def _holders(session: Session, name: str) -> list[str]:
-    """The users with a role."""
+    """Return the users that have the role `name`."""
     holders = []
     for user_name in names_present(session).users:
         answer = session.settle("auth/user/get", {"name": user_name}, NotFound) or {}
