@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def harmful_changes(paths: Paths, state: NodeState) -> Iterator[str]:
-    """The changes that a repair undoes. Raises Refusal."""
+    """Yield the other tool's changes that a repair undoes. Raises Refusal."""
     record = state.adoption
     units = {
         record.unit if record and record.is_foreign and not record.awaits_switch else "",
@@ -48,7 +48,7 @@ def harmful_changes(paths: Paths, state: NodeState) -> Iterator[str]:
 
 
 def harmless_changes(paths: Paths, state: NodeState) -> Iterator[str]:
-    """The changes of former files, which the member no longer uses. Raises Refusal."""
+    """Yield the changes to former files, which the member no longer uses. Raises Refusal."""
     record = state.adoption
     if record is None or not record.is_foreign or record.awaits_switch:
         return
@@ -64,7 +64,7 @@ def harmless_changes(paths: Paths, state: NodeState) -> Iterator[str]:
 
 
 def lines(paths: Paths, state: NodeState) -> Iterator[str]:
-    """What `etcd-node status` says about the adoption. Raises Refusal."""
+    """Yield the lines of `etcd-node status` about the adoption. Raises Refusal."""
     record = state.adoption
     if record and record.is_pending:
         unit = f"; {record.unit} is still the former tool's" if record.awaits_switch else ""

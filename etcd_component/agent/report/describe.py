@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 def unit(paths: Paths, state: UnitState) -> str:
-    """The state of the unit: since when it is active, and whether it starts at boot."""
+    """Describe the unit: its state, since when it is active, and whether it starts at boot."""
     text = f"{paths.unit} is {state.active} ({state.sub})"
     if state.is_active:
         text += f" since {state.since}"
@@ -38,14 +38,14 @@ def unit(paths: Paths, state: UnitState) -> str:
 
 
 def version(instance: Instance, client: EtcdClient) -> str:
-    """The installed version, and the version that is running."""
+    """Describe the installed version, and the version that is running."""
     linked = software.linked_version(instance.paths) or "none"
     served = client.versions_or_none(instance.client_url)
     return f"{linked}, serving {served.server}, cluster at {served.cluster}" if served else linked
 
 
 def file_state(paths: Paths, state: NodeState, unit: UnitState) -> str:
-    """Whether the files were changed by hand, and whether the process uses them."""
+    """Describe whether the files were changed by hand, and whether the process uses them."""
     if not config_file.is_composed(paths, state):
         return (
             "differ from the installed ones: etcd.yaml was changed by hand, or a version change is"
@@ -59,7 +59,7 @@ def file_state(paths: Paths, state: NodeState, unit: UnitState) -> str:
 
 
 def certificate(paths: Paths, now: float) -> str:
-    """The expiry date of the certificate in UTC; `now` is in seconds since 1970."""
+    """Describe when the certificate expires, in UTC. `now` is in seconds since 1970."""
     path = paths.pki / "server.crt"
     if not files.has_content(path):
         return "none"
@@ -78,7 +78,7 @@ def certificate(paths: Paths, now: float) -> str:
 
 
 def stage(instance: Instance, current: str) -> str:
-    """The state of the membership, and what to do about it."""
+    """Describe the state of the membership, and what to do about it."""
     if current == LOST:
         return _lost(instance)
     return {
@@ -100,7 +100,7 @@ def _lost(instance: Instance) -> str:
 
 
 def to_do(instance: Instance, stage: str, state: UnitState, *, has_crashed: bool) -> str:
-    """The next step if no other line shows it; empty if there is none."""
+    """Return the user's next step if no other line shows it; empty if there is none."""
     name = instance.paths.unit
     if stage == REMOVED:
         return Remedy(

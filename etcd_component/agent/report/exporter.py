@@ -79,9 +79,9 @@ def _refuse_missing_directory(instance: Instance, desired: Mapping[str, str]) ->
 
 
 def _refuse_port_of_another(instance: Instance, desired: Mapping[str, str]) -> None:
-    """Raises Refusal if another program uses the exporter's port.
+    """Raise Refusal if another program uses the exporter's port.
 
-    The preflight only warns of it: a member must not be refused because of its metrics.
+    The preflight only warns of that, because a member must not be refused over its metrics.
     """
     port = _port(desired.get(f"{EXPORTER.unit(instance.paths)}.socket", ""))
     if port and (holder := network.holder_of_exporter_port(instance.paths, int(port))):
@@ -108,7 +108,7 @@ def _textfile_directory(service: str) -> str:
 
 
 def is_installed(paths: Paths) -> bool:
-    """Return whether one of our units is here."""
+    """Return whether any of the exporter's units is installed."""
     return units.has_ours(EXPORTER.unit_names(paths))
 
 
@@ -133,7 +133,7 @@ def _stop_exporting(paths: Paths) -> None:
 
 
 def units_in_use(paths: Paths) -> str:
-    """A checksum of the units; `stopped` if they are not active, empty if there are none."""
+    """Return a checksum of the units; `stopped` if they are inactive, empty if there are none."""
     here = [path for name in EXPORTER.unit_names(paths) if (path := UNITS / name).exists()]
     here = [path for path in here if not systemd.is_foreign(path)]
     if not here:

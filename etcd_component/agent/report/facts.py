@@ -60,7 +60,7 @@ if TYPE_CHECKING:
 
 _MOUNT_SECONDS = 4.0
 _BRIEF_SECONDS = 2.0
-"""For the probes of a preview, which gives a node four seconds in all."""
+"""The timeout of the probes in a preview, which gives a node four seconds in all."""
 
 
 def run(run: Run[FactsOptions]) -> None:
@@ -70,10 +70,11 @@ def run(run: Run[FactsOptions]) -> None:
 
 
 def collect(paths: Paths, data: str, *, is_brief: bool = False) -> dict[str, Any]:
-    """The document. `data` is the data directory, used if the machine has no configuration.
+    """Return the document. `data` is the data directory of a machine without a configuration.
 
-    All that asks a program, a member or the data disk is a part with a time limit. The fields of a
-    part that is late or fails keep their defaults, and `readings.unknown` names it.
+    Each query of a program, a member or the data disk runs as a separate part with a timeout. The
+    fields of a part that is late or fails keep their defaults, and `readings.unknown` names the
+    part.
     """
     held, program = claim_file.held(paths), install_program.installed_sha256()
     facts = Facts(
@@ -127,7 +128,8 @@ def _with_files(facts: Facts, paths: Paths, state: NodeState) -> Facts:
     return replace(
         facts,
         version=software.linked_version(paths) or "none",
-        # The data counts as lost only once its disk has said so.
+        # Assume here that the data exists. The part "data" overrides this once the disk has
+        # answered.
         stage=state.stage(holds_member=state.has_joined),
         under_way=tuple(sorted(operation.value for operation in state.under_way)),
         rejoin=state.rejoin_done,
@@ -146,7 +148,7 @@ def _with_files(facts: Facts, paths: Paths, state: NodeState) -> Facts:
 
 
 def _parts(target: ProbeTarget, state: NodeState) -> _Parts:
-    """`FindingType.needs` refers to these parts by their names."""
+    """Return the functions that collect the parts, by the names that `FindingType.needs` uses."""
     paths = target.paths
     units = sorted({paths.unit, state.adoption.unit if state.adoption else ""} - {""})
     # All parts must see the unit in the same state.
@@ -227,14 +229,14 @@ def _identity(instance: Instance, state: NodeState) -> dict[str, Any]:
 
 
 def without_membership(configuration: str) -> str:
-    """Etcd's configuration without the keys about joining."""
+    """Return etcd's configuration without comments and the keys about joining."""
     return re.sub(
         r"^(?:# |initial-cluster(?:-state|-token)?: ).*\n?", "", configuration, flags=re.MULTILINE
     )
 
 
 def _members(target: ProbeTarget) -> dict[str, Any]:
-    """The member list from its own peer port, in etcd's format, and that in its database."""
+    """Return the live member list in etcd's format, and the list stored in the database."""
     members = EtcdClient(target.paths.pki, SHORT).members_or_none(target.peer_url)
     stored = {"stored_members": split_brain.stored_members(target.data)}
     if not members:

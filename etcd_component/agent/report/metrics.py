@@ -45,15 +45,15 @@ def _save(paths: Paths, text: str, directory: str) -> None:
     files.atomic_write(paths.metrics, text)
     if directory:
         files.atomic_write_among_others(Path(directory) / f"etcd-{paths.cluster}.prom", text)
-    # systemd disables the socket after too many connections. Each connection is a process, so the
-    # socket is restarted only here, which limits a continuing flood.
+    # systemd stops the socket after too many connections, each of which starts a process.
+    # Restarting it only here, on the timer, limits a continuing flood.
     socket = f"{EXPORTER.unit(paths)}.socket"
     if systemd.show(socket).active == "failed":
         systemd.systemctl("start", socket)
 
 
 def collect(instance: Instance) -> str:
-    """All node metrics, in the text format of Prometheus."""
+    """Return all node metrics, in the text format of Prometheus."""
     paths, unit = instance.paths, systemd.show(instance.paths.unit)
     state = node_state.read(paths)
     # This runs every 30 seconds, so it must not wait long.

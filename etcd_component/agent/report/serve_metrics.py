@@ -43,7 +43,7 @@ def serve(cluster: str) -> None:
 
 
 def response(saved: str, now: float) -> bytes:
-    """The HTTP response with the saved metrics.
+    """Return the HTTP response with the saved metrics.
 
     `now` is the node's clock in seconds since 1970; it is added as a metric.
     """

@@ -50,7 +50,7 @@ if TYPE_CHECKING:
     """Takes a line of the report."""
 
 _SECONDS = 20.0
-"""The limit of each part: enough to wait for this member, and then for its peers."""
+"""The timeout of each part: enough to wait for this member, and then for its peers."""
 
 
 def run(run: Run) -> None:
@@ -177,7 +177,7 @@ def _describe_membership(put: _Put, instance: Instance, state: NodeState, unit: 
     stage = peers.stage_in_cluster(instance, state, EtcdClient(instance.paths.pki), unit)
     put(f"membership  {describe.stage(instance, stage)}")
     last = crash.look(instance, unit)
-    # A full disk is among the causes.
+    # A full disk is already reported by the probes, as a cause.
     if last and not last.is_disk_full:
         put("crash       " + str(last))
     rejoin = Remedy(
@@ -206,7 +206,10 @@ def _describe_membership(put: _Put, instance: Instance, state: NodeState, unit: 
 
 
 def _describe_sides(put: _Put, instance: Instance) -> bool:
-    """Describe a split brain, and who may hide one. Returns False if one was found."""
+    """Report a split brain, and the peers that could not be checked for one.
+
+    Return False if a split brain was found.
+    """
     found = split_brain.compare(instance)
     if found.silent:
         put(f"peers       {found.doubt}")
@@ -247,7 +250,7 @@ def _look(client: EtcdClient, member: Member) -> ObservedMember:
 
 
 def row(member: ObservedMember, *, is_own: bool) -> str:
-    """A line of the member table."""
+    """Return a line of the member table."""
     name = member.name if member.listed and member.listed.name else "-"
     role = "leader" if member.is_leader else "voter" if member.is_voter else "learner"
     state, own = member.error or "runs", ", this one" if is_own else ""
@@ -255,7 +258,7 @@ def row(member: ObservedMember, *, is_own: bool) -> str:
 
 
 def summary(seen: Sequence[ObservedMember], *, follows: bool) -> str:
-    """The health of the quorum; `follows`: whether this member has a leader."""
+    """Describe the health of the quorum. `follows` is whether this member has a leader."""
     voters = [state for state in seen if state.is_voter]
     up = sum(not voter.error for voter in voters)
     leaders = [state.name for state in seen if state.is_leader]

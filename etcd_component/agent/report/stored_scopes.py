@@ -1,4 +1,7 @@
-"""`stored-scopes` prints Patroni's scopes from the database file, as a login needs a quorum."""
+"""Command `stored-scopes`: print Patroni's scopes from the database file.
+
+The file is read directly, because a login would need a quorum.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.options import DataOptions
 
 _SECONDS = 3.0
-"""A large database or a hanging disk must not hold up the status in an outage."""
+"""The timeout, so that a large database or a hanging disk cannot hold up the status."""
 
 
 def run(run: Run[DataOptions]) -> None:
