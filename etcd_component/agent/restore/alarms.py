@@ -1,4 +1,4 @@
-"""The alarms in restored data, which belong to members of the past and block all writes."""
+"""The alarms in restored data, which belong to former members and block all writes."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 def disarm(session: Session, name: str) -> None:
-    """`name` is that of this instance. Raises ApiError, Refusal."""
+    """Disarm all alarms. `name` is this instance's, for messages. Raises ApiError, Refusal."""
     for alarm in session.alarms():
         body = {"action": "DEACTIVATE", "memberID": str(alarm.member_id), "alarm": alarm.kind}
         session.settle("maintenance/alarm", body)

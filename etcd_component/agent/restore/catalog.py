@@ -1,4 +1,7 @@
-"""`restore-source`: all that this node could restore. The program chooses among all nodes."""
+"""Command `restore-source`: list the backups and kept data that this node could restore.
+
+The Pulumi program chooses among the lists of all nodes.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +29,7 @@ if TYPE_CHECKING:
     from etcd_component.shared.backups.storing import Target
 
 _DESCRIBED = 3
-"""Manifests that are read per stack and target: each is a request."""
+"""The maximum number of manifests to read for each stack and target. Each costs a request."""
 
 
 def run(run: Run[CatalogOptions]) -> None:
@@ -56,7 +59,8 @@ def _of_target(target: Target, wanted: str, work: Path) -> Iterator[Entry]:
         entry = Entry(
             str(name), f"target {target}", name.revision, name.taken, is_empty=name.revision <= 1
         )
-        # Backups of the future must not use up the manifests: `latest` means one before them.
+        # Count backups that are dated in the future separately. `latest` means an earlier backup,
+        # whose manifest must still be read.
         group = name.stack, backup.is_ahead
         if described.count(group) >= _DESCRIBED:
             yield entry
@@ -68,7 +72,10 @@ def _of_target(target: Target, wanted: str, work: Path) -> Iterator[Entry]:
 def _with_manifest(
     entry: Entry, target: Target, backup: StoredBackup, wanted: str, work: Path
 ) -> Entry | None:
-    """None for a backup that `latest` never means."""
+    """Return the entry with the data of its manifest, or with the fault that prevents its use.
+
+    Return None for a backup taken just before a restore if `latest` is wanted, which skips those.
+    """
     try:
         manifest = target.manifest_of(backup, work)
     except StoreError as error:

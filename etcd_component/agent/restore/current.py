@@ -1,7 +1,8 @@
 """`restore-read`, `restore-receive`: Patroni's keys in the data that a restore replaces.
 
-The program passes the readings of the stopped members to the seed. They may hold passwords, so
-these commands are no steps of an update, whose input and output would be in the state.
+The Pulumi program passes the readings of the stopped members to the seed. The readings may hold
+passwords, so these commands do not run as steps of an update, whose input and output are stored in
+Pulumi's state.
 """
 
 from __future__ import annotations
@@ -37,13 +38,14 @@ _READINGS = "readings.json"
 def send(run: Run[RestoreOptions]) -> None:
     """Print this member's reading as JSON."""
     instance = Instance.load(run.paths)
-    # The error of a broken connection quotes the first line, so that must not be the reading.
+    # Print another line first: the error of a broken connection quotes the first line, which must
+    # not be the reading.
     progress(f"{instance.name}: reads Patroni's keys")
     print_json({"reading": asdict(read(instance, node_state.read(run.paths), run.options.number))})
 
 
 def receive(run: Run[RestoreOptions]) -> None:
-    """Keep the readings on standard input beside the restored data, with which they are deleted."""
+    """Save the readings from standard input beside the restored data, to be deleted with it."""
     readings = run.stdin.encode()
     scratch = restore_progress.scratch(Instance.load(run.paths), run.options.number)
     if scratch.is_dir():
@@ -53,7 +55,7 @@ def receive(run: Run[RestoreOptions]) -> None:
 
 
 def received(instance: Instance, number: int) -> list[MemberReading]:
-    """The readings of the other members; none if they have not arrived whole."""
+    """Return the other members' readings; none if their file is missing or incomplete."""
     text = files.read_text(restore_progress.scratch(instance, number) / _READINGS)
     try:
         return [MemberReading(**each) for each in json.loads(text)]
@@ -62,7 +64,7 @@ def received(instance: Instance, number: int) -> list[MemberReading]:
 
 
 def read(instance: Instance, state: NodeState, number: int) -> MemberReading:
-    """What this member had when it stopped for a restore."""
+    """Return the Patroni keys and logins that this member had when it stopped for a restore."""
     if record.fenced(instance, state):
         return MemberReading(instance.name)
     member = instance.real / "member"

@@ -21,7 +21,7 @@ _COUNTERS = ("etcd_debugging_mvcc_current_revision", "etcd_server_proposals_comm
 
 
 def running(instance: Instance, client: EtcdClient, peers: str) -> list[Member]:
-    """The members that answer, this one first. `peers` is the option --peers."""
+    """Return the members that answer, this one first. `peers` is the option --peers."""
 
     def member_at(url: str) -> Member | None:
         members = client.members_or_none(url) or ()
@@ -32,7 +32,7 @@ def running(instance: Instance, client: EtcdClient, peers: str) -> list[Member]:
 
 
 def highest_counter(instance: Instance, client: EtcdClient, peers: str) -> int:
-    """The highest revision or Raft index of a running member or on this node's disk; else 0."""
+    """Return the highest revision or Raft index of a running member or on this disk, or 0."""
     seen = [0]
     for member in running(instance, client, peers):
         metrics = client.metrics(member.client_url, SHORT)

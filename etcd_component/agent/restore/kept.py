@@ -17,22 +17,22 @@ if TYPE_CHECKING:
 
 
 def directories(data: Path) -> list[Path]:
-    """All kept data in a data directory."""
+    """Return all directories of kept data in a data directory."""
     return sorted(path for path in data.glob("member.*") if is_kept_name(path.name))
 
 
 def database(member: Path) -> Path:
-    """The `db` file of a `member` directory, or of a kept one."""
+    """Return the `db` file of a `member` directory, or of a kept copy of one."""
     return member / "snap" / "db"
 
 
 def cluster_id(member: Path) -> str:
-    """The same text for all members of one cluster; empty without a WAL."""
+    """Return the cluster ID in a `member` directory's WAL, as text; empty without a WAL."""
     return wal.identity_in(member).partition(" ")[2]
 
 
 def copy(instance: Instance, name: str, work: Path) -> Snapshot:
-    """A snapshot of kept data, which stays as it is. Raises Refusal."""
+    """Copy the kept data `name` to a snapshot in `work`, without changing it. Raises Refusal."""
     doing(f"copying {name}")
     file, snapshot = database(instance.real / name), work / "snapshot.db"
     try:

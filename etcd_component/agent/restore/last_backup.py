@@ -35,10 +35,10 @@ if TYPE_CHECKING:
 
 
 def run(run: Run[LastBackupOptions]) -> None:
-    """Raises Refusal if a cluster that serves gets no backup.
+    """Back up the current data. Raises Refusal if that fails for a cluster that still serves.
 
-    Standard input has root's `logins` and the `settings` of this edit, so that the edit can correct
-    a target, or be the first to have one.
+    Standard input has root's `logins` and the backup `settings` of this update, so that the same
+    update can correct a target, or add the first one.
     """
     instance, options = Instance.load(run.paths), run.options
     name, is_seed = instance.name, instance.name == options.seed
@@ -60,7 +60,7 @@ def run(run: Run[LastBackupOptions]) -> None:
 
 
 def _is_past(state: NodeState, number: int, *, is_seed: bool) -> bool:
-    """Whether an earlier attempt has got beyond the backup on this node."""
+    """Return whether an earlier attempt has got beyond the backup on this node."""
     return (
         state.is_past_restore(number)
         or state.is_switching_to_restore(number)
@@ -74,7 +74,8 @@ def _back_up(
     known = json.loads(run.stdin)
     settings = BackupSettings.parse(known["settings"])
     session = Session(client, Credentials(known["logins"]), run.waits)
-    # Names count seconds, and another member may just have stored its file at the same revision.
+    # Wait for the next second: backup names have a resolution of one second, and another member may
+    # just have stored its file at the same revision.
     time.sleep(1 - time.time() % 1)
     save = partial(_save, instance, session, serving)
     try:
@@ -107,7 +108,7 @@ def _back_up(
 def _save(
     instance: Instance, session: Session, serving: Sequence[Member], snapshot: Path
 ) -> backup.SnapshotOrigin:
-    """Save the snapshot of the first member that gives one, or else the own file."""
+    """Save the snapshot of the first member that gives one, or else this member's `db` file."""
     faults = []
     for member in serving:
         try:

@@ -1,4 +1,4 @@
-"""Keeping logins valid through a restore, whose source has the users and passwords of its time."""
+"""Keeping logins valid through a restore, which brings back the backup's users and passwords."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def in_use(database: Path, prefixes: Collection[str], hold: Hold) -> list[EtcdLo
 
 
 def needed(logins: Collection[EtcdLogin], prefixes: Collection[str], hold: Hold) -> list[EtcdLogin]:
-    """Return the held users, and the others with a role for these scopes, declared or not."""
+    """Return the users on hold, and all others, declared or not, that may write these scopes."""
     held = [login for login in logins if hold.keeps_user(login.name)]
     return [*held, *writers((login for login in logins if login not in held), prefixes)]
 
@@ -49,7 +49,7 @@ def _read(database: Path) -> Iterator[EtcdLogin]:
 
 
 def writers(logins: Iterable[EtcdLogin], prefixes: Collection[str]) -> Iterator[EtcdLogin]:
-    """Those that may write to one of these scopes, with only the roles that permit it."""
+    """Yield the logins that may write to one of these scopes, with only the roles that allow it."""
     keys = [f"{prefix}leader".encode(errors="surrogateescape") for prefix in prefixes]
     for login in logins:
         roles = {
@@ -73,7 +73,10 @@ def _may_write(permission: RangePermission, key: bytes) -> bool:
 
 
 def admit(session: Session, logins: Iterable[EtcdLogin]) -> None:
-    """Set the passwords, and grant the roles. `declare` revokes the rest later. Raises Refusal."""
+    """Set the passwords and grant the roles. Raises Refusal.
+
+    Surplus roles and permissions are not revoked here; `declare` does that later.
+    """
     for login in logins:
         user = {"name": login.name}
         if session.settle("auth/user/get", user, NotFound) is None:

@@ -35,7 +35,10 @@ _OLD_KEYS = "old-keys.json"
 
 
 def note_old_keys(scratch: Path) -> None:
-    """Scan the restored data while the cluster still serves. Raises NotRestorable, OSError."""
+    """Save Patroni's keys in the restored data to a file, for the switch.
+
+    The scan thus runs while the cluster still serves. Raises NotRestorable, OSError.
+    """
     try:
         found = patroni_keys.read(kept.database(scratch / "member"))
     except database_file.Damaged as error:
@@ -44,7 +47,10 @@ def note_old_keys(scratch: Path) -> None:
 
 
 def _take_old_keys(scratch: Path) -> dict[str, str]:
-    """The note is used once, because the edit outdates it. A repeated switch scans again."""
+    """Return Patroni's keys in the restored data, and delete the file that cached them.
+
+    The edit that follows makes the file outdated, so a repeated switch scans the database again.
+    """
     noted = files.read_text(scratch / _OLD_KEYS)
     files.remove(scratch / _OLD_KEYS)
     return json.loads(noted) if noted else patroni_keys.read(kept.database(scratch / "member"))
@@ -53,7 +59,10 @@ def _take_old_keys(scratch: Path) -> dict[str, str]:
 def keep_current(
     run: Run[SwitchOptions], instance: Instance, state: NodeState, prepared: Prepared
 ) -> None:
-    """All members must have stopped. Raises ApiError, Damaged, NotRestorable, OSError, Refusal."""
+    """Write Patroni's current keys and logins into the restored data.
+
+    All members must have stopped. Raises ApiError, Damaged, NotRestorable, OSError, Refusal.
+    """
     doing("putting Patroni's current keys into the restored data")
     number = prepared.number
     scratch = restore_progress.scratch(instance, number)
@@ -85,7 +94,10 @@ def keep_current(
 
 
 def _keep_login(session: Session, name: str, login: EtcdLogin) -> None:
-    """The login may come from damaged data, which must not prevent its own replacement."""
+    """Write a current login into the restored data, and only warn if etcd refuses it.
+
+    The login may come from damaged data, which must not block the restore that replaces it.
+    """
     try:
         logins.admit(session, [login])
     except Refusal:

@@ -52,11 +52,11 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.options import PrepareOptions
 
 _DATABASES = 2
-"""One that is started to verify the backup, and the restored one."""
+"""The number of databases that need space: one to verify the backup, and the restored one."""
 
 
 def run(run: Run[PrepareOptions]) -> None:
-    """The command. Raises Refusal; then the members go on as before."""
+    """Restore the backup into a scratch directory. After a Refusal, the members run as before."""
     options, paths = run.options, run.paths
     instance = Instance.load(paths)
     number, state = options.number, node_state.read(paths)
@@ -69,11 +69,13 @@ def run(run: Run[PrepareOptions]) -> None:
         _require_same_request(run, instance, state)
         scratch = restore_progress.scratch(instance, number)
         if (scratch / "member").exists():
-            # That of the former attempt may have expired.
+            # Replace the temporary certificate, because that of the former attempt may have
+            # expired.
             root.keep_certificate(scratch, _secrets(run)["root"])
         say(f"{instance.name}: was switching to {prepared.source}")
         return
-    # Anything else may be out of date, or not be what is wanted now.
+    # Prepare again from the start: what an earlier run prepared may be out of date, or from another
+    # source.
     markers.forget_prepared_restore(paths)
     software.link_version(paths, options.version if not software.has_program(paths) else "")
     objection = restore_objection(instance.name, software.linked_version(paths), options.version)
@@ -92,7 +94,7 @@ def run(run: Run[PrepareOptions]) -> None:
 
 
 def _require_same_request(run: Run[PrepareOptions], instance: Instance, state: NodeState) -> None:
-    """Raises Refusal if `from` was changed after the switch: it would silently be ignored."""
+    """Raise Refusal if `from` was changed after the switch, since it would be ignored."""
     options, request = run.options, state.restore_request
     if request and request.number == options.number and request.digest != options.request:
         refuse(
@@ -141,7 +143,8 @@ def _prepare(run: Run[PrepareOptions], instance: Instance, state: NodeState, wor
         chown_to_etcd(scratch)
         _set_logins(run, instance, scratch, known)
         patroni.note_old_keys(scratch)
-    # If the record outlasted these data, the switch would take the former data for them.
+    # Sync the data before writing the marker. If a crash left the marker without the data, the
+    # switch would take the former data for the restored data.
     files.synchronize_tree(scratch)
     uploaded = str(Path.cwd() / options.file) if options.file else ""
     prepared = Prepared(options.number, snapshot.name, contents.revision, snapshot.taken, uploaded)
@@ -190,7 +193,10 @@ def _obtain(
 
 
 def _checked(snapshot: source.Snapshot, quota: int) -> source.Snapshot:
-    """With the options that etcdutl needs for it. Raises Refusal if it is damaged or too large."""
+    """Check the snapshot, and return it with the options that etcdutl needs for it.
+
+    Raises Refusal if it is damaged or too large.
+    """
     try:
         database = database_file.check(snapshot.file)
     except database_file.Damaged as error:
@@ -232,12 +238,15 @@ def _raise_raft_index(instance: Instance, scratch: Path, index: int) -> None:
 def _restore(
     instance: Instance, state: NodeState, snapshot: source.Snapshot, number: int, bump: int
 ) -> None:
-    """Have the restored database on the file system of the data. Raises NotRestorable."""
+    """Restore the snapshot into a scratch directory on the data's file system.
+
+    Raises NotRestorable.
+    """
     doing("restoring the backup beside the data")
     scratch = restore_progress.reserve_scratch(instance, number)
     files.discard(scratch)
     name, url = instance.name, instance.new_peer_url
-    # Another ID than any cluster before: members that still run are ignored, and fenced.
+    # Give the cluster a new ID, so that former members that still run are ignored and fenced.
     token = lineage_of(instance.paths, state).token(number, secrets.randbelow(VARIANTS))
     done = run_program(
         *(str(instance.paths.current / "bin" / "etcdutl"), "snapshot", "restore"),

@@ -41,7 +41,7 @@ class UnknownDataFormat(Exception):
 
 
 def raise_to(member: Path, index: int) -> None:
-    """Change a `member` directory that etcd has not opened yet.
+    """Raise the Raft index of a `member` directory that etcd has not opened yet.
 
     Raises OSError, or UnknownDataFormat before anything is written.
     """
@@ -64,7 +64,7 @@ def raise_to(member: Path, index: int) -> None:
 
 
 def _records_to_append(log: Path, index: int) -> tuple[int, bytes]:
-    """The end of the WAL, and its last snapshot and state records with another index."""
+    """Return the WAL's end offset, and its last snapshot and state records with `index` set."""
     with log.open("rb") as stream:
         content = stream.read(_WAL_BYTES) + bytes(_FRAME.size)
     end, crc, last = 0, 0, {}
@@ -91,7 +91,7 @@ def _frame(record: bytes) -> bytes:
 
 
 def _snap_file(file: Path, index: int) -> tuple[str, bytes]:
-    """Name and content of this Raft snapshot with another index."""
+    """Return the file name and content of this Raft snapshot with `index` set."""
     snapshot = decode(decode(file.read_bytes())[_FILE_DATA])
     metadata = {**decode(snapshot[_METADATA]), _METADATA_INDEX: index}
     data = encode({**snapshot, _METADATA: encode(metadata)})

@@ -33,7 +33,10 @@ if TYPE_CHECKING:
 
 _PAUSE = 0.1
 _NO_ROOT = "user name not found"
-"""Of etcd 3.5 to 3.7. Authentication was off then, and `pulumi up` creates root."""
+"""The error of etcd 3.5 to 3.7 if the data has no user root.
+
+Authentication was off in such a backup, and `pulumi up` creates root later.
+"""
 _WORK = "root"
 """The directory beside the restored `member` with the certificate and etcd's log."""
 _FOR_EDITS = (
@@ -44,7 +47,10 @@ _FOR_EDITS = (
 
 
 def keep_certificate(data: Path, root: Mapping[str, str]) -> None:
-    """Store a `certificate` that no other etcd trusts, and its `key`, for the functions below."""
+    """Save the temporary etcd's `certificate` and `key` from `root` beside the restored data.
+
+    No other etcd trusts this certificate. `session` and `set_password` use it.
+    """
     work = data / _WORK
     files.discard(work)
     files.make_directory(work, files.PRIVATE)
@@ -58,7 +64,10 @@ def keep_certificate(data: Path, root: Mapping[str, str]) -> None:
 def session(
     instance: Instance, data: Path, credentials: Credentials, waits: Waits
 ) -> Iterator[Session]:
-    """Root's session with restored `data` that has its password. Raises NotRestorable, Refusal."""
+    """Run a temporary etcd on the restored `data`, and yield a session of root.
+
+    The data must already have root's password. Raises NotRestorable, Refusal.
+    """
     work, program = data / _WORK, instance.paths.current / "bin" / "etcd"
     tls = (
         *("--cert-file", str(work / "server.crt"), "--key-file", str(work / "server.key")),
@@ -76,18 +85,19 @@ def session(
 
 
 def set_password(programs: Path, data: Path, name: str, password: str, seconds: float) -> None:
-    """Change it in `data`, those of a member `name` that does not run. Raises NotRestorable.
+    """Set root's password in `data`, which belongs to the stopped member `name`.
 
     Without a token, etcd takes the common name of a client's certificate for the user, so the
-    former password need not be known.
+    former password need not be known. Raises NotRestorable.
     """
     doing("setting root's password in the restored data")
     work = data / _WORK
     certificate, key = work / "server.crt", work / "server.key"
     tls = ("--cert-file", str(certificate), "--key-file", str(key))
     trust = ("--trusted-ca-file", str(certificate), "--client-cert-auth")
-    # Etcdctl reads a password up to its first blank, and the gateway takes no certificate for a
-    # user. So etcdctl sets one without blanks, with which the gateway sets the wanted one.
+    # etcdctl reads a password only up to its first blank, and the gateway does not accept a
+    # certificate as a login. So etcdctl sets a temporary password without blanks, which is then
+    # used to set the real one through the gateway.
     first, end = secrets.token_urlsafe(), time.monotonic() + seconds
     with serving(programs / "etcd", data, name, work, *tls, *trust) as etcd:
         url = f"https://{LOOPBACK}:{etcd.port}"
@@ -106,7 +116,10 @@ def _retry(
     attempt: Callable[[], object],
     problem: str = "root's password cannot be set",
 ) -> object:
-    """The result of the first attempt that raises no ApiError. Raises NotRestorable at `end`."""
+    """Return the result of the first attempt that raises no ApiError.
+
+    Raises NotRestorable at the monotonic time `end`.
+    """
     for _ in attempts(end - time.monotonic(), _PAUSE):
         try:
             return attempt()
@@ -117,7 +130,7 @@ def _retry(
 
 
 def _has_root(etcdctl: Path, url: str, certificate: Path, key: Path, password: str) -> bool:
-    """Give root a password, if there is a root. Raises ApiError."""
+    """Set root's password with etcdctl. Return False if there is no root. Raises ApiError."""
     done = run(
         *(str(etcdctl), "--endpoints", url, "--cacert", str(certificate)),
         *("--cert", str(certificate), "--key", str(key)),

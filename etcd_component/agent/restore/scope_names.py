@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 def run(run: Run[CatalogOptions]) -> None:
-    """Print those of the member's data and of --source, as far as they can be read."""
+    """Print the scopes in the member's data and in --source, as far as they can be read."""
     options, data, known = run.options, Path(run.options.data), json.loads(run.stdin)
     mounts.require(data)
     found = patroni_keys.prefixes_in(kept.database(data / "member"))

@@ -32,21 +32,27 @@ class Snapshot:
 
     file: Path
     name: str
-    """For people."""
+    """The name to show in messages."""
     taken: int = 0
     """Seconds since 1970; 0 where it is not known."""
     options: tuple[str, ...] = ()
-    """Further ones for `etcdutl snapshot restore`."""
+    """Additional options for `etcdutl snapshot restore`."""
     is_uploaded: bool = False
 
 
 def require_space(directory: Path, size: int) -> None:
-    """Raises Refusal if so many bytes do not fit: a member on the same disk would fail, too."""
+    """Raise Refusal if there is not enough free space for `size` bytes.
+
+    Filling the disk would also make a member on it fail.
+    """
     disks.require_space("the restore", directory, size, "; no changes were made")
 
 
 def uploaded(file: Path, secrets: Mapping[str, Any], work: Path) -> Snapshot:
-    """A snapshot that was copied to this machine. Raises Refusal if it is gone or locked."""
+    """Return the snapshot that was uploaded to this machine, decrypted if necessary.
+
+    Raises Refusal if it is gone or cannot be decrypted.
+    """
     files.keep_upload(file)
     name = secrets.get("file") or file.name
     if not file.is_file():
@@ -64,9 +70,9 @@ def uploaded(file: Path, secrets: Mapping[str, Any], work: Path) -> Snapshot:
 
 
 def fetch(cluster: str, wanted: str, secrets: Mapping[str, Any], work: Path) -> Snapshot:
-    """Have the backup of that name in `work`, from a target with a whole copy. Raises Refusal.
+    """Fetch the backup `wanted` into `work`, from a target with a whole copy. Raises Refusal.
 
-    `secrets` has the `targets`, and the `identities` of age where the backup is encrypted.
+    `secrets` has the `targets`, and the `identities` of age if the backup is encrypted.
     """
     searched, faults = targets(cluster, wanted, secrets), []
     for target in searched:
@@ -94,7 +100,7 @@ def _fetched(
 
 
 def targets(cluster: str, wanted: str, secrets: Mapping[str, Any]) -> list[Target]:
-    """The targets, with the backups of this cluster, or of the one that the wanted one is of."""
+    """Return the targets, set up for the cluster in the backup name `wanted`, or for `cluster`."""
     name = BackupName.parse(wanted)
     return [
         Target(target, name.cluster if name else cluster, open_store(arguments))
@@ -116,7 +122,7 @@ def _decrypted(stored: Path, secrets: Mapping[str, Any], work: Path) -> Path:
     doing("decrypting the backup")
     snapshot = work / "snapshot.db"
     snapshot.touch(0o600)
-    # A killed run would leave a file with the key behind.
+    # Pass the keys on standard input, because a killed run would leave a key file behind.
     keys = "\n".join(secrets["identities"]).encode()
     done = process.run(
         "age", "-d", "-i", "/dev/stdin", "-o", str(snapshot), str(stored), stdin=keys

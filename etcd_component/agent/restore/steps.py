@@ -56,7 +56,7 @@ def _stop(instance: Instance) -> None:
     unit = instance.paths.unit
     markers.note_stopped_for_restore(instance.paths)
     shutdown.begin("stop", unit, instance.data)
-    # It must not come back with a boot.
+    # Disable the unit too, so that a reboot does not start it.
     systemd.turn_off(unit)
 
 
@@ -84,7 +84,8 @@ def switch(run: Run[SwitchOptions]) -> None:
     restored = restore_progress.scratch(instance, number) / "member"
     if restored.exists():
         _stop(instance)
-        # This precedes the record, so the next attempt prepares half-edited data anew.
+        # Edit the data before marking the switch, so that the next attempt prepares half-edited
+        # data anew.
         _keep_patroni_current(run, instance, state, prepared)
         markers.note_prepared_restore(paths, prepared._replace(is_switching=True))
         where = _set_aside(run, instance)
@@ -152,7 +153,7 @@ def _set_aside(run: Run[RestoreOptions], instance: Instance) -> str:
 def _put_back(instance: Instance, number: int) -> bool:
     """Put the former data in place again, and keep the restored data for another run.
 
-    Returns whether there is any: a new machine has none, and may then join like one.
+    Return whether there is former data. A machine without any can then join as a new member.
     """
     _stop(instance)
     member, scratch = instance.real / "member", restore_progress.reserve_scratch(instance, number)
@@ -178,7 +179,7 @@ def _forget_membership(paths: Paths) -> None:
 def give_up(
     run: Run[PeerOptions], instance: Instance, state: NodeState, client: EtcdClient
 ) -> None:
-    """Go on with the former data: the stack no longer wants a restore that was begun.
+    """Return to the former data, because the stack has dropped a restore that was begun.
 
     Raises Refusal if another member serves the restored data, or may do so: two clusters must never
     run.
@@ -222,7 +223,8 @@ def give_up(
         _put_back(instance, number)
     if prepared and prepared.uploaded:
         files.remove(Path(prepared.uploaded))
-    # The record first: without its data, it would say that they are in place.
+    # Delete the marker first: a marker without the scratch data would mean that the restored data
+    # is already in place.
     markers.forget_prepared_restore(instance.paths)
     restore_progress.discard_scratch(instance)
     markers.note_restore_done(instance.paths, number)

@@ -23,16 +23,16 @@ if TYPE_CHECKING:
     from etcd_component.shared.members.peer import Peer
 
 _SECONDS = 120
-"""An answer with the revision needs a hash of all data."""
+"""The timeout for asking a member's revision, for which it hashes all its data."""
 _START_SECONDS = 30
-"""Until etcd has loaded its data and listens."""
+"""The time that etcd gets to load its data and start listening."""
 
 
 def copy(instance: Instance, work: Path, *, missed_restore: bool = False) -> Snapshot:
     """Stop this member and copy its database. Raises Refusal.
 
-    Not where the cluster has a leader, nor where another survivor has more data. A cluster that a
-    restore has replaced may have a leader: only another restore can bring its data back.
+    Refuse if the cluster has a leader, or another survivor has newer data. A cluster that a restore
+    has replaced is allowed to have a leader, since only another restore can bring its data back.
     """
     client = EtcdClient(instance.paths.pki, SHORT)
     name, database = instance.name, instance.data / "member" / "snap" / "db"
@@ -59,7 +59,10 @@ def copy(instance: Instance, work: Path, *, missed_restore: bool = False) -> Sna
 
 
 def _start(instance: Instance, client: EtcdClient) -> None:
-    """Have this member answer, as far as it can: a run before this one may have stopped it."""
+    """Start this member if it does not answer, and wait for it.
+
+    An earlier run may have stopped it.
+    """
     if client.members_or_none(instance.peer_url) is not None:
         return
     doing("starting etcd to compare its data with those of other members")
@@ -86,7 +89,10 @@ def _refuse_with_leader(instance: Instance, client: EtcdClient) -> None:
 
 
 def _refuse_older(instance: Instance, client: EtcdClient, peers: list[Peer]) -> None:
-    """Members without a quorum answer on their peer ports only."""
+    """Raise Refusal if a peer has newer data, and warn of peers that do not answer.
+
+    The peer ports are queried, because members without a quorum answer only there.
+    """
     name, own = instance.name, client.history(instance.peer_url, seconds=_SECONDS).revision
     silent = []
     for peer in peers:
