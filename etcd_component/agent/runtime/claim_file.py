@@ -32,10 +32,10 @@ class Claim:
     real_data: str
     """The data directory with links resolved; empty if it was not recorded."""
     terms: str = ""
-    """The --terms of `claim`, which later commands use too. Without them the file has no line."""
+    """The --terms of `claim`, which later commands use too. If empty, the file omits the line."""
 
     def __str__(self) -> str:
-        """The text of the claim file."""
+        """Return the text of the claim file."""
         return (
             f"owner={self.owner}\nname={self.name}\naddress={self.address}\n"
             f"client-port={self.client_port}\npeer-port={self.peer_port}\n"
@@ -44,7 +44,7 @@ class Claim:
 
 
 def read(paths: Paths) -> Claim | None:
-    """The claim of a cluster's instance; None if it is missing or empty."""
+    """Return the claim of a cluster's instance; None if the file is missing or empty."""
     text = files.read_text(paths.claim)
     if not text:
         return None
@@ -62,13 +62,13 @@ def read(paths: Paths) -> Claim | None:
 
 
 def terms(paths: Paths) -> str:
-    """The words of messages about a cluster's instance, for `output.use_terms`."""
+    """Return the recorded wording of messages about the instance, for `output.use_terms`."""
     claimed = read(paths)
     return claimed.terms if claimed else ""
 
 
 def held(paths: Paths) -> Held:
-    """The instance of a cluster on this machine, and its owner."""
+    """Return which instance of the cluster is on this machine, and which stack owns it."""
     claimed = read(paths)
     name, owner = (claimed.name, claimed.owner) if claimed else ("", "")
     name = name or value_in(files.read_text(paths.configuration), "name")
@@ -76,7 +76,7 @@ def held(paths: Paths) -> Held:
 
 
 def authorize(run: Run) -> Verdict:
-    """Whether the claim lets the command run on this machine."""
+    """Return the verdict on whether the claim lets the command run on this machine."""
     options = run.options
     return authorization(
         held(run.paths),

@@ -30,9 +30,10 @@ _REMOTE = ("nfs", "cifs", "smb", "ceph", "fuse", "autofs")
 def require_space(
     purpose: str, directory: Path, size: int, outcome: str = "", *, stays: bool = False
 ) -> None:
-    """Like `host.require_space`, but the members on that disk keep what they need.
+    """Raise Refusal unless `size` bytes fit beside what the members on that disk need.
 
-    `stays` is whether the file outlasts the command.
+    `stays` is whether the file outlasts the command. See `host.require_space` for the other
+    arguments.
     """
     members = members_on(directory)
     spare = disk.floor(members) if stays else disk.spare(members)
@@ -40,13 +41,13 @@ def require_space(
 
 
 def is_full(instance: Instance) -> bool:
-    """Whether the disk of its data lacks the room that its etcd needs to start again."""
+    """Return whether the data disk lacks the space or inodes that etcd needs to start again."""
     there = host.existing_parent(instance.real)
     return not host.has_inodes(there) or host.free_mib(there) * MIB < disk.WAL_FILE
 
 
 def members_on(directory: Path, without: str = "") -> tuple[Footprint, ...]:
-    """The members whose data is on the disk of a directory, but for the cluster `without`."""
+    """Return the footprints of the members on a directory's disk, except cluster `without`."""
     device = _device(directory)
     return tuple(
         Footprint(
@@ -60,7 +61,7 @@ def members_on(directory: Path, without: str = "") -> tuple[Footprint, ...]:
 
 
 def of_instance(instance: Instance) -> tuple[Disk, ...]:
-    """The disk of its data, then the other local disks with its backups."""
+    """Return the instance's data disk, followed by other local disks that hold its backups."""
     settings = BackupSettings.find(instance.paths)
     directories = {_device(instance.real): instance.real}
     for directory in map(Path, settings.directories.values() if settings else ()):
@@ -75,9 +76,10 @@ def look(
     settings: BackupSettings | None,
     temporary: Path | None = None,
 ) -> Disk:
-    """The disk of a directory, which need not exist. `settings` are those of the instance.
+    """Return the size and usage of the disk of a directory, which need not exist.
 
-    The files in the directory `temporary` count as free space.
+    `settings` are the instance's backup settings. The files in the directory `temporary` count as
+    free space.
     """
     there, device = host.existing_parent(directory), _device(directory)
     mount = host.mount_of(Path(os.path.realpath(there)))
@@ -152,17 +154,20 @@ def _instances() -> list[Instance]:
 
 
 def _is_on(directory: Path, disk: Path) -> bool:
-    """Whether both are on one disk. A server that may hang is asked only if `disk` is on one."""
+    """Return whether both paths are on the same disk.
+
+    A remote `directory`, whose server may hang, is accessed only if `disk` is remote too.
+    """
     return (is_remote(disk) or not is_remote(directory)) and _device(directory) == _device(disk)
 
 
 def is_remote(directory: Path) -> bool:
-    """Whether the way to a directory leads to a server, which is not asked."""
+    """Return whether the path crosses a remote file system, without contacting its server."""
     kinds = {mount.point: mount.kind for mount in host.mounts()}
     return any(kinds.get(path, "").startswith(_REMOTE) for path in host.way_to(directory))
 
 
 def _device(directory: Path) -> str:
-    """Unlike `st_dev`, this is the same for all subvolumes of a btrfs."""
+    """Return the device of a directory. Unlike `st_dev`, all btrfs subvolumes share it."""
     mount = host.mount_of(Path(os.path.realpath(directory)))
     return mount.device if mount else ""

@@ -1,4 +1,4 @@
-"""The format of the files on a machine. No command runs where it is an unknown one."""
+"""The format of the files on a machine. No command runs on a machine with an unknown format."""
 
 from __future__ import annotations
 
@@ -27,7 +27,10 @@ _KNOWN = (_UNMARKED, CURRENT)
 
 
 def require_known_on_node(options: Options) -> None:
-    """Raises Refusal for unknown files of any cluster: all share one installed program."""
+    """Raise Refusal if the files of any cluster on this machine have an unknown format.
+
+    All clusters count, because they share one installed agent.
+    """
     converts = _may_convert(options)
     for directory in sorted(paths.CONFIGURATIONS.glob("*")):
         if not is_of_first(directory):
@@ -39,22 +42,25 @@ def require_known_on_node(options: Options) -> None:
 
 
 def data_to_check(options: Options) -> Path | None:
-    """The data directory in a command line. `facts` checks its own, within a time limit."""
+    """Return the data directory in a command line, if its format must be checked here.
+
+    `facts` checks its own, within a time limit.
+    """
     if not isinstance(options, DataOptions) or isinstance(options, FactsOptions):
         return None
     return Path(options.data) if options.data else None
 
 
 def require_known_data(data: Path) -> None:
-    """Raises Refusal for a data directory of an unknown release."""
+    """Raise Refusal if a data directory has an unknown format."""
     # Reading below an automount without its disk would block.
     if not mounts.missing(data, seconds=mounts.BRIEF):
         _require_known(data, _recorded(data / OWNER_FILE))
 
 
 def require_known_on_monitor(options: Options) -> None:
-    """Raises Refusal for unknown files of a monitor."""
-    # The files of 0.1 have the names of today's; only its program differs.
+    """Raise Refusal if the monitor's files have an unknown format."""
+    # The files of release 0.1 have the current names; only its program differs.
     is_shell = files.read_bytes(monitor.PROGRAM).startswith(b"#!/bin/sh\n")
     is_old = is_shell and monitor.OWNER.exists() and not monitor.FORMAT.exists()
     if not is_old:
@@ -64,18 +70,18 @@ def require_known_on_monitor(options: Options) -> None:
 
 
 def is_of_first(directory: Path) -> bool:
-    """Whether the directory of an instance has files of release 0.1, which `claim` converts."""
+    """Return whether an instance's directory has files of release 0.1, which `claim` converts."""
     # A claim does not rule out 0.1, because release 0.2 claimed such machines.
     return bool(first_owner(directory)) or files.has_content(directory / "seat.yaml")
 
 
 def first_owner(directory: Path) -> str:
-    """The stack of an instance of release 0.1; empty for any other."""
+    """Return the stack that owns an instance of release 0.1; empty for any other instance."""
     return captured(r"\A([0-9a-f]{16})\n\Z", files.read_text(directory / "owner"))
 
 
 def _may_convert(options: Options) -> bool:
-    """Whether this is the preflight or the claim of a stack that has its instance here."""
+    """Return whether this is the preflight or the claim of the stack that owns the instance."""
     if not (isinstance(options, PreflightOptions) and options.owner):
         return False
     own = paths.Paths(options.cluster)
@@ -84,7 +90,7 @@ def _may_convert(options: Options) -> bool:
 
 
 def _recorded(file: Path) -> str:
-    """The value of the line `format=`, which all later formats must keep."""
+    """Return the format in a file's line `format=`, which all later formats must keep."""
     text = files.read_text(file) if files.has_content(file) else ""
     match = re.search(r"^format=(.{0,20})", text, re.MULTILINE)
     return match[1] if match else _UNMARKED

@@ -103,16 +103,20 @@ class Program(NamedTuple):
     recorded_terms: Callable[[Any], str] = lambda _: ""
     """The --terms that the machine was claimed with, by a run's options."""
     require_disks: Callable[[Run[Any]], None] = lambda _: None
-    """Raises Refusal if a command that changes a claimed machine lacks a disk."""
+    """Raises Refusal if a command would change a claimed machine while a disk is missing."""
     explain: str = ""
-    """The function that puts the cause before a step's symptom, in the same format."""
+    """The function that adds the cause to a step's symptom, written like `Subcommand.module`."""
     around: Callable[[Run[Any]], contextlib.AbstractContextManager[Any]] = contextlib.nullcontext
     """The context in which the function of an authorized command runs."""
 
 
 @dataclass(frozen=True)
 class Run(Generic[_Options_co]):
-    """One run of a program. A function that needs more than NodeOptions says so: `Run[...]`."""
+    """One run of a program.
+
+    A function that needs more than `NodeOptions` declares that in its annotation:
+    `Run[PeerOptions]`.
+    """
 
     program: Program
     word: str
@@ -124,7 +128,7 @@ class Run(Generic[_Options_co]):
     """The arguments of a raw command."""
     _read: list[str] = field(default_factory=list, repr=False)
     result: Result = field(default_factory=Result)
-    """The command notes here what it did."""
+    """The result of a step, in which the command records what it did."""
 
     @property
     def paths(self: Run[NodeOptions]) -> Paths:
@@ -138,7 +142,7 @@ class Run(Generic[_Options_co]):
 
     @property
     def has_result(self) -> bool:
-        """Whether it is a step of an update: people and removals get no result."""
+        """Whether the run prints a result: steps of an update do, except removals."""
         return bool(self.options.owner) and not (self.command.for_people or self.command.removes)
 
     @property
@@ -243,13 +247,13 @@ def _execute(run: Run[Options]) -> None:
 
 
 def _log(warnings: Sequence[str]) -> None:
-    """Write to the journal. The step has succeeded even if that fails."""
+    """Write warnings to the journal. A failure to do so does not fail the step."""
     lines = "\n".join([*warnings, ""]).encode()
     process.run("systemd-cat", "-t", output.JOURNAL_TAG, "-pwarning", stdin=lines, seconds=_GRACE)
 
 
 def _result(run: Run[Options]) -> str:
-    """The lines of the result; empty for a run that has none."""
+    """Return the lines of the result; empty for a run that has none."""
     if not run.has_result:
         return ""
     run.result.apply({**vars(run.options), "run": os.urandom(4).hex()})
@@ -286,7 +290,7 @@ def _gave_up(run: Run[Options]) -> str:
 
 
 def _with_cause(run: Run[Options] | None, symptom: str, scope: CauseScope) -> str:
-    """The message of a failed step whose cause the probes see; otherwise empty."""
+    """Return the message of a failed step with the cause that the probes find, or ""."""
     if run is None or not (run.program.explain and run.command.limit):
         return ""
     # The probes have a limit of their own.
@@ -306,7 +310,7 @@ def _fail(program: Program, text: str, details: str = "") -> int:
 
 
 def usage(program: Program) -> str:
-    """The help text: commands for people first, then those that `pulumi up` calls."""
+    """Return the help text: commands for people first, then those that `pulumi up` calls."""
     width = max(map(len, program.commands)) + 2
 
     def listed(*, for_people: bool) -> str:

@@ -1,4 +1,7 @@
-"""The file with the hold that the program has placed on this member."""
+"""The file with this member's hold: the former logins and certificates that stay valid.
+
+The Pulumi program places a hold during a credential rotation.
+"""
 
 from __future__ import annotations
 
@@ -57,10 +60,10 @@ def reduce_to(paths: Paths, rest: Hold) -> None:
 
 
 def drop_if_outdated(paths: Paths, options: NodeOptions) -> None:
-    """End a hold from before a rejoin, a repair or a restore.
+    """Delete a hold that was placed before a rejoin, a repair or a restore.
 
-    Such an update first places the hold again if it still applies. So this ends only one whose
-    release the machine has missed.
+    Such an update first places the hold again if it still applies. So this only deletes a hold
+    whose release this machine has missed.
     """
     if paths.hold.exists() and _document(paths).get("counters") != _counters(options):
         files.remove(paths.hold)

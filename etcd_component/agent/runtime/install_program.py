@@ -22,7 +22,11 @@ from etcd_component.shared.machine.paths import PROGRAM
 _MODE = 0o755
 _MAGIC = importlib.util.MAGIC_NUMBER.hex()
 _COMMENT = 64 + 1 + len(_MAGIC) + 1 + 64
-"""Bytes: checksum of the uploaded file, version of the byte code, checksum of the body."""
+"""The length in bytes of the archive's comment.
+
+It has the checksum of the uploaded file, the version of the byte code, and the checksum of the
+body.
+"""
 
 
 def install(path: Path) -> None:
@@ -46,7 +50,7 @@ def install(path: Path) -> None:
 
 
 def installed(sent: bytes, interpreter: str) -> bytes:
-    """The content to install, from an uploaded or an installed program.
+    """Return the content to install, built from an uploaded or an installed program.
 
     Raises BadZipFile.
     """
@@ -59,7 +63,10 @@ def installed(sent: bytes, interpreter: str) -> bytes:
 
 
 def installed_sha256(path: Path = PROGRAM) -> str:
-    """The program's checksum as uploaded; a different one if it was changed, empty if missing."""
+    """Return the checksum that the installed program had when it was uploaded.
+
+    The result differs if the file was changed since, and is empty if it is missing.
+    """
     content = files.read_bytes(path)
     return _checksum(content) if content else ""
 
@@ -69,7 +76,10 @@ def _checksum(content: bytes) -> str:
 
 
 def _noted(content: bytes) -> tuple[str, str]:
-    """The checksum as uploaded and the byte code version of an installed archive, or empty."""
+    """Return the upload's checksum and the byte code version from an installed archive.
+
+    Both are empty if the comment is missing or does not match the body.
+    """
     body, comment = content[:-_COMMENT], content[-_COMMENT:]
     if body[-2:] == struct.pack("<H", _COMMENT):
         fields = comment.decode(errors="replace").split(" ")
@@ -79,7 +89,7 @@ def _noted(content: bytes) -> tuple[str, str]:
 
 
 def _is_ours(path: Path) -> bool:
-    """Whether everyone can run the file and only its owner can write it."""
+    """Return whether the file belongs to this user and has mode 755."""
     status = path.lstat()
     return (status.st_mode, status.st_uid) == (stat.S_IFREG | _MODE, os.geteuid())
 

@@ -35,7 +35,7 @@ class Instance:
     new_peer_url: str
     """The configured peer URL; it differs while a change of the peer port is in progress."""
     client_url: str
-    """Where it serves clients, even if it hides that URL."""
+    """The URL at which the member serves clients, even while it hides that URL."""
 
     @classmethod
     def load(cls, paths: Paths) -> Instance:
@@ -79,7 +79,7 @@ class Instance:
         return node_state.holds_member(self.data)
 
     def known_peers(self, named: str = "") -> list[Peer]:
-        """The other members: those in `named`, and those known from when it was last a member."""
+        """Return the other members: those in `named`, and those that this node last recorded."""
         listed = [*parse_peers(named), *node_state.known_peers(self.paths)]
         by_url: dict[str, Peer] = {}
         for peer in listed:
@@ -87,5 +87,5 @@ class Instance:
         return [peer for peer in by_url.values() if peer.url not in self.peer_urls]
 
     def own_among(self, members: tuple[Member, ...]) -> Member | None:
-        """Its own entry in a member list, even while its peer URL is changing."""
+        """Return this instance's entry in a member list, even while its peer URL is changing."""
         return at_peer_url(members, self.peer_urls)

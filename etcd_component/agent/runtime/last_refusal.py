@@ -22,18 +22,18 @@ if TYPE_CHECKING:
     from etcd_component.shared.machine.paths import Paths
 
 _SAME_UPDATE_SECONDS = 60
-"""A step that starts so soon after a refusal may have run beside the refused one."""
+"""A step that starts this soon after a refusal may belong to the same update, so keeps it."""
 _MAX_LENGTH = 1000
 
 
 def reason(paths: Paths) -> str:
-    """The message of the refusal; empty if there was none, or a later update has begun here."""
+    """Return the last refusal's message; empty if there was none, or a later update has begun."""
     return files.read_text(paths.last_refusal).partition("\n")[2]
 
 
 @contextlib.contextmanager
 def recording(run: Run) -> Iterator[None]:
-    """Run a command. A step of an update drops an outdated refusal, and records its own."""
+    """Record the refusal of a step of an update, after deleting an outdated one."""
     removes = isinstance(run.options, RemovableOptions) and run.options.remove
     is_step = run.has_result and run.command.limit and not removes
     # A machine that this stack has not claimed must stay as it was.

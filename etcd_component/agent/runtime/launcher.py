@@ -50,7 +50,7 @@ def script(preferred: str) -> bytes:
 
 
 def lost_python(program: Path) -> str:
-    """Return the one Python that a program of release 0.2 to 0.6 uses, if it no longer works."""
+    """Return the Python that a program of release 0.2 to 0.6 is tied to, if it is broken."""
     named = re.match(rb"#!(/\S+) -ISXutf8\n", files.read_bytes(program))
     python = named[1].decode(errors="replace") if named else ""
     return python if python and process.run(python, "-ISc", TRIAL).status else ""

@@ -1,6 +1,6 @@
 """The writers of an instance's marker files. `node_state` reads them.
 
-Each change is on the disk when its function returns. Those that write raise Refusal.
+Each change is on the disk when its function returns. A failed write raises Refusal.
 """
 
 from __future__ import annotations
@@ -32,12 +32,12 @@ VERSION_HEADING = "# Of etcd "
 
 
 def note_membership(paths: Paths, keys: str) -> None:
-    """Record the keys about joining in etcd's configuration."""
+    """Record the keys of etcd's configuration that say how the member joins."""
     files.atomic_write(paths.membership, keys)
 
 
 def forget_membership(paths: Paths) -> None:
-    """Make it an instance that has not begun to bootstrap or to join."""
+    """Reset the instance to one that has not begun to bootstrap or to join."""
     files.remove(paths.membership)
 
 
@@ -59,7 +59,7 @@ def note_peers(paths: Paths, peers: Iterable[Peer]) -> None:
 def note_left(paths: Paths, peers: Iterable[Peer]) -> None:
     """Mark the member as left, until it is uninstalled or joins again through these peers."""
     files.atomic_write(paths.left, _lines(peers))
-    # Without the membership, a repeated run has nothing to do.
+    # The order matters: once the membership file is gone, a repeated run has nothing to do.
     files.remove(paths.rejoined, paths.bootstrapping, paths.membership, paths.known_peers)
 
 
@@ -141,7 +141,7 @@ def note_start(paths: Paths, inputs: str) -> None:
 
 
 def can_note_start(paths: Paths, inputs: str) -> bool:
-    """Whether there is room for `note_start`."""
+    """Return whether `note_start` would succeed, by writing a test file."""
     attempt = paths.started.with_name(f"{paths.started.name}.try")
     try:
         attempt.parent.mkdir(parents=True, exist_ok=True)
@@ -155,7 +155,7 @@ def can_note_start(paths: Paths, inputs: str) -> bool:
 
 
 def forget_start(paths: Paths) -> None:
-    """Without the record of its start, the next rollout restarts the member."""
+    """Delete the record of the last start, so that the next rollout restarts the member."""
     files.remove(paths.started)
 
 
@@ -263,7 +263,8 @@ def note_stopped_for_restore(paths: Paths) -> None:
 
 def note_restore_done(paths: Paths, number: int) -> None:
     """Record that the member has finished or given up this restore."""
-    # This marker names no restore, so after the number it would pass for that of the next one.
+    # Delete this marker before writing the number. It names no restore, so after a crash in between
+    # it would seem to belong to the next restore.
     files.remove(paths.restore_stopped)
     files.atomic_write(paths.restored, f"{number}\n")
     files.remove(paths.restore_prepared)
@@ -280,7 +281,7 @@ def note_replaced(paths: Paths, replaced: Replaced) -> None:
 
 
 def note_members_seen(paths: Paths, members: Iterable[Seen]) -> None:
-    """Record whom the fence asks."""
+    """Record the members that the fence queries."""
     entries = [member._asdict() for member in members]
     files.atomic_write(paths.members_seen, f"{json.dumps(entries)}\n")
 
@@ -318,7 +319,7 @@ def require_peer_names(paths: Paths) -> None:
 
 
 def _of_stack(paths: Paths) -> tuple[Path, ...]:
-    """The files that only mean something to the stack that wrote them. The claim comes last."""
+    """Return the files that only matter to the stack that wrote them. The claim comes last."""
     counters = (paths.rejoined, paths.rejoin_begun, paths.repaired)
     return (*counters, paths.desired_access, paths.left_behind, paths.guard, paths.claim)
 
@@ -340,7 +341,7 @@ def forget_files_of_stack(paths: Paths) -> None:
 
 
 def put_back_files_of_stack(paths: Paths, kept: Mapping[str, str]) -> None:
-    """Make the files what they were at `begin_takeover`."""
+    """Restore the files to their state at `begin_takeover`."""
     for path in _of_stack(paths):
         if path.name in kept:
             files.atomic_write(path, kept[path.name])
@@ -350,7 +351,8 @@ def put_back_files_of_stack(paths: Paths, kept: Mapping[str, str]) -> None:
 
 def forget_restores(paths: Paths) -> None:
     """Count restores from the beginning, as the stack that has taken over does."""
-    # The number last: without it, the other records would count again.
+    # Delete the number of the last restore last: without it, the other markers would take effect
+    # again.
     files.remove(paths.fenced, paths.restore_prepared, paths.restore_request, paths.restored)
 
 

@@ -37,7 +37,7 @@ _Value = TypeVar("_Value")
 
 
 def read(paths: Paths) -> NodeState:
-    """The state of an instance now. A damaged marker does not keep the others from being read."""
+    """Return an instance's current state. A damaged marker does not block reading the others."""
     membership, is_in_use = files.read_text(paths.membership), paths.guard.exists()
     former_version, former_configuration = _before_version_change(paths)
     rejoin_begun = _rejoin_begun(paths)
@@ -103,32 +103,32 @@ def read(paths: Paths) -> NodeState:
 
 
 def former_peer_url(paths: Paths) -> str:
-    """The peer URL in the member list during a change of the peer port; otherwise empty."""
+    """Return the peer URL in the member list during a change of the peer port, or ""."""
     return files.read_text(paths.former_peer_url).strip()
 
 
 def known_peers(paths: Paths) -> tuple[Peer, ...]:
-    """The other members when this one was last ready."""
+    """Return the other members as of the last time that this member was ready."""
     return _peers(paths.known_peers)
 
 
 def members_seen(paths: Paths) -> tuple[Seen, ...]:
-    """The member list that the fence keeps up to date."""
+    """Return the member list that the fence keeps up to date."""
     return _decoded(paths.members_seen, _members) or ()
 
 
 def started_with(paths: Paths) -> str:
-    """The record that etcd's unit writes at each start."""
+    """Return the record that etcd's unit writes at each start."""
     return files.read_text(paths.started)
 
 
 def has_left(paths: Paths) -> bool:
-    """Whether the member has left. Unlike `read`, this never looks at the data's disk."""
+    """Return whether the member has left. Unlike `read`, this never touches the data disk."""
     return paths.left.exists()
 
 
 def holds_member(data: Path) -> bool:
-    """Whether a data directory contains a member's WAL. Like etcd, it ignores other files there."""
+    """Return whether a data directory has a WAL file. Like etcd, this ignores other files."""
     try:
         return any(path.suffix == ".wal" for path in (data / "member" / "wal").iterdir())
     except OSError:
@@ -136,18 +136,20 @@ def holds_member(data: Path) -> bool:
 
 
 def _is_member(paths: Paths, membership: str) -> bool:
-    """Whether it has joined and has data.
+    """Return whether the instance has joined and has data.
 
-    The marker of a rejoin stays if etcd_rejoin was taken back half way, so it proves nothing alone.
+    The marker of a rejoin alone proves nothing, because it stays if etcd_rejoin is reverted half
+    way.
     """
     data = value_in(files.read_text(paths.configuration), "data-dir")
     return membership.startswith(JOINED) and holds_member(Path(data))
 
 
 def _has_outlived_restore(paths: Paths, membership: str) -> bool:
-    """Releases up to 0.7 wrote an empty `restore-stopped`, and a kill could leave it behind.
+    """Return whether the marker `restore-stopped` is a leftover of a finished restore.
 
-    A member that a restore keeps stopped is disabled, and has not been reset.
+    Releases up to 0.7 wrote that marker empty, and a kill could leave it behind. A member that a
+    restore really keeps stopped is disabled, and has not been reset.
     """
     if files.has_content(paths.restore_stopped):
         return False
@@ -155,7 +157,11 @@ def _has_outlived_restore(paths: Paths, membership: str) -> bool:
 
 
 def _is_taken_over(paths: Paths, former_stack: dict[str, str] | None) -> bool:
-    """A kill can leave the record while the former stack has the claim, still or again."""
+    """Return whether a takeover from another stack is in progress.
+
+    The marker alone does not prove it. After a kill, it can exist while the former stack still has
+    the claim, or has it again.
+    """
     if former_stack is None:
         return paths.former_stack.exists()
     # The first line names the owner.
@@ -172,7 +178,7 @@ def _peers(path: Path) -> tuple[Peer, ...]:
 
 
 def _decoded(path: Path, decode: Callable[[Any], _Value]) -> _Value | None:
-    """The value in a JSON file; None if the file is missing or damaged."""
+    """Return the value in a JSON file; None if the file is missing or damaged."""
     try:
         return decode(json.loads(files.read_bytes(path)))
     except (ValueError, TypeError, KeyError, AttributeError):
@@ -200,7 +206,7 @@ def _members(entries: Any) -> tuple[Seen, ...]:
 
 
 def _before_version_change(paths: Paths) -> tuple[str, str]:
-    """The former version, and etcd's configuration for it."""
+    """Return the former version, and etcd's configuration for it."""
     heading, _, configuration = files.read_text(paths.former_configuration).partition("\n")
     if not heading.startswith(VERSION_HEADING):
         return "", ""

@@ -12,13 +12,16 @@ from etcd_component.shared.protocol.timing import ELECTION_TIMEOUT, HEARTBEAT_IN
 
 
 class Options:
-    """What all commands take. Not a dataclass: each one would add a millisecond to every start."""
+    """The options of all commands.
+
+    It is not a dataclass, because each dataclass would add a millisecond to every start.
+    """
 
     owner: Annotated[str, "the ID of the stack; omit it in commands that you type"] = ""
     terms: Annotated[str, "`arguments`: messages name those of a program, not parameters"] = ""
 
     def __init__(self, **specified: object) -> None:
-        """Raises TypeError for an option of another command."""
+        """Set the specified options. Raises TypeError for an option of another command."""
         if unknown := [name for name in specified if not hasattr(self, name)]:
             raise TypeError(f"{type(self).__name__} has no {', '.join(unknown)}")
         vars(self).update(specified)
@@ -108,7 +111,7 @@ class PreflightOptions(VersionOptions, DataOptions):
     monitor: Annotated[str, "the monitor's host, which the firewall must admit"] = ""
 
     def replace(self, **changes: object) -> PreflightOptions:
-        """A copy with other values."""
+        """Return a copy with the given options changed."""
         return type(self)(**{**vars(self), **changes})
 
 

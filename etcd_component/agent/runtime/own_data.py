@@ -1,6 +1,6 @@
 """The list of the directories that the agent has made beside a member's data.
 
-Only those are renamed or deleted, because a person's directory may have any name.
+Only listed directories are renamed or deleted, because a user's directory may have any name.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def directories(paths: Paths, data: Path) -> list[Path]:
-    """Return those that exist in this data directory, sorted. Raises OSError."""
+    """Return the agent's directories that exist in `data`, sorted. Raises OSError."""
     if not paths.own_data.exists():
         return _unlisted(paths, data)
     names = paths.own_data.read_text(encoding="utf-8", errors="replace").split()
@@ -27,13 +27,19 @@ def directories(paths: Paths, data: Path) -> list[Path]:
 
 
 def record(paths: Paths, data: Path, *new: Path) -> None:
-    """Add those that are about to be made, and drop deleted ones. Raises OSError, Refusal."""
+    """Add the `new` directories before they are made, and drop deleted ones from the list.
+
+    Raises OSError, Refusal.
+    """
     names = sorted({path.name for path in (*directories(paths, data), *new)})
     files.atomic_write(paths.own_data, "".join(f"{name}\n" for name in names))
 
 
 def _unlisted(paths: Paths, data: Path) -> list[Path]:
-    """Releases up to 0.7 kept no list, and a reinstalled system has lost it."""
+    """Recognise the agent's directories by their names and contents, if the list is missing.
+
+    Releases up to 0.7 kept no list, and a reinstalled system has lost it.
+    """
     state = node_state.read(paths)
     noted = (each.number for each in (state.prepared_restore, state.restore_request) if each)
     unfinished = {f"restore-{number}" for number in noted if not state.is_past_restore(number)}

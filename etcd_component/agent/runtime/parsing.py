@@ -57,9 +57,9 @@ def parse(kind: type[_T], program: str, argv: Sequence[str], about: str = "") ->
 
 
 def _attached(argv: Sequence[str], counts: Mapping[str, int]) -> Iterator[str]:
-    """Each option with its values as one word.
+    """Yield each option joined with its values into one word.
 
-    A value may be any text, but argparse takes `-x` for an option and drops `--`.
+    A value may be any text, but argparse would take `-x` for an option and drop `--`.
     """
     command, *rest = argv
     while rest:

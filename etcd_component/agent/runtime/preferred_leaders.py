@@ -20,6 +20,6 @@ def write(paths: Paths, names: Sequence[str]) -> None:
 
 
 def read(paths: Paths) -> tuple[str, ...]:
-    """The names; none if another stack has adopted the member since they were written."""
+    """Return the names; none if another stack has adopted the member since they were written."""
     owner, _, names = files.read_text(paths.preferred_leaders).partition("\n")
     return tuple(names.split()) if names and owner == claim_file.held(paths).owner else ()

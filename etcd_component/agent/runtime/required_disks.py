@@ -1,4 +1,4 @@
-"""The disks that must be mounted before a command of `etcd-node` runs. The frame asks this."""
+"""The disks that must be mounted before the frame runs a command of `etcd-node`."""
 
 from __future__ import annotations
 
@@ -27,13 +27,16 @@ _WITHOUT_DATA = {
     *("tls", "backup-verify"),
     *(service.command for service in SERVICES if not service.needs_data_disk),
 }
-"""The commands that neither write to the data nor need etcd to run here. All others are refused."""
+"""The commands that neither write to the data nor need etcd to run here.
+
+All others are refused while the data disk is missing.
+"""
 _WITH_SNAPSHOTS = {"backup", "backup-first", "backup-replaced", "backup-verify", "restore-prepare"}
 """The commands that prepare a snapshot in `Paths.backup_work`."""
 
 
 def missing(paths: Paths, data: str = "", seconds: float = mounts.PATIENT) -> Missing | None:
-    """A missing disk of an instance's data, configuration or programs.
+    """Return a missing disk of the instance's data, configuration or programs, or None.
 
     `data` is the data directory; by default the one that the machine has recorded.
     """
@@ -43,16 +46,16 @@ def missing(paths: Paths, data: str = "", seconds: float = mounts.PATIENT) -> Mi
 
 
 def recorded_data(paths: Paths) -> str:
-    """The data directory, or nothing. Unlike `Instance.load`, this does not look at its disk."""
+    """Return the data directory, or "". Unlike `Instance.load`, this does not touch its disk."""
     claimed = claim_file.read(paths)
     configured = value_in(files.read_text(paths.configuration), "data-dir")
     return (claimed.data if claimed else "") or configured
 
 
 def require(run: Run) -> None:
-    """Raises Refusal if the command would write, delete or start on a disk that is missing."""
+    """Raise Refusal if the command would write, delete or start on a disk that is missing."""
     found = missing(run.paths) if uses_data(run) else None
-    # A further voter's backup looks for itself, because it must not fail the update.
+    # An additional voter's backup checks this disk itself, because it must not fail the update.
     is_optional = isinstance(run.options, BackupFirstOptions) and run.options.local
     if found is None and run.word in _WITH_SNAPSHOTS and not is_optional:
         found = mounts.missing(run.paths.backup_work)
@@ -62,7 +65,7 @@ def require(run: Run) -> None:
 
 
 def uses_data(run: Run) -> bool:
-    """Whether the command writes to the data, deletes it, or needs etcd to run here."""
+    """Return whether the command writes to the data, deletes it, or needs etcd to run here."""
     options = run.options
     if isinstance(options, UninstallOptions):
         deletes = options.remove_data

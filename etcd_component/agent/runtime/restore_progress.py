@@ -22,9 +22,10 @@ if TYPE_CHECKING:
 
 
 def scratch(instance: Instance, number: int) -> Path:
-    """Where the restored database waits, on the file system of the data.
+    """Return the directory for the restored database, on the file system of the data.
 
-    The path is either unused or the agent's own, because it avoids the directories of others.
+    The path is either unused or the agent's own: underscores are appended to avoid a user's
+    directory.
     """
     for path in own_data.directories(instance.paths, instance.real):
         if re.fullmatch(f"restore-{number}_*", path.name):
@@ -50,7 +51,7 @@ def discard_scratch(instance: Instance) -> None:
 
 
 def discard_remains(instance: Instance, state: NodeState) -> None:
-    """Delete a `scratch` that has outlasted its restore, because a deletion failed."""
+    """Delete a scratch directory that a failed deletion has left after its restore."""
     # This must not fail the start of a member whose disk is full.
     with contextlib.suppress(OSError, Refusal):
         if Operation.RESTORE not in state.under_way and _all_scratch(instance):
@@ -69,12 +70,12 @@ def forget_finished(paths: Paths, state: NodeState) -> None:
 
 
 def label(number: int) -> str:
-    """Part of the name under which the former data is kept; see `former_data`."""
+    """Return the label in the name under which the former data is kept; see `former_data`."""
     return f"before-restore-{number}"
 
 
 def former_data(instance: Instance, numbers: range) -> list[Path]:
-    """The data that the restores of these numbers have replaced."""
+    """Return the directories of the data that the restores with these numbers have replaced."""
     own = own_data.directories(instance.paths, instance.real)
     found = ((replaced_by_restore(path.name), path) for path in own)
     return sorted(path for number, path in found if number is not None and number in numbers)
