@@ -1,1 +1,1 @@
-"""The machine, whatever runs on it: files, processes, systemd, output."""
+"""Access to the machine, independent of etcd: files, processes, systemd, output."""

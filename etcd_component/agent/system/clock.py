@@ -1,11 +1,11 @@
-"""The kernel's word on whether a time service keeps the clock synchronized."""
+"""Whether a time service keeps the clock synchronized, according to the kernel."""
 
 from __future__ import annotations
 
 _UNSYNCHRONIZED = 16_000_000
-"""The kernel lets the clock's maximum error grow up to so many microseconds."""
+"""The maximum error, in microseconds, that the kernel reports for an unsynchronized clock."""
 _MAXERROR = 3
-"""The index of that field, if `struct timex` is read as an array of `long`."""
+"""The index of the field `maxerror`, if `struct timex` is read as an array of `long`."""
 
 
 def is_synchronized() -> bool | None:

@@ -1,4 +1,4 @@
-"""The units of others that systemd stops or starts with a unit, and how to make them independent.
+"""Foreign units that systemd stops or starts with a unit, and how to make them independent.
 
 systemd knows only the units that it has loaded, which includes all that run or are enabled.
 """
@@ -43,7 +43,7 @@ _Shown = dict[str, list[str]]
 
 
 def of(unit: str) -> tuple[Dependent, ...]:
-    """The dependents of a unit, under any of its names. The unit need not exist."""
+    """Return the dependents of a unit, under any of its names. The unit need not exist."""
     own, found = _show(unit), []
     for listing, setting in _SETTINGS.items():
         # Every service conflicts with the shutdown.
@@ -61,7 +61,7 @@ def of(unit: str) -> tuple[Dependent, ...]:
 
 
 def announce(unit: str, setting: str) -> None:
-    """Warn of the units that the next job stops, because they have this kind of dependency."""
+    """Warn of the running units that the next job stops through the dependency `setting`."""
     for each in running_with(of(unit), setting):
         units = " ".join(each.affected)
         start = f"; then run `systemctl start {units}`"
@@ -69,13 +69,13 @@ def announce(unit: str, setting: str) -> None:
 
 
 def require_none(unit: str, denial: str, *settings: str) -> None:
-    """Raises Refusal if a running unit has one of these kinds of dependency."""
+    """Raise Refusal if a running unit depends on `unit` through one of these settings."""
     if found := running_with(of(unit), *settings):
         refuse(f"{denial}: {'. '.join(map(str, found))}. Then run this again")
 
 
 def _stopped_with(unit: str, seen: set[str]) -> dict[str, bool]:
-    """The unit and all that stop with it, except targets, and whether each runs."""
+    """Return the unit and all units that stop with it, except targets, and whether each runs."""
     seen.add(unit)
     shown = _show(unit)
     runs = shown["ActiveState"] in (["active"], ["activating"], ["reloading"])
@@ -87,7 +87,7 @@ def _stopped_with(unit: str, seen: set[str]) -> dict[str, bool]:
 
 
 def _edits(unit: _Shown, setting: str, other: _Shown) -> Iterator[str]:
-    """An edit for each file or link in which `unit` names `other` in this setting."""
+    """Yield an edit for each file or link in which `unit` names `other` in this setting."""
     for file in (*unit["FragmentPath"], *unit["DropInPaths"]):
         text = files.read_text(Path(file)).replace("\\\n", " ")
         listed = " ".join(re.findall(rf"(?m)^\s*{setting}\s*=(.*)$", text)).split()
@@ -112,5 +112,5 @@ def _show(unit: str) -> _Shown:
 
 
 def ask_systemd(unit: str) -> str:
-    """The properties of a unit, as systemctl prints them. It omits those that it does not know."""
+    """Return a unit's properties as systemctl prints them. It omits those that it does not know."""
     return process.run("systemctl", "show", f"-p{','.join(_PROPERTIES)}", "--", unit).out

@@ -1,6 +1,6 @@
-"""Runs a function in a process that nothing waits for.
+"""Running a function in a child process that nothing waits for.
 
-A thread that waits for a dead disk may be beyond any signal. Its process then cannot exit, and
+A thread that waits for a dead disk may not react to any signal. Its process then cannot exit, and
 would keep the SSH session open.
 """
 
@@ -19,7 +19,10 @@ _T = TypeVar("_T")
 
 
 def call(function: Callable[[], _T]) -> _T:
-    """The result of a function that prints nothing. Raises what it raises, or Refusal."""
+    """Call `function` in a child process and return its result. Its output is discarded.
+
+    Raises what the function raises, or Refusal if the child dies.
+    """
     reading, writing = os.pipe()
     if not os.fork():
         try:

@@ -52,7 +52,7 @@ def fetch(address: Address, into: Path, waits: Waits) -> str:
 
 
 def _attempt(address: Address, into: Path, waits: Waits, end: float) -> str:
-    """One attempt, in its own thread, so that a blocked read cannot block this one."""
+    """Download once, in a separate thread, so that a blocked read cannot block the timeouts."""
     reported = time.monotonic()
     watch, transfer = (
         DownloadWatch(waits, end, reported),
@@ -80,14 +80,14 @@ class DownloadWatch:
     """Decides when to give up, from the bytes received so far."""
 
     def __init__(self, waits: Waits, end: float, begun: float) -> None:
-        """`end` is the deadline, on the same clock as the `now` of `objection`."""
+        """Start watching. `end` is the deadline, on the same clock as the `now` of `objection`."""
         self._waits = waits
         self._end = end
         self._seen: deque[tuple[float, int]] = deque([(begun, 0)])
         self._last_piece = (begun, 0)
 
     def objection(self, now: float, got: int) -> str:
-        """Why to give up after `got` bytes; empty to continue."""
+        """Return why to give up after `got` bytes; empty to continue."""
         waits = self._waits
         if got != self._last_piece[1]:
             self._last_piece = (now, got)
@@ -123,7 +123,7 @@ class _Transfer(threading.Thread):
         self.digest = hashlib.sha256()
 
     def progress(self) -> str:
-        """The progress as text."""
+        """Return the progress as text."""
         whole = f" of {self.total / 1e6:.1f}" if self.total else ""
         return f"fetched {self.got / 1e6:.1f}{whole} MB"
 

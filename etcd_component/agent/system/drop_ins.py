@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 
 def path(units: Path, unit: str, name: str) -> Path:
-    """The file of a drop-in, below a directory of units. The last name overrides the others."""
+    """Return the path of a drop-in below `units`. The name that sorts last overrides the others."""
     return units / f"{unit}.d" / f"{name}.conf"
 
 

@@ -6,7 +6,7 @@ from etcd_component.agent.system.gauges import HELP, PREFIX
 
 
 def saved_file(cluster: str) -> str:
-    """The file with the saved metrics of a cluster's node; see `Paths.metrics`."""
+    """Return the file with the saved metrics of a cluster's node; see `Paths.metrics`."""
     return f"/run/etcd-node/{cluster.replace('/', '_')}.prom"
 
 
@@ -14,7 +14,7 @@ class Exposition:
     """The gauges of a node, with common labels."""
 
     def __init__(self, common: str) -> None:
-        """`common` are the labels of all gauges, see `labels`."""
+        """Start an empty text. `common` has the labels of all gauges, as `labels` formats them."""
         self._common = common
         self.text = ""
 
@@ -35,7 +35,7 @@ class Exposition:
 
 
 def labels(**pairs: str) -> str:
-    """Labels in the text format."""
+    """Format labels in the text format."""
     return ",".join(f'{name}="{_escaped(text)}"' for name, text in pairs.items())
 
 

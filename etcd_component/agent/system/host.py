@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 PROC = Path("/proc")
 _LISTENING = "0A"
 _LONGEST_WAY = 400
-"""The maximum number of steps, since links can be circular."""
+"""The maximum number of steps in resolving a path, since links can be circular."""
 _ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 
 
@@ -38,13 +38,13 @@ class Mount:
     device: str = ""
     """`MAJOR:MINOR`, the same for all mounts of one file system."""
     root: str = "/"
-    """The directory of that file system which it shows; another one for a bind mount."""
+    """The directory of the file system that is mounted; not `/` for a bind mount of a part."""
 
 
 def require_space(
     purpose: str, directory: Path, size: int, outcome: str = "", spare: int = 64 << 20
 ) -> None:
-    """Raises Refusal unless `size` and `spare` bytes are free; see `runtime.disks.require_space`.
+    """Raise Refusal unless `size` plus `spare` bytes are free; see `runtime.disks.require_space`.
 
     `purpose` begins the message, such as "a backup"; `outcome` says what became of the change.
     """
@@ -58,7 +58,7 @@ def require_space(
 
 
 def require_inodes(purpose: str, directory: Path, outcome: str = "") -> None:
-    """The same for inodes alone."""
+    """Raise Refusal if the directory's disk is out of inodes. See `require_space`."""
     if not has_inodes(directory):
         refuse(
             f"{purpose} needs new files in {directory}, whose disk is out of inodes{outcome}."
@@ -67,7 +67,7 @@ def require_inodes(purpose: str, directory: Path, outcome: str = "") -> None:
 
 
 def free_mib(path: Path) -> int:
-    """The free space in MiB for users without privileges; 0 if unknown."""
+    """Return the free space in MiB for users without privileges; 0 if unknown."""
     try:
         return shutil.disk_usage(path).free >> 20
     except OSError:
@@ -75,18 +75,18 @@ def free_mib(path: Path) -> int:
 
 
 def has_inodes(path: Path) -> bool:
-    """Whether the file system has inodes for more files, or no limit; true if unknown."""
+    """Return whether the file system has free inodes, or no limit; True if unknown."""
     return not write_errors.lacks_inodes(path)
 
 
 def available_memory_mib() -> int:
-    """The available memory in MiB; 0 if unknown."""
+    """Return the available memory in MiB; 0 if unknown."""
     kib = captured(r"^MemAvailable: +(\d+) kB$", files.read_text(PROC / "meminfo"))
     return as_number(kib) >> 10
 
 
 def size_bytes(path: Path) -> int:
-    """The size of the file system in bytes; 0 if unknown."""
+    """Return the size of the file system in bytes; 0 if unknown."""
     try:
         return shutil.disk_usage(path).total
     except OSError:
@@ -94,20 +94,20 @@ def size_bytes(path: Path) -> int:
 
 
 def existing_parent(path: Path) -> Path:
-    """The path itself if it is a directory, otherwise the nearest existing parent."""
+    """Return the path itself if it is a directory, otherwise the nearest existing parent."""
     while not path.is_dir() and path != path.parent:
         path = path.parent
     return path
 
 
 def architecture() -> str:
-    """The architecture as in etcd's releases (amd64 or arm64); others as the kernel names them."""
+    """Return `amd64` or `arm64`, as in etcd's releases, or else the kernel's name."""
     machine = os.uname().machine
     return _ARCHITECTURES.get(machine, machine)
 
 
 def own_addresses() -> list[str]:
-    """All addresses that a server on this machine can bind to, including link-local ones."""
+    """Return all addresses that a server here can bind to, including link-local ones."""
     addresses: dict[str, None] = {}
     last = ""
     for line in files.read_text(PROC / "net/fib_trie").splitlines():
@@ -121,9 +121,9 @@ def own_addresses() -> list[str]:
 
 
 def holder_of_port(port: int, unit: str) -> str | None:
-    """The process that listens on a TCP port; empty for the main process of the unit.
+    """Describe the process that listens on a TCP port.
 
-    None if the port is free.
+    Return "" for the main process of `unit`, and None if the port is free.
     """
     sockets = set(_listeners(port))
     if not sockets:
@@ -139,7 +139,7 @@ def holder_of_port(port: int, unit: str) -> str | None:
 
 
 def listening_ports() -> set[int]:
-    """The TCP ports that a program listens on, at any address."""
+    """Return the TCP ports that a program listens on, at any address."""
     return {port for port, _ in _listening()}
 
 
@@ -148,7 +148,7 @@ def _listeners(port: int) -> Iterator[str]:
 
 
 def _listening() -> Iterator[tuple[int, str]]:
-    """Ports with their sockets, in the format of the links in /proc/PID/fd."""
+    """Yield each listening port with its socket, written like a link in /proc/PID/fd."""
     for name in ("net/tcp", "net/tcp6"):
         for line in files.read_text(PROC / name).splitlines()[1:]:
             columns = line.split()
@@ -157,7 +157,7 @@ def _listening() -> Iterator[tuple[int, str]]:
 
 
 def open_files(process: int) -> list[str]:
-    """The files and sockets that a process has open; none if it has ended."""
+    """Return the files and sockets that a process has open; none if it has ended."""
     try:
         return [files.link_target(path) for path in (PROC / str(process) / "fd").iterdir()]
     except OSError:
@@ -165,20 +165,23 @@ def open_files(process: int) -> list[str]:
 
 
 def mounts(process: str = "self") -> list[Mount]:
-    """All mounts that a process sees, in mount order."""
+    """Return all mounts that a process sees, in mount order."""
     return [*map(_mount, files.read_text(PROC / process / "mountinfo").splitlines())]
 
 
 @lru_cache(maxsize=4096)
 def _mount(line: str) -> Mount:
-    """Parse a line of mountinfo. A command reads the same ones dozens of times."""
+    """Parse a line of mountinfo. It is cached, because a command reads each line many times."""
     before, after = (part.split() for part in line.split(" - ", 1))
     options = frozenset(f"{before[5]},{after[-1]}".split(","))
     return Mount(unescaped(before[4]), after[0], options, before[2], unescaped(before[3]))
 
 
 def mount_of(path: Path, process: str = "") -> Mount | None:
-    """The mount that contains an absolute path without links, here or for another process."""
+    """Return the mount that contains an absolute path without links.
+
+    If `process` is given, use the mounts that this process sees.
+    """
     seen = mounts(process) if process else mounts()
     covering = [mount for mount in seen if is_below(str(path), mount.point)]
     # Of several mounts at the same point, the last one hides the others.
@@ -186,13 +189,13 @@ def mount_of(path: Path, process: str = "") -> Mount | None:
 
 
 def mounts_below(path: Path) -> str:
-    """The first mount point below a directory; empty if there is none."""
+    """Return the first mount point below a directory; empty if there is none."""
     prefix = f"{str(path).rstrip('/')}/"
     return next((mount.point for mount in mounts() if mount.point.startswith(prefix)), "")
 
 
 def names_of(path: Path | str) -> list[str]:
-    """A path with links resolved, then the other paths that bind mounts give the same directory."""
+    """Return the path with links resolved, followed by its aliases through bind mounts."""
     real = Path(os.path.realpath(path))
     names = [real]
     if own := mount_of(real):
@@ -207,28 +210,31 @@ def names_of(path: Path | str) -> list[str]:
 
 
 def is_inside(path: Path | str, directory: Path | str) -> bool:
-    """Whether a path is that directory or below it, also by way of links and bind mounts."""
+    """Return whether a path is `directory` or below it, also through links and bind mounts."""
     return any(is_below(name, os.path.realpath(directory)) for name in names_of(path))
 
 
 def overlap(first: Path | str, second: Path | str) -> bool:
-    """Whether one of two directories is inside the other."""
+    """Return whether one of two directories is inside the other."""
     return is_inside(first, second) or is_inside(second, first)
 
 
 def file_system_type(path: Path) -> str:
-    """The file system type of a path, which need not exist; empty if unknown."""
+    """Return the file system type of a path, which need not exist; empty if unknown."""
     mount = mount_of(Path(os.path.realpath(existing_parent(path))))
     return mount.kind if mount else ""
 
 
 def visited(path: Path) -> list[str]:
-    """All paths that the kernel visits to resolve an absolute path, including links and targets."""
+    """Return all paths that the kernel visits to resolve an absolute path, including links."""
     return list(way_to(path))
 
 
 def way_to(path: Path) -> Iterator[str]:
-    """The same one by one, each before it is looked at: a caller can stop before a dead disk."""
+    """Yield the paths that the kernel visits to resolve an absolute path, including links.
+
+    Each path is yielded before it is accessed, so a caller can stop before a dead disk.
+    """
     left, here = list(reversed(path.parts[1:])), Path("/")
     yield "/"
     for _ in range(_LONGEST_WAY):
@@ -247,10 +253,10 @@ def way_to(path: Path) -> Iterator[str]:
 
 
 def is_below(path: str, point: str) -> bool:
-    """Whether a path is that directory or below it."""
+    """Return whether `path` is the directory `point` or below it."""
     return f"{path}/".startswith(f"{point.rstrip('/')}/")
 
 
 def unescaped(word: str) -> str:
-    """A path from mountinfo or fstab, where spaces are octal escapes."""
+    """Decode a path from mountinfo or fstab, where spaces are octal escapes."""
     return re.sub(r"\\([0-7]{3})", lambda match: chr(int(match[1], 8)), word)

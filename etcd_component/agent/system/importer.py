@@ -27,13 +27,13 @@ class Importer:
     """The finder and loader for an archive whose entries are not compressed."""
 
     def __init__(self, path: str) -> None:
-        """Raises OSError."""
+        """Read the archive into memory. Raises OSError."""
         self._path = path
         with open(path, "rb") as file:  # noqa: PTH123
             self._entries = _entries(file.read())
 
     def find_spec(self, name: str, *_: object) -> "ModuleSpec | None":
-        """How to load a module; None if it is not in the archive."""
+        """Return how to load a module; None if it is not in the archive."""
         entry = self._entry(name)
         if not entry:
             return None
@@ -41,7 +41,7 @@ class Importer:
         return ModuleSpec(name, self, origin=origin, is_package=is_package)  # type: ignore[arg-type]
 
     def create_module(self, _spec: ModuleSpec) -> None:
-        """Let Python create it."""
+        """Let Python create the module."""
 
     def exec_module(self, module: ModuleType) -> None:
         """Run a package now, and any other module at its first use."""
@@ -51,7 +51,7 @@ class Importer:
             module.__class__ = _Unused
 
     def get_code(self, name: str) -> CodeType:
-        """The stored byte code of a module if it is for this Python, else its compiled source."""
+        """Return a module's stored byte code if it is for this Python, or compile its source."""
         entry = self._entry(name)
         stored = self._entries.get(f"{entry}c")
         if stored and stored[: len(MAGIC_NUMBER)] == MAGIC_NUMBER:
@@ -60,7 +60,7 @@ class Importer:
         return compiled(entry, bytes(self._entries[entry]))
 
     def get_source(self, name: str) -> str:
-        """The text of a module, for tracebacks."""
+        """Return the text of a module, for tracebacks."""
         return bytes(self._entries[self._entry(name)]).decode()
 
     def _entry(self, name: str) -> str:
@@ -72,14 +72,18 @@ class Importer:
 def install(path: str) -> None:
     """Use the archive at this path for all further imports of its modules. Raises OSError."""
     sys.meta_path.insert(0, Importer(path))
-    # A child would wait for ever for a module that another thread of its parent was running.
+    # Hold the lock across a fork. A child would otherwise wait forever for a module that another
+    # thread of its parent was running.
     os.register_at_fork(
         before=_lock.acquire, after_in_parent=_lock.release, after_in_child=_lock.release
     )
 
 
 def compiled(entry: str, source: bytes) -> CodeType:
-    """The byte code of a module. It is kept, because a claim installs the modules that it runs."""
+    """Return the byte code of a module.
+
+    It is cached, because `claim` both runs the modules and installs their byte code.
+    """
     if (entry, source) not in _compiled:
         # No file has this name, so a traceback asks the loader for the source.
         _compiled[entry, source] = compile(source, f"agent:{entry}", "exec", dont_inherit=True)
@@ -87,7 +91,7 @@ def compiled(entry: str, source: bytes) -> CodeType:
 
 
 def _entries(archive: bytes) -> dict[str, memoryview]:
-    """The contents by name. Importing `zipfile` would take longer than some commands."""
+    """Return the archive's contents by name. Importing `zipfile` would be too slow."""
     entries, view = {}, memoryview(archive)
     at = archive.find(_ENTRY)
     while archive.startswith(_ENTRY, at):

@@ -1,4 +1,7 @@
-"""Locks: one run at a time, since the remote side of a killed `pulumi up` runs on for a while."""
+"""Locks that allow one run at a time.
+
+The remote side of a killed `pulumi up` keeps running for a while, and could overlap with the next.
+"""
 
 from __future__ import annotations
 
@@ -78,7 +81,7 @@ def forget_if_free(directory: Path, name: str) -> None:
 
 
 def descriptors() -> tuple[int, ...]:
-    """The descriptors of the held locks, for children to inherit."""
+    """Return the descriptors of the held locks, for children to inherit."""
     return tuple(_held.values())
 
 

@@ -1,4 +1,4 @@
-"""Disks that should be mounted on the way to a path, and are not.
+"""Disks that should be mounted along a path, and are not.
 
 What is written there lands on the disk below, and is hidden once the missing disk is back.
 """
@@ -44,22 +44,22 @@ class _Declared(NamedTuple):
 
 
 def require(*paths: Path) -> None:
-    """Raises Refusal if a disk is missing on the way to one of these paths."""
+    """Raise Refusal if a disk is missing along one of these paths."""
     if found := missing(*paths):
         refuse(str(found))
 
 
 def missing(*paths: Path, seconds: float = PATIENT) -> Missing | None:
-    """The first disk that is missing on the way to these paths, which need not exist.
+    """Return the first disk that is missing along these paths, which need not exist.
 
-    The way leads through links, and to the sources of bind mounts.
+    The search follows links, and the sources of bind mounts.
     """
     search = _Search(seconds)
     return next((found for path in paths for found in search.along(path)), None)
 
 
 def missing_for_data(data: Path, seconds: float = PATIENT) -> Missing | None:
-    """The same for a member's data directory, whose WAL or database may have its own disk."""
+    """Return a missing disk of a data directory, whose WAL or database may have its own disk."""
     parts = (data / "member/wal", data / "member/snap")
     for part, content in zip(parts, ("*.wal", "db")):
         if found := missing(part, seconds=seconds):
@@ -78,7 +78,7 @@ class _Search:
         self._seen = {"/"}
         self._mounted = _mounted()
         self._units = _unit_names()
-        # A mounted point has no links, and its server may hang when it is looked at.
+        # Do not resolve a mounted point: it has no links, and its server may hang on access.
         self._fstab = {
             point if point in self._mounted else os.path.realpath(point): declared
             for point, declared in _fstab()
@@ -113,7 +113,10 @@ class _Search:
 
 
 def _differ(source: str, point: str) -> bool:
-    """False if unknown: a sandbox may hide the source, and so may the bind mount itself."""
+    """Return whether a bind mount shows another directory than its source; False if unknown.
+
+    A sandbox may hide the source, and so may the bind mount itself.
+    """
     if host.is_below(source, point) or host.mounts() != host.mounts("1"):
         return False
     try:
@@ -123,9 +126,10 @@ def _differ(source: str, point: str) -> bool:
 
 
 def _mounted() -> dict[str, str]:
-    """The file system type of each mount point, as systemd sees it.
+    """Return the file system type of each mount point, as systemd sees it.
 
-    In the sandbox of a service, each of its `ReadWritePaths` looks like a mounted disk.
+    This process's own view misleads: in a service's sandbox, each of its `ReadWritePaths` looks
+    like a mounted disk.
     """
     return {mount.point: mount.kind for mount in host.mounts("1") or host.mounts()}
 
@@ -138,7 +142,7 @@ def _fstab() -> Iterator[tuple[str, _Declared]]:
 
 
 def _unit_names() -> dict[str, str]:
-    """The mount units that have a file, by the mount point that their name encodes."""
+    """Return the mount units that have a file, by the mount point that their name encodes."""
     names = (file.name for each in UNIT_DIRECTORIES for file in Path(each).glob("*.mount"))
     return {_point_of(name): name for name in names}
 
@@ -149,7 +153,7 @@ def _point_of(unit: str) -> str:
 
 
 def _loaded(unit: str) -> _Declared | None:
-    """A mount unit with its drop-ins; None if it is masked, or was made from a former fstab."""
+    """Read a mount unit with its drop-ins; None if it is masked or was generated from fstab."""
     # `systemctl show` has the device of a mounted unit, and not the source of its bind mount.
     text = process.run("systemctl", "cat", "--", unit).out
     values = dict(re.findall(r"(?m)^[ \t]*(\w+)[ \t]*=[ \t]*(.*?)[ \t]*$", text))

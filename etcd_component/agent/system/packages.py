@@ -32,7 +32,10 @@ _LOCKED = re.compile(
     r"Could not get lock|Unable to acquire the dpkg frontend lock|locked by another process"
     r"|System management is locked"
 )
-"""`DPkg::Lock::Timeout` covers neither `apt-get update` nor dpkg itself."""
+"""The errors that show a lock held by another installation, after which `run` retries.
+
+`DPkg::Lock::Timeout` is not enough: it covers neither `apt-get update` nor dpkg itself.
+"""
 _ENVIRONMENT = {
     "DEBIAN_FRONTEND": "noninteractive",
     # Ubuntu's needrestart would restart every service with an outdated library, such as Patroni.
@@ -41,7 +44,7 @@ _ENVIRONMENT = {
 
 
 class Offer(NamedTuple):
-    """A repository has these packages, which belong together, in this version."""
+    """Packages that belong together, and the version in which a repository has them."""
 
     names: tuple[str, ...]
     version: str
@@ -83,7 +86,7 @@ def install(name: str, wrappers: Path | None = None) -> Done:
 
 
 def install_with_dnf(*words: str) -> Done:
-    """Do the same with dnf alone; `words` are options and packages."""
+    """Install with dnf, without weak dependencies. `words` are options and packages."""
     return run("dnf", "-y", "-q", "--setopt=install_weak_deps=False", "install", *words)
 
 
@@ -99,7 +102,7 @@ def _install_deb(name: str, wrappers: Path | None) -> Done:
 
 
 def is_available(name: str) -> bool | None:
-    """Whether `install` would find a package; None if the repositories cannot be read now."""
+    """Return whether `install` would find a package; None if the repositories are unreadable."""
     if process.exists("apt-get"):
         return _apt_has(name)
     answers: list[bool | None] = []
@@ -115,7 +118,7 @@ def is_available(name: str) -> bool | None:
 
 
 def _query(*argv: str) -> Done:
-    """Ask a package manager. Unlike `run`, it changes no package, so it may be cut off."""
+    """Query a package manager with a timeout, which is safe because no package changes."""
     return process.run(*argv, seconds=_QUERY_SECONDS)
 
 
@@ -138,7 +141,7 @@ def _apt_has(name: str) -> bool | None:
 
 
 def require(done: Done, otherwise: str) -> None:
-    """Raises Refusal with the end of the output if the program failed."""
+    """Raise Refusal with the message `otherwise` and the output's end if the program failed."""
     if not done.ok:
         lines = f"{done.out}\n{done.err}".strip().splitlines()[-_LINES:]
         refuse(otherwise, "\n".join(f"  {line}" for line in lines))

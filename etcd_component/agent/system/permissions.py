@@ -21,7 +21,10 @@ _GET_FLAGS, _IMMUTABLE_OR_APPEND_ONLY = 0x80086601, 0x30
 
 
 def denies(path: Path, user: UnixUser, access: int) -> bool:
-    """Whether its mode denies an access such as `os.R_OK`. False if missing or left to an ACL."""
+    """Return whether the file's mode denies `user` an access such as `os.R_OK`.
+
+    Return False if the file is missing, or if an ACL could grant the access.
+    """
     try:
         status = path.stat()
     except OSError:
@@ -43,7 +46,7 @@ def _has_acl(path: Path) -> bool:
 
 
 def is_immutable(path: Path) -> bool:
-    """Whether `chattr` has made it immutable or append-only."""
+    """Return whether `chattr` has made the file immutable or append-only."""
     with contextlib.suppress(OSError), contextlib.ExitStack() as opened:
         descriptor = os.open(path, os.O_RDONLY | os.O_NONBLOCK | os.O_NOFOLLOW)
         opened.callback(os.close, descriptor)

@@ -25,7 +25,7 @@ class UnixUser:
 
 
 def user(name: str) -> UnixUser:
-    """The IDs of a user; those of `nobody` if it does not exist."""
+    """Return the IDs of a user; those of `nobody` if the user does not exist."""
     try:
         entry = pwd.getpwnam(name)
     except KeyError:

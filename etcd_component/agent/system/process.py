@@ -79,7 +79,10 @@ def run(
 
 
 def _end(child: subprocess.Popen[bytes]) -> None:
-    """End the whole process group before this run cleans up: dpkg survives apt-get."""
+    """End the whole process group before this run cleans up.
+
+    Ending only the child is not enough: dpkg, for example, survives apt-get.
+    """
     for number, seconds in ((signal.SIGTERM, _GRACE), (signal.SIGKILL, _LAST_GRACE)):
         _signal(child, number)
         for _ in waits.attempts(seconds, 0.05):
@@ -98,7 +101,7 @@ def _signal(child: subprocess.Popen[bytes], number: int) -> bool:
 
 
 def exists(program: str) -> bool:
-    """Whether a program is installed."""
+    """Return whether a program is installed."""
     return shutil.which(program, path=paths.SEARCH_PATH) is not None
 
 

@@ -18,7 +18,7 @@ _failed_until: dict[str, float] = {}
 
 
 def look_up(name: str) -> list[str] | None:
-    """The addresses of a host, or none for an unknown name. None if no name server answers."""
+    """Return a host's addresses: [] for an unknown name, and None if no name server answers."""
     if listed := tcp.addresses_without_dns(name):
         return listed
     if time.monotonic() < _failed_until.get(name, 0):

@@ -44,7 +44,7 @@ def _create(name: str, comment: str) -> None:
 
 
 def exists(name: str) -> bool:
-    """Whether the user exists."""
+    """Return whether the user exists."""
     try:
         pwd.getpwnam(name)
     except KeyError:
@@ -53,7 +53,7 @@ def exists(name: str) -> bool:
 
 
 def name_of(uid: int) -> str:
-    """The name of a user; its ID if it has none."""
+    """Return the name of a user, or the ID as text if there is no such user."""
     try:
         return pwd.getpwuid(uid).pw_name
     except KeyError:

@@ -28,18 +28,18 @@ class Socket(NamedTuple):
     """The inode; 0 until the server has accepted the connection."""
     family: int
     identity: bytes
-    """The kernel never gives a later connection the same one."""
+    """The kernel's ID of the socket, which it never reuses for a later connection."""
 
 
 def established(*, local_port: int = 0, remote_port: int = 0) -> list[Socket]:
-    """Return the sockets that have this port. Raises OSError."""
+    """Return the established sockets with these ports; 0 matches any port. Raises OSError."""
     ports = struct.pack(">HH44x", local_port, remote_port)
     families = (socket.AF_INET, socket.AF_INET6)
     return [_decode(each) for family in families for each in _ask(_LIST, _DUMP, family, ports)]
 
 
 def reset(end: Socket) -> bool:
-    """Reset a connection, and tell whether it still existed.
+    """Reset a connection, and return whether it still existed.
 
     Raises OSError, as with a kernel that lacks CONFIG_INET_DIAG_DESTROY.
     """

@@ -21,7 +21,7 @@ from etcd_component.shared.values.parsing import as_number
 _ROUTINE = re.compile(r"^(Starting|Started|Stopping|Stopped|Failed to start) |: Scheduled restart ")
 """Messages that systemd logs at each start and stop."""
 _REQUESTED_STOP = re.compile(r"^Stopping .*?^Stopped .*?$", re.MULTILINE | re.DOTALL)
-"""A healthy etcd reports errors while it shuts down."""
+"""The journal lines of a requested stop, during which even a healthy etcd logs errors."""
 _QUEUE_SECONDS = 30
 _SOURCE = {"ts", "caller", "stacktrace"}
 _PROPERTIES = (
@@ -74,7 +74,7 @@ class UnitState:
 
 
 def show(unit: str) -> UnitState:
-    """The state of a unit; a missing unit is inactive."""
+    """Return the state of a unit; a missing unit is inactive."""
     done = run("systemctl", "show", *(f"-p{name}" for name in _PROPERTIES), unit)
     listed = dict(line.split("=", 1) for line in done.out.splitlines() if "=" in line)
     shown = {name: listed.get(name, "") for name in _PROPERTIES}
@@ -95,22 +95,28 @@ def show(unit: str) -> UnitState:
 
 
 def command_of(pid: int) -> list[str]:
-    """The command line of a unit's process; empty if that has ended."""
+    """Return the command line of a process; empty if it has ended."""
     return [word for word in files.read_text(Path(f"/proc/{pid}/cmdline")).split("\0") if word]
 
 
 def is_foreign(file: Path) -> bool:
-    """Whether a unit file is somebody else's. An empty one is what a full disk has left of ours."""
+    """Return whether a unit file belongs to another tool or person.
+
+    An empty file counts as ours, since a full disk can leave our file empty.
+    """
     return file.is_symlink() or (files.has_content(file) and not files.is_ours(file))
 
 
 def is_active(unit: str) -> bool:
-    """Whether the unit is ready. Raises Refusal if systemd does not answer."""
+    """Return whether the unit is ready. Raises Refusal if systemd does not answer."""
     return known(unit).is_active
 
 
 def known(unit: str) -> UnitState:
-    """The state of a unit. Raises Refusal if systemd does not answer: the unit may be running."""
+    """Return the state of a unit. Raises Refusal if systemd does not answer.
+
+    Without an answer the unit may be running, so it must not be taken for stopped.
+    """
     state = show(unit)
     if not state.active:
         refuse(
@@ -125,7 +131,7 @@ def known(unit: str) -> UnitState:
 
 
 def systemctl(*arguments: str) -> bool:
-    """Whether `systemctl WORDS` succeeded."""
+    """Run systemctl with these arguments, and return whether it succeeded."""
     succeeded = run("systemctl", *arguments).ok
     if arguments[0] in {"enable", "disable"}:
         # systemd does not flush the links that decide what starts at the next boot.
@@ -155,9 +161,10 @@ def stop_without_waiting(unit: str) -> bool:
 
 
 def cancel_start(unit: str) -> None:
-    """Begin to stop a unit, also from its own `ExecStartPre`, which systemd then ends.
+    """Cancel the start of a unit, also from its own `ExecStartPre`, which systemd then ends.
 
-    If that exits while the stop is only queued, a busy systemd starts the main process first.
+    Wait until the unit has left that phase. If `ExecStartPre` exited while the stop was only
+    queued, a busy systemd would start the main process first.
     """
     stop_without_waiting(unit)
     for _ in attempts(_QUEUE_SECONDS):
@@ -172,7 +179,8 @@ def _stop(unit: str, *flags: str) -> bool:
 
 def kill(unit: str) -> None:
     """Stop a unit at once. Raises Refusal if it keeps running."""
-    # Without a stop job this would be a crash, and the automatic restart includes the dependents.
+    # Queue a stop job first. Otherwise systemd takes the kill for a crash, and its automatic
+    # restart also restarts the dependents.
     stop_without_waiting(unit)
     systemctl("kill", "-s", "KILL", unit)
     stop(unit)
@@ -187,7 +195,8 @@ def turn_off(unit: str, *flags: str) -> None:
 def load_new(file: Path) -> None:
     """Have systemd use a unit file that did not exist before. Raises Refusal.
 
-    It loads an unknown unit at the first request, which saves the slow reload of all units.
+    systemd loads an unknown unit at the first request, which usually saves the slow reload of all
+    units.
     """
     state = show(file.name)
     if state.file != str(file) or state.needs_reload or state.active != "inactive":
@@ -225,7 +234,8 @@ def disable(unit: str) -> None:
     if show(unit).enabled:
         require("disable", "-q", unit)
     else:
-        # The link of a deleted or masked unit would start it once it is back.
+        # Disable it anyway: a deleted or masked unit may still have a link that would start it once
+        # it is back.
         systemctl("disable", "-q", unit)
 
 
@@ -240,7 +250,7 @@ def restart_without_waiting(unit: str) -> None:
 
 
 def journal(unit: str, lines: int, *, this_boot: bool = False) -> str:
-    """The last lines of a unit's journal, messages only."""
+    """Return the last lines of a unit's journal, messages only."""
     boot = ["-b"] if this_boot else []
     return run("journalctl", "-u", unit, *boot, f"-n{lines}", "-o", "cat", "-a", "--no-pager").out
 
@@ -250,12 +260,12 @@ def recent_journal(unit: str, seconds: float, lines: int) -> list[tuple[float, s
     options = (f"--since=@{time.time() - seconds:.3f}", "-r", f"-n{lines}", "-o", "short-unix")
     text = run("journalctl", "-u", unit, *options, "-a", "--no-pager", seconds=5).out
     now, found = time.time(), re.findall(r"(?m)^(\d+\.\d+) .*?: (.*)$", text)
-    # Entries from before the clock was set back would stay recent.
+    # Skip entries dated in the future, from before the clock was set back. They would stay recent.
     return [(now - float(when), message) for when, message in found if float(when) <= now]
 
 
 def events(unit: str) -> list[tuple[float, str]]:
-    """The last messages of systemd itself about a unit in this boot, with their monotonic times."""
+    """Return systemd's own last messages about a unit in this boot, with monotonic times."""
     options = ("-b", "-n40", "-o", "short-monotonic", "--no-pager")
     text = run("journalctl", *options, "_PID=1", f"UNIT={unit}").out
     found = re.findall(r"(?m)^\[ *(\d+\.\d+)\] .*?\[1\]: (.*)$", text)
@@ -263,10 +273,10 @@ def events(unit: str) -> list[tuple[float, str]]:
 
 
 def journal_tail(unit: str) -> str:
-    """The end of a unit's journal for error messages: at most 8 lines of 300 characters.
+    """Return the end of a unit's journal for errors: at most 8 lines of 300 characters.
 
-    Omits everything before the last requested stop. Repeated messages appear only once, at their
-    last position.
+    Everything before the last requested stop is omitted. Repeated messages appear only once, at
+    their last position.
     """
     text = _REQUESTED_STOP.split(journal(unit, 100))[-1]
     lines = [_message(line) for line in text.splitlines()]
@@ -276,7 +286,7 @@ def journal_tail(unit: str) -> str:
 
 
 def _message(line: str) -> str:
-    """A line of etcd's log without time and source; other lines are unchanged."""
+    """Return a line of etcd's log without time and source; other lines are unchanged."""
     try:
         record = json.loads(line)
         level, message = record.pop("level"), record.pop("msg")

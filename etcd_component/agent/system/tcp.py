@@ -17,7 +17,7 @@ from etcd_component.shared.io import files
 
 HOSTS = Path("/etc/hosts")
 _DIAL_SECONDS = 1.5
-"""Time for one repetition of a lost packet."""
+"""The timeout of a connection attempt, which allows for one retransmission."""
 _LEAST_SAMPLES = 3
 _PATIENCE_SECONDS = 2.0
 """How long a link is sampled before it counts as slow."""
@@ -31,8 +31,10 @@ _REJECTIONS = {
     *((2, 3, code) for code in (2, 3, 9, 10, 13)),
     *((3, 1, code) for code in (1, 4, 5, 6)),
 }
-"""Origin (ICMP, ICMPv6), type and code of "prohibited" and "port unreachable". Only a firewall
-sends these for TCP, where a closed port answers with a reset."""
+"""The origin (ICMP, ICMPv6), type and code of "prohibited" and "port unreachable".
+
+Only a firewall sends these for TCP, where a closed port answers with a reset.
+"""
 _OUTCOMES = {
     errno.ECONNREFUSED: links.REFUSED,
     errno.ECONNRESET: links.REFUSED,
@@ -87,14 +89,18 @@ def _connect(line: socket.socket, address: str, port: int) -> str:
 
 
 def _segment_size(line: socket.socket) -> int:
-    """The kernel reports it without the option for timestamps, the first bit of `tcpi_options`."""
+    """Return the maximum segment size, including the bytes of the timestamp option.
+
+    The kernel reports the size without them. The first bit of `tcpi_options` shows whether
+    timestamps are in use.
+    """
     has_timestamps = line.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 8)[5] & 1
     payload = line.getsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG)
     return payload + _TIMESTAMP_BYTES * has_timestamps
 
 
 def round_trip(address: str, port: int, limit: float) -> float | None:
-    """The shortest of several handshakes with an IP address, in ms; None if too few are answered.
+    """Return the shortest of several handshakes with an address, in ms; None if too few succeed.
 
     A busy processor or a lost packet can only lengthen a sample. So while all samples are above
     `limit`, more are taken.
@@ -114,12 +120,12 @@ def round_trip(address: str, port: int, limit: float) -> float | None:
 
 
 def family_of(address: str) -> socket.AddressFamily:
-    """The family of an IP address."""
+    """Return the family of an IP address."""
     return socket.AF_INET6 if ":" in address else socket.AF_INET
 
 
 def source_for(address: str) -> str:
-    """The source address that the kernel chooses; empty without a route. Sends nothing."""
+    """Return the source address that the kernel would use, or "" without a route. Sends nothing."""
     try:
         with socket.socket(family_of(address), socket.SOCK_DGRAM) as unused:
             unused.connect((address, 9))
@@ -129,7 +135,7 @@ def source_for(address: str) -> str:
 
 
 def addresses_of(name: str) -> list[str]:
-    """The addresses that a name or an address resolves to for etcd: /etc/hosts first, then DNS."""
+    """Resolve a name or an address as etcd does: /etc/hosts first, then DNS."""
     try:
         return addresses_without_dns(name) or addresses_in_dns(name)
     except (OSError, UnicodeError):
@@ -137,7 +143,7 @@ def addresses_of(name: str) -> list[str]:
 
 
 def addresses_without_dns(name: str) -> list[str]:
-    """The address itself, or those that /etc/hosts has for a name."""
+    """Return the address itself, or the addresses that /etc/hosts has for a name."""
     if plain(name):
         return [plain(name)]
     lines = [line.split("#")[0].split() for line in files.read_text(HOSTS).splitlines()]
@@ -153,7 +159,7 @@ def addresses_in_dns(name: str) -> list[str]:
 
 
 def plain(text: str) -> str:
-    """An address in its usual notation; empty for other text."""
+    """Return an IP address in its usual notation; empty for other text."""
     try:
         return str(ipaddress.ip_address(text.partition("%")[0]))
     except ValueError:

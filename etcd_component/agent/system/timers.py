@@ -35,7 +35,10 @@ SystemCallArchitectures=native
 
 
 def with_timer(unit: str, service: str, tick: int, question: str) -> dict[str, str]:
-    """Return by name a service, and a timer that starts it every `tick` seconds."""
+    """Return the texts of a service and of a timer that starts it every `tick` seconds.
+
+    The result is keyed by unit name.
+    """
     timer = f"""\
 # Written by etcd-node. Changes will be overwritten: use `systemctl edit {unit}.timer`.
 [Unit]
@@ -53,7 +56,10 @@ WantedBy=timers.target
 
 
 def runs_with(texts: dict[str, str]) -> bool:
-    """Whether the timer runs, and systemd has these units. The timer is the last of them."""
+    """Return whether systemd has loaded these unit texts, and the timer is active and enabled.
+
+    The timer must be the last entry of `texts`.
+    """
     for name, text in texts.items():
         state = systemd.show(name)
         if files.read_text(paths.UNITS / name) != text or state.needs_reload:

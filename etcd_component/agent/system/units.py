@@ -36,7 +36,7 @@ def write(texts: Mapping[str, str]) -> list[str]:
 
 def start(*names: str) -> None:
     """Enable and restart units. Raises Refusal."""
-    # They may be enabled already, but this also reloads systemd.
+    # Enable them even if they are enabled already, because this also reloads systemd.
     systemd.require("enable", "-q", *names)
     systemd.require("restart", *names)
 

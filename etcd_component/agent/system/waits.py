@@ -89,7 +89,7 @@ class Waits(NamedTuple):
 
     @classmethod
     def configured(cls) -> Waits:
-        """The defaults, changed by the environment variable. Raises ValueError if it is invalid."""
+        """Return the defaults, overridden by `VARIABLE`. Raises ValueError if that is invalid."""
         changes = json.loads(os.environ.get(VARIABLE) or "{}")
         known = set(cls._fields)
         if not isinstance(changes, dict) or not set(changes) <= known:
@@ -107,5 +107,8 @@ def attempts(seconds: float, pause: float = 0.3) -> Iterator[bool]:
 
 
 def pause_after(waited: float, shortest: float) -> float:
-    """A fifth of the time waited: each check takes CPU time, which etcd may need."""
+    """Return the pause before the next check: a fifth of the time waited, within limits.
+
+    The pause grows because each check takes CPU time, which etcd may need.
+    """
     return max(min(waited / 5, _LONGEST_PAUSE), shortest)
