@@ -31,7 +31,7 @@ _PAUSE = 0.1
 
 
 def is_enabled(instance: Instance, client: EtcdClient) -> bool | None:
-    """Whether a downgrade is in progress; None if unknown. Needs no login."""
+    """Return whether a downgrade is in progress; None if unknown. Needs no login."""
     try:
         return client.text(instance.peer_url, "/downgrade/enabled").strip() == "true"
     except ApiError:
@@ -39,7 +39,7 @@ def is_enabled(instance: Instance, client: EtcdClient) -> bool | None:
 
 
 def cluster_minor(instance: Instance, client: EtcdClient) -> str:
-    """The minor version of the cluster as a whole; empty if unknown."""
+    """Return the minor version of the cluster as a whole; empty if unknown."""
     versions = client.versions_or_none(instance.peer_url)
     return minor_of(versions.cluster) if versions else ""
 
@@ -142,7 +142,7 @@ def end_unwanted(
 
 
 def _target(session: Session) -> str:
-    """The target of a downgrade, as a minor version; empty if unknown."""
+    """Return the target of a downgrade, as a minor version; empty if unknown."""
     try:
         return minor_of(session.status().downgrade_target)
     except ApiError:

@@ -37,7 +37,10 @@ _PAUSE = 0.05
 
 
 def must_be_left_behind(instance: Instance, mine: str, version: str) -> bool:
-    """Whether this version change would encounter such entries. Raises OSError."""
+    """Return whether the upgrade from `mine` to `version` would replay such entries.
+
+    Raises OSError.
+    """
     target = minors.SUPPORTED.get(minor_of(version))
     return (
         target is not None
@@ -81,12 +84,12 @@ def leave_behind(
 
 
 def newest_raft_snapshot(member: Path) -> int:
-    """The index of the latest raft snapshot in a member's directory; 0 if there is none."""
+    """Return the index of the latest raft snapshot in a member's directory; 0 if there is none."""
     return max((index for index, _ in wal.numbered_files(member / "snap", "snap")), default=0)
 
 
 def log_has_old_entries(member: Path) -> bool:
-    """Whether the WAL files that etcd still reads have such entries. Raises OSError."""
+    """Return whether the WAL files that etcd still reads have entries of 3.5. Raises OSError."""
     pieces = wal.numbered_files(member / "wal", "wal")
     first_read = wal.read_from([first for first, _ in pieces], newest_raft_snapshot(member))
     return any(_has_old_entries(piece) for _, piece in pieces[first_read:])

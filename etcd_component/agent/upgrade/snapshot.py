@@ -48,9 +48,9 @@ def before_upgrade(run: Run, instance: Instance, change: VersionChange) -> None:
 
 
 def ensure(session: Session, instance: Instance, state: NodeState, change: VersionChange) -> bool:
-    """Before the first restart: take a snapshot if one is due. Returns whether it did.
+    """Take a snapshot before the first restart, if one is due. Raises Refusal.
 
-    Raises Refusal.
+    Return whether a snapshot was taken.
     """
     status = session.require_status()
     now = LeaderSeen(change.version, status.leader, status.term, time.time())
@@ -73,7 +73,10 @@ def take(session: Session, paths: Paths, change: VersionChange, status: MemberSt
 
 
 def save(session: Session, paths: Paths, name: str, event: str, file_name: str, size: int) -> None:
-    """The same on the member `name`, before any `event`. `size` is that of the database."""
+    """Save and verify a snapshot before an `event`, such as an upgrade, and prune old ones.
+
+    `name` is this member's name, and `size` the size of the database. Raises Refusal.
+    """
     doing(f"taking a snapshot before the {event}")
     mounts.require(paths.snapshots)
     for directory in (SNAPSHOTS, paths.snapshots):
@@ -106,7 +109,7 @@ def _receive(session: Session, name: str, event: str, part: Path, size: int) -> 
 
 
 def _contents(paths: Paths, event: str, part: Path) -> str:
-    """A description of the snapshot. Raises Refusal if etcdutl cannot read it."""
+    """Return a description of the snapshot. Raises Refusal if etcdutl cannot read it."""
     utility = paths.current / "bin" / "etcdutl"
     if not software.is_program(utility):
         return f"{part.stat().st_size} bytes"

@@ -41,10 +41,10 @@ if TYPE_CHECKING:
 def check(
     run: Run[VersionOptions], instance: Instance | None, state: NodeState
 ) -> VersionChange | None:
-    """The change of the minor version that `--version` requests; None if there is none.
+    """Return the change of the minor version that `--version` requests, or None.
 
-    Called before anything is written. Queries the members without a login. Raises Refusal if etcd
-    would reject the change. None if this machine has no instance.
+    This is called before anything is written, and queries the members without a login. The result
+    is also None if this machine has no instance. Raises Refusal if etcd would reject the change.
     """
     version = run.options.version
     if instance is None or not version:
@@ -94,10 +94,10 @@ def check(
 
 
 def own_version(instance: Instance, state: NodeState, client: EtcdClient) -> str:
-    """The version of this member.
+    """Return the version of this member.
 
-    The running version if it answers; otherwise the one before an incomplete version change, the
-    last started one, or the linked one. The link may have been changed by hand.
+    Prefer the running version, then the one before an incomplete version change, then the last
+    started one. The linked version comes last, because the link may have been changed by hand.
     """
     running = client.versions_or_none(instance.peer_url)
     if running is not None:
@@ -120,7 +120,7 @@ def keep_configuration(paths: Paths, state: NodeState, mine: str) -> str:
 def refuse_to_join_another_minor(
     run: Run[VersionOptions], instance: Instance, client: EtcdClient, members: Sequence[Member]
 ) -> None:
-    """Raises Refusal if the voters run another minor version than this member would."""
+    """Raise Refusal if the voters run another minor version than this member would."""
     version = run.options.version
     if not version:
         return
@@ -143,9 +143,9 @@ def confirm(
     version: str,
     open_session: Callable[[], Session],
 ) -> None:
-    """After the last member: wait until the cluster version follows, which takes some seconds.
+    """Wait until the cluster version follows, once the last member has the new version.
 
-    Returns at once if the minor version did not change.
+    That takes some seconds. Return at once if the minor version did not change.
     """
     desired = minor_of(version)
     reached = downgrade.cluster_minor(instance, client)
