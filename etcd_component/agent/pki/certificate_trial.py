@@ -174,7 +174,7 @@ def _attempt(pki: Path, url: str) -> ApiError | None:
 
 
 def _attempt_when_valid(present: Path, new: Path, url: str) -> ApiError | None:
-    """Connect with the new files, retrying while the member's clock is behind their start."""
+    """Connect with the new files, retrying while they are not yet valid by the member's clock."""
     for _ in attempts(CLOCK_SECONDS, _PAUSE):
         error = _attempt(new, url)
         # If the member's CA has expired, the current files fail too.

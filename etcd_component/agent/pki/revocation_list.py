@@ -1,6 +1,7 @@
 """The revocation list that etcd reads: the stack's list, minus the certificates on hold.
 
-A credential rotation holds former certificates, so that they stay valid until it ends.
+A credential rotation puts the former certificates on hold, so that they stay valid until the
+rotation ends.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ if TYPE_CHECKING:
 
 _IN_USE = "revoked.crl"
 _DECLARED = "declared.crl"
-"""The stack's list, which is kept only while the one in use lacks some of its entries."""
+"""The file with the stack's full list. It is kept only while the list in use lacks entries."""
 
 
 def write(paths: Paths, directory: Path, declared: bytes, hold: Hold) -> None:

@@ -99,7 +99,8 @@ def _try_out(paths: Paths, state: NodeState, new: Path, options: TlsOptions) -> 
     """
     instance, present = Instance.find(paths), files.read_text(paths.pki / "ca.crt")
     is_same = present == files.read_text(new / "ca.crt")
-    # After a move, a trial would only wait for members at their former addresses.
+    # The CAs are unchanged during a move, and a trial would only wait for members at their former
+    # addresses. A first installation has nothing to test against.
     if not present or (is_same and state.is_moving):
         return False
     if (

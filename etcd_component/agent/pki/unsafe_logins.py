@@ -30,7 +30,8 @@ class Trust(NamedTuple):
     def is_unsafe(self) -> bool:
         """Whether certificates log in while a trusted CA was not made for certificate logins.
 
-        Such a CA puts a name into all its certificates.
+        Such a CA puts a name into all its certificates, so each of them would log in without a
+        password.
         """
         return (
             bool(self.bundle)

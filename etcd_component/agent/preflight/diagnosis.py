@@ -1,4 +1,4 @@
-"""The preflight's use of the probes and the list of causes."""
+"""The preflight check that runs the probes and reports the causes that they reveal."""
 
 from __future__ import annotations
 

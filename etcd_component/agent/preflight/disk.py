@@ -23,7 +23,7 @@ _VOLATILE = {"tmpfs", "ramfs"}
 def room(subject: Subject) -> Iterator[MachineFinding | Remark]:
     """Check that the data directory has enough free space."""
     if mounts.missing(subject.data):
-        return  # This would measure the disk below.
+        return  # Unmounted: this would measure the wrong disk.
     directory = host.existing_parent(subject.real)
     free = host.free_mib(directory)
     if free < _LEAST_MIB:
@@ -61,7 +61,7 @@ def mounted(subject: Subject) -> Iterator[MachineFinding | Remark]:
     is_member = subject.is_ours and subject.state.has_membership
     if is_member and not subject.options.adopt:
         # Only warn: this step installs the guard that keeps etcd from starting without its disk.
-        # The steps that need the disk refuse.
+        # The later steps that need the disk refuse to run.
         yield Remark(str(missing))
     else:
         yield MachineFinding(missing.problem, missing.fix())
@@ -70,8 +70,8 @@ def mounted(subject: Subject) -> Iterator[MachineFinding | Remark]:
 def quota(subject: Subject) -> Iterator[MachineFinding | Remark]:
     """Check that the disk can hold a database as large as the quota.
 
-    With the default quota this only warns, since that is as large as the whole disk of many cloud
-    machines.
+    With the default quota this only warns, because the default is as large as the whole disk of
+    many cloud machines.
     """
     desired = subject.options.quota
     directory = host.existing_parent(subject.real)
@@ -87,7 +87,8 @@ def quota(subject: Subject) -> Iterator[MachineFinding | Remark]:
         if subject.has_joined:
             yield Remark(problem)
         elif desired == DEFAULT_QUOTA:
-            # Defragmenting needs a second copy of the database.
+            # Suggest half of the free space, because defragmenting needs a second copy of the
+            # database.
             fitting = max(free, _LEAST_MIB) // 2
             yield Remark(
                 Text(

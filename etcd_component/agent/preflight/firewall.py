@@ -1,4 +1,7 @@
-"""Checks of this machine's firewall rules. They only warn, because rules can be elsewhere."""
+"""Checks of this machine's firewall rules.
+
+They only warn, because a rule that they do not read may open the port.
+"""
 
 from __future__ import annotations
 
@@ -72,7 +75,7 @@ def _shut_out(
     own: str,
     callers: Sequence[_Caller],
 ) -> Iterator[Remark]:
-    """Yield one warning for all callers that the same command admits."""
+    """Yield warnings about blocked callers, grouping those that the same command would admit."""
     groups: dict[tuple[Block, bool], dict[str, str]] = {}
     for caller in callers:
         blocks = [(each, block_of(each, caller.ports)) for each in _origins(caller.host, own)]

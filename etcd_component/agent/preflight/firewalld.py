@@ -59,7 +59,7 @@ class _Verdict(NamedTuple):
     accepts: bool
     section: _Section
     priority: int = 0
-    """The priority that a new rich rule needs there in order to come first."""
+    """The priority that a new rich rule in that zone or policy needs in order to come first."""
 
 
 class _Configuration:
@@ -82,7 +82,7 @@ class _Configuration:
         return denials
 
     def _zones(self, origin: PacketOrigin) -> list[_Section]:
-        """Return the zone that the packets meet, then others that an unknown source may meet."""
+        """Return the zone of the packets, followed by other candidates for an unknown source."""
         zones = self._listed("zone", "--list-all-zones")
         by_source = [
             zone
@@ -94,8 +94,8 @@ class _Configuration:
             for zone in zones
             if any(_is_interface(each, origin.interface) for each in zone.words("interfaces"))
         ]
-        # Among equal priorities a source comes before an interface, and then the zone's name
-        # decides. A longer prefix does not.
+        # Among zones of equal priority, a match by source comes before a match by interface, and
+        # then the zone's name decides. A longer network prefix gives no precedence.
         met = sorted([*by_source, *by_interface], key=lambda zone: zone.priority)
         met += [zone for zone in zones if zone.name == self._default_zone]
         if not met:

@@ -26,7 +26,7 @@ def round_trips(subject: Subject) -> Iterator[Remark]:
         yield Remark(text, is_urgent=endangers_patroni(timing, max(trips.values())))
 
 
-@cache  # The last line of a preflight has the figure too.
+@cache  # The preflight's summary uses the result again.
 def measure(options: PreflightOptions) -> dict[str, float]:
     """Return the round trip to each voter in ms, by name.
 

@@ -43,7 +43,7 @@ _DECISIVE = re.compile(
 def user(_subject: Subject) -> Iterator[MachineFinding]:
     """Check that neither the user etcd nor its group has the ID 0.
 
-    Other problems with them are fixed later.
+    Other problems with that user and group are fixed later, during the installation.
     """
     numbers = {"user": privileges.user(SERVICE_USER).uid}
     with contextlib.suppress(KeyError):
@@ -91,9 +91,10 @@ def foreign_drop_ins(paths: Paths, loaded: Iterable[str]) -> tuple[str, ...]:
 
 
 def is_system_default(drop_in: str) -> bool:
-    """Return whether the system ships this drop-in for all services, and it leaves starts alone.
+    """Return whether the system ships this drop-in for all services, and it affects no start.
 
-    Fedora ships one, and LXC generates one. What an administrator writes is below /etc.
+    Fedora ships such a drop-in, and LXC generates one. A drop-in below /etc never counts, because
+    an administrator has written it.
     """
     path = Path(drop_in)
     is_general = path.parent.name == "service.d" and not drop_in.startswith("/etc/")

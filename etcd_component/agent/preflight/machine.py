@@ -94,10 +94,10 @@ def age(subject: Subject) -> Iterator[MachineFinding | Remark]:
 def upload(subject: Subject) -> Iterator[MachineFinding]:
     """Check that the upload directory, which is the login's home, is not world-writable."""
     here = Path.cwd()
-    # A home that is closed to root is reported before an upload.
+    # Skip a home that root cannot enter: that is reported separately, before an upload.
     is_used = subject.options.method == "upload" and os.access(here, os.X_OK)
     if is_used and here.stat().st_mode & stat.S_IWOTH:
-        # Other programs need a directory such as /tmp as it is.
+        # Do not advise chmod for a shared directory such as /tmp: other programs must write to it.
         is_shared = here.stat().st_mode & stat.S_ISVTX
         fix = "give the login its own home" if is_shared else f"run `chmod o-w {quote(str(here))}`"
         yield MachineFinding(

@@ -87,7 +87,9 @@ def _on_this_machine(subject: Subject, resolved: list[str]) -> Iterator[MachineF
         return
     here = " ".join(address for address in own if not address.startswith("fe80"))
     problem = f"the address {desired} is not on this machine (it has: {here})"
-    # etcd binds to an IP address itself, but not to a name.
+    # The member's address may be forwarded if etcd listens on a wildcard, or if the address is a
+    # name and etcd has a listen address. An IP address must be local otherwise, because etcd binds
+    # to it.
     if listen in WILDCARDS or (listen and not tcp.plain(desired)):
         if subject.claimed is None or subject.moves_from:
             yield Remark(
@@ -140,8 +142,9 @@ def _lacks_private_network(address: str) -> bool:
 def source_address(subject: Subject) -> Iterator[MachineFinding | Remark]:
     """Check that the certificate has the source addresses of connections to peer ports.
 
-    etcd rejects all others (`checkCertSAN` in `client/pkg/transport`). The kernel does not choose a
-    secondary address, not even for the agent's connection to its own member.
+    etcd rejects a connection from any other address (`checkCertSAN` in `client/pkg/transport`). If
+    the member's address is a secondary one of its interface, the kernel uses the primary one as the
+    source, even for the agent's connection to its own member.
     """
     options = subject.options
     advertised = tcp.addresses_of(options.address) if options.address else []

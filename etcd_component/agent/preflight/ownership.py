@@ -121,7 +121,7 @@ def _shared_by_another_name(subject: Subject) -> Iterator[MachineFinding]:
         if claimed and not overlap(claimed.real_data, str(subject.real)):
             uses[claimed.real_data] = f"the data of {claimed.name}"
     if data_directory.system_directory(subject.data, subject.real):
-        return  # That has a finding of its own.
+        return  # The check `data` reports that.
     for directory, use in uses.items():
         if directory and host.overlap(subject.real, directory):
             yield MachineFinding(
@@ -167,7 +167,8 @@ def units(subject: Subject) -> Iterator[MachineFinding]:
     # must not block the repair.
     if subject.is_adopted or (subject.has_joined and not systemd.is_foreign(paths.unit_file)):
         return
-    # These methods need the package, whose unit comes with it.
+    # These methods may need the package, which brings its own unit. So our unit may hide that unit
+    # while it is unused.
     needs_package = options.method in {"package", "preinstalled"}
     found = unit_names.member_conflict(paths, may_hide_dormant=needs_package)
     if found is None and options.method == "package":

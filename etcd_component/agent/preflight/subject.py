@@ -39,7 +39,7 @@ class Subject:
     claimed: claim_file.Claim | None
     held: claiming.Held
     holding: MachineUse | MachineFinding
-    """See `claiming.holding`."""
+    """Who uses the machine, or a finding if another instance occupies it (`claiming.holding`)."""
     succeeds: bool = False
     """Whether the instance is installed for another stack, and is adopted from it."""
     differs_from_claim: bool = False
@@ -54,7 +54,8 @@ class Subject:
     def of(cls, options: PreflightOptions) -> Subject:
         """Collect what exists on the machine for these options.
 
-        Peers are queried only if an instance with another number has claimed the machine.
+        Peers are queried only if an instance with another number has claimed the machine, or if
+        this instance has not joined and its claim has other settings.
         """
         data_disk.require_answer(options.name or options.cluster, Path(options.data))
         paths = Paths(options.cluster)
@@ -121,8 +122,8 @@ class Subject:
     def has_joined(self) -> bool:
         """Whether this instance is already a member here.
 
-        Problems that do not keep a running member from working are only warnings, since the change
-        may fix them.
+        For a member, the checks only warn of problems that do not keep it from working, since the
+        update may fix them.
         """
         return self.is_adopted or (
             self.is_ours

@@ -1,4 +1,4 @@
-"""Evaluates the rules of ufw. It reads their files, because `ufw status` is for people."""
+"""Evaluates the rules of ufw from its files, because `ufw status` is not meant for parsing."""
 
 from __future__ import annotations
 
@@ -28,7 +28,11 @@ _RULE = re.compile(
     r" in(?:_(\S+))?(?: |$)",
     re.MULTILINE,
 )
-"""Action, protocol, port, address, source port, source, two applications, and direction."""
+"""A rule's line in ufw's files.
+
+Its fields are action, protocol, port, address, source port, source, two applications, and
+direction.
+"""
 
 
 class UfwRule(NamedTuple):
@@ -93,7 +97,8 @@ def block(origin: PacketOrigin, ports: Sequence[int]) -> Block | None:
         each for port in closed for each in (matching[port] if origin.source else rules(port))
     ]
     command = f"ufw prepend {rule}" if earlier else f"ufw {rule}"
-    # `prepend` skips a rule that exists, even with another action, which `allow` replaces.
+    # `ufw prepend` skips a rule that already exists, even with another action. So first replace
+    # that rule with `ufw allow`, and delete it.
     if any((each.source, each.ports) == (origin.source, listed) for each in earlier):
         command = f"ufw {rule} && ufw delete {rule} && {command}"
     return Block(f"ufw closes {named(closed)}", command)

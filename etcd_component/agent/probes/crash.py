@@ -104,7 +104,7 @@ class Crash:
         """`data`, `machine` (other data would not fix it) or `unknown`; empty without a crash."""
         if not self:
             return ""
-        # The name of a directory may contain any word.
+        # Match without the paths, because a directory's name may contain a word of the patterns.
         without_paths = _PATH.sub("", self.text)
         if self.is_disk_full or _OUR_SETTINGS in self.text or _MACHINE.search(without_paths):
             return MACHINE

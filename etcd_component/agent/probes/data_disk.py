@@ -43,7 +43,7 @@ def look(target: ProbeTarget) -> DataDisk:
 def require_answer(name: str, data: Path) -> None:
     """Raise Refusal if the disk hangs.
 
-    A step that has touched a hanging disk could not be ended by any timeout.
+    Call this before a step touches the disk: once the step blocks there, no timeout can end it.
     """
     if (seen := _listing(data)).silence:
         found = causes.diagnose({name: readings.Readings(data_disk=seen)})
@@ -55,7 +55,8 @@ def _listing(data: Path) -> DataDisk:
     errors, unknown = runner.gather({"list": lambda: _listing_error(data, way)}, _PATIENCE)
     if not any(each.timed_out for each in unknown):
         return DataDisk(str(data), error=errors.get("list", ""))
-    # An automount blocks too while its disk is missing, which has a finding of its own.
+    # An automount also blocks while its disk is missing. Do not count that as a hanging disk: a
+    # missing disk has a finding of its own.
     mount = host.mount_of(Path(way[-1]))
     return DataDisk(str(data), silence=0 if mount and mount.kind == "autofs" else _PATIENCE)
 
@@ -90,7 +91,7 @@ def space(target: ProbeTarget) -> tuple[Disk, ...]:
 def trial_write(target: ProbeTarget) -> TrialWrite:
     """Time synchronous writes like etcd's. Outside a preflight, write nothing."""
     if not target.is_preflight or mounts.missing(target.data, seconds=mounts.BRIEF):
-        return TrialWrite()  # Without its mount, this would measure the disk below.
+        return TrialWrite()  # Unmounted, this would measure the wrong disk.
     directory = host.existing_parent(Path(os.path.realpath(target.data)))
     if not host.has_inodes(directory):
         return TrialWrite(str(directory), lacks_inodes=True)

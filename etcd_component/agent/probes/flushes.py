@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 _HISTOGRAM = "etcd_disk_wal_fsync_duration_seconds"
 _LONGEST, _ENOUGH = 4.5, 2.0
-"""Seconds of watching at most, and those after which slow flushes, or none at all, are certain."""
+"""The maximum seconds of watching, and the seconds that suffice to call etcd slow or idle."""
 _OVERTIME = 1.5
 """Extra seconds to wait for a first flush that began late, as in an election."""
 _ANSWER, _PAUSE = 1.0, 0.2

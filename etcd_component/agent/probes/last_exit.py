@@ -23,11 +23,14 @@ if TYPE_CHECKING:
     from etcd_component.agent.probes.target import ProbeTarget
 
 _SETTLED = 10
-"""Seconds after which a process that is not ready counts as waiting, and no longer as failing."""
+"""Seconds after the last exit from which a starting process counts as waiting, not failing."""
 _EXIT = re.compile(r"Main process exited, code=(\w+), status=(\d+)/(\S+)")
 _SUCCESS = re.compile(r": (Deactivated successfully|Succeeded)\.")
 _SYSTEMDS_OWN = 200
-"""From this exit status on, systemd could not start the program, and the name says why."""
+"""The lowest of systemd's own exit statuses.
+
+Such a status means that systemd could not start the program, and the name of the status says why.
+"""
 
 
 def look(target: ProbeTarget) -> EtcdExit:
@@ -73,6 +76,6 @@ def read(events: Iterable[tuple[float, str]], now: float) -> EtcdExit:
                 else EtcdExit(SIGNALLED, name, age)
             )
         elif _SUCCESS.search(message):
-            # systemd logs nothing else about these, and does not start etcd again.
+            # systemd logs no exit status for a clean exit, and does not start etcd again.
             last = EtcdExit(EXITED, "0 or on a signal such as TERM", age)
     return last

@@ -38,8 +38,11 @@ _HEALTH = "/raft/probing"
 Unlike `/version`, it never waits for the database.
 """
 _ECHO = f"/{_HEALTH}?" + "0" * 20_000
-"""Go's HTTP server redirects a doubled slash and repeats the query, so both directions carry full
-packets. etcd logs nothing."""
+"""A request that makes both directions carry full-size packets.
+
+Go's HTTP server redirects a path with a doubled slash, and repeats the long query in its answer.
+etcd does not log the request.
+"""
 _SMALL_SEGMENTS = ((socket.IPPROTO_TCP, socket.TCP_MAXSEG, struct.pack("i", 536)),)
 _LEAST_TUNNEL = 1200
 """The smallest plausible MTU of a tunnel.
@@ -69,7 +72,10 @@ def to_peer_port(peer: Peer, tls: ssl.SSLContext | None) -> Link:
 
 
 def _connect(peer: Peer) -> tuple[Link, tcp.Handshake]:
-    """Try all addresses of the peer, and return the best outcome. etcd needs only one, too."""
+    """Try all addresses of the peer, and return the best outcome.
+
+    etcd also needs only one address that works.
+    """
     url = urlsplit(peer.url)
     host, port = url.hostname or "", url.port or 0
     addresses = resolver.look_up(host)

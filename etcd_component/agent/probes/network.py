@@ -31,10 +31,10 @@ _SECONDS = 6.0
 """The timeout of a probe. A link that takes longer is left out of the result."""
 _OWN_SECONDS = 1.0
 _SETTLED_SECONDS = 5.0
-"""The age from which etcd's own ports are reported.
+"""Seconds that etcd must have run before its own ports are reported as serving.
 
-The nodes are not probed at the same moment, so a younger etcd may have refused another node's
-probe.
+The nodes are not probed at the same moment, so an etcd that started more recently may have refused
+another node's probe.
 """
 _START_TIME = 19
 """The index of the start time in /proc/PID/stat, counted after the program's name."""
@@ -85,7 +85,7 @@ def links_to(paths: Paths, peers: Sequence[Peer], clients: Sequence[Peer] = ()) 
     """Probe the links to these peer URLs and client URLs, all at once."""
     client = EtcdClient(paths.pki)
     tls = None if client.fault() else client.tls
-    # A NAT gateway may not lead back to this machine.
+    # Skip this machine's own forwarded URL: a NAT gateway may not route connections back here.
     direct = [each for each in peers if not client.is_forwarded(each.url)]
     probes = {each.url: partial(link.to_peer_port, each, tls) for each in direct}
     probes.update({each.url: partial(link.to_client_port, each) for each in clients})

@@ -1,7 +1,7 @@
-"""Which sizes of packets reach a port of another node. It needs neither a listener nor ICMP.
+"""Measuring which packet sizes reach a port of another node, without a listener or ICMP.
 
-Each packet is a TCP SYN with padding, so firewalls treat it as etcd's own. The other kernel
-replies whether the port is open or closed, and no program there sees a connection.
+Each packet is a TCP SYN with padding, so firewalls treat it as etcd's own. The other kernel replies
+both for an open and for a closed port, and no program there sees a connection.
 """
 
 from __future__ import annotations
@@ -21,10 +21,10 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
 SMALL = 576
-"""Bytes that every path carries."""
+"""The packet size, in bytes, that every network path carries."""
 _JUMBO = 9216
 _ROUNDS = 3
-"""How often a large packet must be lost while the small one behind it arrives."""
+"""How often a large packet must be lost, while a small one arrives, to prove a size limit."""
 _STEPS = 12
 _LEAST_WAIT = 0.08
 _TCP_HEADER, _SYN = 20, 2

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from etcd_component.shared.machine.paths import Paths
 
 SECONDS = 8.0
-"""The timeout of each probe. Probes stop waiting after 5 s, which leaves slack on a busy node."""
+"""The timeout of each probe. It exceeds any single wait in a probe, to allow for a busy node."""
 
 PROBES: dict[str, Callable[[ProbeTarget], Any]] = {
     "clock": clock.look,

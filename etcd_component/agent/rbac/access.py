@@ -110,7 +110,7 @@ def _make_root(session: Session, *, enable: bool = True) -> None:
 
 
 # The earlier steps of an update log in with the previous password. If a run is interrupted here,
-# the next update finishes it: it tries both passwords.
+# the next update tries both passwords, and so can finish the change.
 def _change_password(options: AccessOptions, instance: Instance, session: Session) -> None:
     members = session.members()
     declared = [instance.name, *(peer.name for peer in parse_peers(options.peers))]

@@ -43,7 +43,10 @@ def outdated(run: Run[AccountOptions]) -> None:
 
 
 def admit_interim(run: Run[AccountOptions]) -> None:
-    """Give each user an interim user with its roles, and print their names. Raises Refusal."""
+    """Create an interim user with the same roles for each user, and print the names.
+
+    Raises Refusal.
+    """
     session = _session(run)
     present, names = names_present(session).users, {}
     for login in session.credentials.others:

@@ -1,6 +1,7 @@
 """The options of the commands for roles and users; see `runtime.options`.
 
-Every command imports this, so it imports `permissions` and `auth` as modules, which load late.
+Every command imports this module. To keep their start fast, it imports `permissions` and `auth` as
+whole modules, which are loaded only on first use.
 """
 
 from __future__ import annotations

@@ -47,7 +47,8 @@ def _start(instance: Instance, started: list[str]) -> None:
     if socket.name in started:
         address = captured(r"^ListenStream=(.*)$", files.read_text(socket))
         listens = f" and served at {address}"
-        # The port is usually set long after the node's preflight, when a monitor is added.
+        # Check the firewall here too: the port is usually set when a monitor is added, long after
+        # the node's preflight.
         port = as_number(address.rpartition(":")[2])
         for remark in firewall.metrics_port(instance.client_url, port):
             warn(f"{name}: {remark.text}")

@@ -86,7 +86,7 @@ def collect(paths: Paths, data: str, *, is_brief: bool = False) -> dict[str, Any
     )
     data = required_disks.recorded_data(paths) or data
     parts: _Parts = {"mounts": lambda: _missing_disk(paths, data)}
-    # These go first, because each use of a missing automount blocks.
+    # Check these before the other parts, because each access to a missing automount blocks.
     first: dict[str, Callable[[], Any]] = {
         **parts,
         "format": lambda: _format_refusal(data),
@@ -102,7 +102,8 @@ def collect(paths: Paths, data: str, *, is_brief: bool = False) -> dict[str, Any
     probes = {}
     if target := ProbeTarget.find(paths):
         if "state" not in early:
-            # During a rejoin, the state depends on the data.
+            # During a rejoin, reading the state touches the data disk, which may be why it was
+            # late.
             data_disk.require_answer(target.name, target.data)
         state = early.get("state") or node_state.read(paths)
         facts, probes = _with_files(facts, paths, state), survey.aimed_at(target)
@@ -123,7 +124,8 @@ def collect(paths: Paths, data: str, *, is_brief: bool = False) -> dict[str, Any
 def _with_files(facts: Facts, paths: Paths, state: NodeState) -> Facts:
     configuration, settings = files.read_text(paths.configuration), files.read_text(paths.settings)
     if state.hides_client_url:
-        # The status compares this text with the stack, and the hidden URL is no edit by hand.
+        # The status compares this text with the stack, so undo the temporary hiding of the client
+        # URL, which would look like an edit by hand.
         configuration = with_client_url(configuration, hidden=hides_client_url(settings))
     return replace(
         facts,

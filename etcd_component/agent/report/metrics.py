@@ -45,8 +45,8 @@ def _save(paths: Paths, text: str, directory: str) -> None:
     files.atomic_write(paths.metrics, text)
     if directory:
         files.atomic_write_among_others(Path(directory) / f"etcd-{paths.cluster}.prom", text)
-    # systemd stops the socket after too many connections, each of which starts a process.
-    # Restarting it only here, on the timer, limits a continuing flood.
+    # systemd stops the socket after too many connections, each of which starts a process. The
+    # socket is restarted only here, on the timer, which limits the load of a continuing flood.
     socket = f"{EXPORTER.unit(paths)}.socket"
     if systemd.show(socket).active == "failed":
         systemd.systemctl("start", socket)

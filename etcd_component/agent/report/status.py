@@ -244,7 +244,7 @@ def _describe_members(put: _Put, instance: Instance, client: EtcdClient) -> bool
 def _look(client: EtcdClient, member: Member) -> ObservedMember:
     leads = member.started and client.is_leader(member.client_url)
     state = client.probe(member.peer_url)
-    # A formed cluster means that the member is running.
+    # A member that reports a formed cluster on its peer port is running.
     error = "" if state.kind == FORMED else str(state)
     return replace(ObservedMember.of(member), address=member.peer_url, error=error, is_leader=leads)
 

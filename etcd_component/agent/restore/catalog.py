@@ -59,8 +59,8 @@ def _of_target(target: Target, wanted: str, work: Path) -> Iterator[Entry]:
         entry = Entry(
             str(name), f"target {target}", name.revision, name.taken, is_empty=name.revision <= 1
         )
-        # Count backups that are dated in the future separately. `latest` means an earlier backup,
-        # whose manifest must still be read.
+        # Count backups that are dated in the future separately. `latest` skips them, so they must
+        # not use up the limit before the manifest of the backup that it selects is read.
         group = name.stack, backup.is_ahead
         if described.count(group) >= _DESCRIBED:
             yield entry
@@ -74,7 +74,8 @@ def _with_manifest(
 ) -> Entry | None:
     """Return the entry with the data of its manifest, or with the fault that prevents its use.
 
-    Return None for a backup taken just before a restore if `latest` is wanted, which skips those.
+    Return None if `latest` is wanted and the backup was taken just before a restore, because
+    `latest` skips such backups.
     """
     try:
         manifest = target.manifest_of(backup, work)

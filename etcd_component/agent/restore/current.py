@@ -1,8 +1,9 @@
 """`restore-read`, `restore-receive`: Patroni's keys in the data that a restore replaces.
 
-The Pulumi program passes the readings of the stopped members to the seed. The readings may hold
-passwords, so these commands do not run as steps of an update, whose input and output are stored in
-Pulumi's state.
+A reading holds the keys and logins that one stopped member had. The Pulumi program passes the
+readings to the seed, the member that gets the backup's data. The readings may hold passwords, so
+these commands do not run as steps of an update, whose input and output are stored in Pulumi's
+state.
 """
 
 from __future__ import annotations
@@ -70,7 +71,7 @@ def read(instance: Instance, state: NodeState, number: int) -> MemberReading:
     member = instance.real / "member"
     try:
         if not member.exists():
-            # An interrupted switch may have set it aside.
+            # An interrupted switch may have set the member's data aside.
             copies = restore_progress.former_data(instance, range(number, number + 1))
             member = max(copies, default=member)
         return _of_data(instance, state, member)

@@ -101,7 +101,8 @@ def _back_up(
                 problem=problem,
             )
         )
-    # Damaged data is a reason to restore, and must not prolong the outage.
+    # Only warn if no member serves: the data may be damaged, which is a reason for the restore and
+    # must not prolong the outage.
     warn(Text("{problem}; it is kept on this node only", problem=problem))
 
 
@@ -117,7 +118,8 @@ def _save(
         except (ApiError, Refusal) as error:  # noqa: PERF203
             faults.append(Text("{name} gives no snapshot: {error}", name=member.name, error=error))
     file = kept.database(instance.real / "member")
-    # The file of a member that is down lacks what the others have written since.
+    # Do not use this member's file if it is down while others serve: the file lacks their later
+    # writes.
     if not serving or any(member.name == instance.name for member in serving):
         try:
             verify.require_space(snapshot.parent, database_file.read(file).size)

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 def in_use(database: Path, prefixes: Collection[str], hold: Hold) -> list[EtcdLogin]:
-    """Return the users of a database that are `needed`. Raises Damaged, OSError."""
+    """Return the users of a database that `needed` selects. Raises Damaged, OSError."""
     return needed([*_read(database)] if prefixes or hold.users else [], prefixes, hold)
 
 
@@ -80,7 +80,8 @@ def admit(session: Session, logins: Iterable[EtcdLogin]) -> None:
     for login in logins:
         user = {"name": login.name}
         if session.settle("auth/user/get", user, NotFound) is None:
-            # etcd takes a hash only for a user that exists.
+            # etcd accepts a password hash only for an existing user, so create the user with a
+            # random password first.
             first = {**user, "password": secrets.token_urlsafe()}
             session.settle("auth/user/add", first, AlreadyExists)
         session.settle("auth/user/changepw", {**user, **login.secret})

@@ -52,7 +52,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.options import PrepareOptions
 
 _DATABASES = 2
-"""The number of databases that need space: one to verify the backup, and the restored one."""
+"""The copies of the database that need space: one to verify the backup, and the restored one."""
 
 
 def run(run: Run[PrepareOptions]) -> None:
@@ -183,7 +183,8 @@ def _obtain(
 ) -> source.Snapshot:
     options = run.options
     if options.file:
-        # The login's home directory, where commands start; with sudo, $HOME is root's.
+        # The upload is in the login's home, which is the working directory. With sudo, $HOME would
+        # be root's home.
         return source.uploaded(Path.cwd() / options.file, known, work)
     if options.source == OWN:
         return survivor.copy(instance, work, missed_restore=bool(known.get("missed_restore")))
@@ -208,7 +209,7 @@ def _checked(snapshot: source.Snapshot, quota: int) -> source.Snapshot:
 
 
 def _unusable(snapshot: source.Snapshot, reason: str) -> Refusal:
-    # A power cut truncates an upload that was not used yet.
+    # Suggest a new upload, because a power cut may have truncated the uploaded file.
     again = (
         Text(". If your file is intact, {upload_again}", upload_again=source.UPLOAD_AGAIN)
         if snapshot.is_uploaded

@@ -33,7 +33,7 @@ _METADATA, _METADATA_INDEX, _METADATA_TERM = 2, 2, 3
 _IS_PADDED = 0x80
 _CASTAGNOLI = 0x82F63B78
 _WAL_BYTES = 1 << 16
-"""More than etcdutl writes; the rest of the file is preallocated."""
+"""The bytes of the WAL to read. etcdutl writes fewer; the rest of the file is preallocated."""
 
 
 class UnknownDataFormat(Exception):

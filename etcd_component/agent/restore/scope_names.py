@@ -26,7 +26,7 @@ def run(run: Run[CatalogOptions]) -> None:
     found = patroni_keys.prefixes_in(kept.database(data / "member"))
     if is_kept_name(options.source):
         found |= patroni_keys.prefixes_in(kept.database(data / options.source))
-    # A preview must not install age.
+    # Skip an encrypted backup if age is missing, because a preview must not install it.
     elif options.source and (not known["identities"] or process.exists("age")):
         with scratch.directory("etcd-restore-") as work, contextlib.suppress(Refusal):
             snapshot = source.fetch(options.cluster, options.source, known, Path(work))

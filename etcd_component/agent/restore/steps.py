@@ -1,6 +1,7 @@
 """`restore-stop`, `-switch`, `-reset`, `-clean`: from the former data to the restored data.
 
-Until a member serves the restored data, the restore can be given up: then all go on as before.
+Until a member serves the restored data, the restore can be given up. All members then continue with
+their former data.
 """
 
 from __future__ import annotations
@@ -84,8 +85,8 @@ def switch(run: Run[SwitchOptions]) -> None:
     restored = restore_progress.scratch(instance, number) / "member"
     if restored.exists():
         _stop(instance)
-        # Edit the data before marking the switch, so that the next attempt prepares half-edited
-        # data anew.
+        # Edit the data before marking the switch. If the edit is interrupted, the next attempt then
+        # prepares the data again instead of serving it half edited.
         _keep_patroni_current(run, instance, state, prepared)
         markers.note_prepared_restore(paths, prepared._replace(is_switching=True))
         where = _set_aside(run, instance)
@@ -94,7 +95,8 @@ def switch(run: Run[SwitchOptions]) -> None:
         where = ""  # A run before this one has switched already.
     restore_progress.discard_scratch(instance)
     markers.forget_cluster(paths)
-    # It may have been a learner, and is the only voter of the restored cluster.
+    # The member may have been a learner with a hidden client URL, but it is the only voter of the
+    # restored cluster.
     client_url.end_hiding(paths)
     config_file.write_joined(instance, state)
     data_directory.prepare(instance)
@@ -187,7 +189,7 @@ def give_up(
     number = run.options.restored
     if state.is_past_restore(number):
         return
-    # Lost machines are not among the declared ones.
+    # Only a declared peer must answer. Machines that are marked as lost are not in --peers.
     declared = parse_peers(run.options.peers) if state.is_stopped_for_restore else []
     for peer in instance.known_peers(run.options.peers):
         members = client.members_or_none(peer.url)

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from etcd_component.shared.members.peer import Peer
 
 _SECONDS = 120
-"""The timeout for asking a member's revision, for which it hashes all its data."""
+"""The timeout for asking a member's revision. The member hashes all its data to answer."""
 _START_SECONDS = 30
 """The time that etcd gets to load its data and start listening."""
 
@@ -74,7 +74,10 @@ def _start(instance: Instance, client: EtcdClient) -> None:
 
 
 def _refuse_with_leader(instance: Instance, client: EtcdClient) -> None:
-    """Refuse if there is a leader: the others may be back since a run stopped this member."""
+    """Raise Refusal if the cluster has a leader.
+
+    The other members may have come back since an earlier run stopped this member.
+    """
     peer_urls = (instance.peer_url, *(peer.url for peer in record.peers(instance)))
     lists = [members for url in peer_urls if (members := client.members_or_none(url))]
     urls = {member.client_url for members in lists for member in members if member.started}

@@ -1,1 +1,1 @@
-"""What every command runs in: the frame, and the records of whom the machine belongs to."""
+"""The frame in which every command runs, and the files that record this machine's state."""

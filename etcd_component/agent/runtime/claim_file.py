@@ -62,7 +62,7 @@ def read(paths: Paths) -> Claim | None:
 
 
 def terms(paths: Paths) -> str:
-    """Return the recorded wording of messages about the instance, for `output.use_terms`."""
+    """Return the --terms of the claim, which `output.use_terms` uses to word messages."""
     claimed = read(paths)
     return claimed.terms if claimed else ""
 

@@ -22,7 +22,7 @@ from etcd_component.shared.values.parsing import captured
 CURRENT = "0.3"
 """A format has the name of the first release that wrote it."""
 _SHELL, _UNMARKED = "0.1", "0.2"
-"""Neither release recorded its format."""
+"""The formats of releases 0.1 (a shell script) and 0.2, which wrote no `format=` line."""
 _KNOWN = (_UNMARKED, CURRENT)
 
 
@@ -44,7 +44,7 @@ def require_known_on_node(options: Options) -> None:
 def data_to_check(options: Options) -> Path | None:
     """Return the data directory in a command line, if its format must be checked here.
 
-    `facts` checks its own, within a time limit.
+    Return None for `facts`, which checks the directory itself, within a time limit.
     """
     if not isinstance(options, DataOptions) or isinstance(options, FactsOptions):
         return None

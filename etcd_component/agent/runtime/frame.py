@@ -53,7 +53,7 @@ class TimeLimit(BaseException):
 
 
 class Stopped(BaseException):
-    """The run received SIGTERM; do not start a rollback."""
+    """The run received SIGTERM. Not an Exception, so that no handler starts a rollback."""
 
 
 class Subcommand(NamedTuple):
@@ -69,10 +69,10 @@ class Subcommand(NamedTuple):
     for_people: bool = False
     """Whether people use it; the other commands are called by `pulumi up`."""
     limit: int = 120
-    """The time limit in seconds. 0 for read-only commands, which take no locks."""
+    """The time limit in seconds. With 0 the command has no limit, and the frame takes no locks."""
     locks: tuple[str, ...] = ("{cluster}",)
     removes: bool = False
-    """Whether it removes something; it succeeds if its instance is not here."""
+    """Whether the command removes something, and so succeeds if its instance is not here."""
     needs_root: bool = True
     claimed: bool = True
     """Whether the machine must be claimed for the instance."""
@@ -96,12 +96,12 @@ class Program(NamedTuple):
     authorize: str
     """The function that authorizes a run, in the format of `Subcommand.module`."""
     last_words: Callable[[Run[Any]], str]
-    """Log lines to show after a timeout."""
+    """Returns the log lines to show after a timeout."""
     notes: str = ""
     require_known_format: Callable[[Options], None] = lambda _: None
     """Raises Refusal if the machine has files of a release whose format is unknown."""
     recorded_terms: Callable[[Any], str] = lambda _: ""
-    """The --terms that the machine was claimed with, by a run's options."""
+    """Takes a run's options, and returns the --terms that the machine was claimed with."""
     require_disks: Callable[[Run[Any]], None] = lambda _: None
     """Raises Refusal if a command would change a claimed machine while a disk is missing."""
     explain: str = ""
@@ -275,7 +275,7 @@ def _set_limit(run: Run[Options]) -> None:
         os._exit(_TIMED_OUT)
 
     def give_up(_signal: int, _frame: Any) -> None:
-        # The cleanup may block too.
+        # The cleanup may block too, so a second alarm ends the process.
         signal.signal(signal.SIGALRM, be_gone)
         signal.alarm(_GRACE)
         raise TimeLimit
@@ -293,7 +293,7 @@ def _with_cause(run: Run[Options] | None, symptom: str, scope: CauseScope) -> st
     """Return the message of a failed step with the cause that the probes find, or ""."""
     if run is None or not (run.program.explain and run.command.limit):
         return ""
-    # The probes have a limit of their own.
+    # Suspend the run's time limit, because the probes have their own.
     remaining = signal.alarm(0)
     try:
         return str(_load(run.program.explain)(run, symptom, scope))

@@ -62,8 +62,8 @@ def reduce_to(paths: Paths, rest: Hold) -> None:
 def drop_if_outdated(paths: Paths, options: NodeOptions) -> None:
     """Delete a hold that was placed before a rejoin, a repair or a restore.
 
-    Such an update first places the hold again if it still applies. So this only deletes a hold
-    whose release this machine has missed.
+    An update with one of these first places the hold again if it still applies. A hold with older
+    counters has therefore been lifted, and this machine has missed that.
     """
     if paths.hold.exists() and _document(paths).get("counters") != _counters(options):
         files.remove(paths.hold)
@@ -87,7 +87,8 @@ def _decoded(paths: Paths) -> Hold | None:
         return None
     if document.get("format") != _FORMAT:
         return None
-    # A stack that has adopted the member would never release the hold of the former one.
+    # Ignore the hold of a former stack, because the stack that has adopted the member would never
+    # lift it.
     return hold if document.get("owner") == claim_file.held(paths).owner else Hold()
 
 
@@ -95,5 +96,5 @@ def _store(paths: Paths, hold: Hold, heading: dict[str, Any]) -> None:
     text = f"{json.dumps({**heading, **asdict(hold)})}\n"
     if not hold:
         files.remove(paths.hold)
-    elif text != files.read_text(paths.hold):  # The same hold needs no room on a full disk.
+    elif text != files.read_text(paths.hold):  # Skip an unchanged file: the disk may be full.
         files.atomic_write(paths.hold, text, 0o600)

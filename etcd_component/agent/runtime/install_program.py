@@ -32,8 +32,8 @@ body.
 def install(path: Path) -> None:
     """Install this program at a path, unless it is already there. Raises Refusal, OSError.
 
-    Python would compile a plain archive again at each start. So the byte code for this interpreter
-    is stored beside the source, which other interpreters use instead.
+    Python would compile a plain archive again at each start, so the byte code for this interpreter
+    is stored beside the source. Other interpreters use the source.
     """
     running = Path(sys.argv[0])
     sent, there = files.read_bytes(running), files.read_bytes(path)

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from etcd_component.shared.machine.paths import Paths
 
 _SAME_UPDATE_SECONDS = 60
-"""A step that starts this soon after a refusal may belong to the same update, so keeps it."""
+"""Seconds for which other steps keep a refusal, because they may belong to the same update."""
 _MAX_LENGTH = 1000
 
 
@@ -48,7 +48,7 @@ def recording(run: Run) -> Iterator[None]:
     try:
         yield
     except Symptom:
-        raise  # The cluster is in trouble, and the status sees for itself whether that lasts.
+        raise  # Not recorded: the status checks the cluster's health itself.
     except Refusal as refusal:
         text = " ".join(rendered(str(refusal)).split())[:_MAX_LENGTH]
         with contextlib.suppress(Refusal):

@@ -18,7 +18,8 @@ from etcd_component.shared.machine.python import INSTALL_PYTHON, MINORS, TRIAL
 if TYPE_CHECKING:
     from pathlib import Path
 
-# Without the dash, every release would take the monitor's program for that of release 0.1.
+# The dash in the first line is needed: `formats` in every release takes a monitor's program that
+# begins with a plain `#!/bin/sh` line for that of release 0.1.
 _SCRIPT = """\
 #!/bin/sh -
 run_with() {{

@@ -57,9 +57,13 @@ def note_peers(paths: Paths, peers: Iterable[Peer]) -> None:
 
 
 def note_left(paths: Paths, peers: Iterable[Peer]) -> None:
-    """Mark the member as left, until it is uninstalled or joins again through these peers."""
+    """Record that the member has left, and the peers through which it could join again.
+
+    The marker stays until the member is uninstalled or joins again.
+    """
     files.atomic_write(paths.left, _lines(peers))
-    # The order matters: once the membership file is gone, a repeated run has nothing to do.
+    # The order matters: a repeated run does nothing once the membership file is gone, so the
+    # markers before it must be deleted first.
     files.remove(paths.rejoined, paths.bootstrapping, paths.membership, paths.known_peers)
 
 
@@ -242,7 +246,7 @@ def note_rejoin_done(paths: Paths, number: int) -> None:
 
 
 def note_restore_request(paths: Paths, number: int, digest: str) -> None:
-    """Record the digest of `from` of a restore."""
+    """Record the digest of a restore's `from` setting, to detect a later change of it."""
     files.atomic_write(paths.restore_request, f"{number} {digest}\n")
 
 
@@ -263,8 +267,8 @@ def note_stopped_for_restore(paths: Paths) -> None:
 
 def note_restore_done(paths: Paths, number: int) -> None:
     """Record that the member has finished or given up this restore."""
-    # Delete this marker before writing the number. It names no restore, so after a crash in between
-    # it would seem to belong to the next restore.
+    # Delete `restore_stopped` before writing the number. That marker names no restore, so if a
+    # crash left it after the number was written, it would seem to belong to the next restore.
     files.remove(paths.restore_stopped)
     files.atomic_write(paths.restored, f"{number}\n")
     files.remove(paths.restore_prepared)
@@ -281,7 +285,7 @@ def note_replaced(paths: Paths, replaced: Replaced) -> None:
 
 
 def note_members_seen(paths: Paths, members: Iterable[Seen]) -> None:
-    """Record the members that the fence queries."""
+    """Record the member list, so that the fence knows which members to query."""
     entries = [member._asdict() for member in members]
     files.atomic_write(paths.members_seen, f"{json.dumps(entries)}\n")
 
@@ -351,8 +355,8 @@ def put_back_files_of_stack(paths: Paths, kept: Mapping[str, str]) -> None:
 
 def forget_restores(paths: Paths) -> None:
     """Count restores from the beginning, as the stack that has taken over does."""
-    # Delete the number of the last restore last: without it, the other markers would take effect
-    # again.
+    # Delete `restored` last. Without that number, the other markers would count as those of an
+    # unfinished restore, and take effect again.
     files.remove(paths.fenced, paths.restore_prepared, paths.restore_request, paths.restored)
 
 

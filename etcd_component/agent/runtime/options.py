@@ -263,7 +263,7 @@ class CatalogOptions(DataOptions):
 
 
 class RestoreOptions(PeerOptions):
-    """The steps of a restore."""
+    """The options that all steps of a restore take."""
 
     number: Annotated[int, "the number of the restore"] = 0
 

@@ -46,7 +46,7 @@ def _unlisted(paths: Paths, data: Path) -> list[Path]:
     found = [
         path
         for path in files.matching(data, r"restore-\d+")
-        # Only our restores put a certificate there.
+        # Only the agent's restores put a key at `root/server.key`.
         if path.name in unfinished or (path / "root/server.key").exists()
     ]
     if paths.configuration.exists() or (data / OWNER_FILE).exists():

@@ -55,7 +55,8 @@ def recorded_data(paths: Paths) -> str:
 def require(run: Run) -> None:
     """Raise Refusal if the command would write, delete or start on a disk that is missing."""
     found = missing(run.paths) if uses_data(run) else None
-    # An additional voter's backup checks this disk itself, because it must not fail the update.
+    # Skip `backup-first --local`, the extra backup of a second voter. It checks this disk itself,
+    # because it must not fail the update.
     is_optional = isinstance(run.options, BackupFirstOptions) and run.options.local
     if found is None and run.word in _WITH_SNAPSHOTS and not is_optional:
         found = mounts.missing(run.paths.backup_work)
@@ -70,7 +71,8 @@ def uses_data(run: Run) -> bool:
     if isinstance(options, UninstallOptions):
         deletes = options.remove_data
     elif isinstance(options, GuardOptions):
-        # A destroy is refused at this step, before any member stops.
+        # `guard --remove` runs before any member stops, so refuse a destroy here if the final
+        # snapshot would need the missing disk.
         deletes = options.remove and not options.no_final_snapshot
     else:
         return run.word not in _WITHOUT_DATA

@@ -17,7 +17,7 @@ def is_synchronized() -> bool | None:
         import ctypes
     except ImportError:
         return None
-    # Its first field stays zero, so the call changes nothing.
+    # The first field, `modes`, stays zero, so the call only reads.
     timex = (ctypes.c_long * 64)()
     if ctypes.CDLL(None).adjtimex(timex) < 0:
         return None

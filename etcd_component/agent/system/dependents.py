@@ -33,7 +33,10 @@ _STOPPED = {
     "ConsistsOf": "PartOf",
     "PropagatesStopTo": STOP_PROPAGATED,
 }
-"""The properties that list what stops with a unit, each with the setting in those other units."""
+"""The systemd properties that list the units which stop with a unit.
+
+Each maps to the setting that causes the dependency in those other units.
+"""
 _SETTINGS = {**_STOPPED, "ConflictedBy": CONFLICTS, "Conflicts": CONFLICTS, "UpheldBy": UPHOLDS}
 _PROPERTIES = ("Names", "ActiveState", "FragmentPath", "DropInPaths", *_SETTINGS)
 _DIRECTORIES = ("/etc/systemd/system", "/run/systemd/system", "/usr/lib/systemd/system")

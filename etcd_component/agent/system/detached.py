@@ -1,4 +1,4 @@
-"""Running a function in a child process that nothing waits for.
+"""Running a function in a child process, without waiting for that process to exit.
 
 A thread that waits for a dead disk may not react to any signal. Its process then cannot exit, and
 would keep the SSH session open.

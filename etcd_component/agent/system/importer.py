@@ -104,10 +104,13 @@ def _entries(archive: bytes) -> dict[str, memoryview]:
 
 
 class _Unused(ModuleType):
-    """A module that has not run yet. Python's own lazy modules are not thread-safe before 3.12."""
+    """A module whose code has not run yet. It runs at the first access to an attribute.
+
+    Python's own lazy modules are not used, because they are not thread-safe before 3.12.
+    """
 
     def __getattribute__(self, name: str) -> object:
-        # Every import statement reads the specification.
+        # Every import statement reads `__spec__`, which must not count as a use.
         if name != "__spec__":
             _run(self)
         return ModuleType.__getattribute__(self, name)

@@ -1,6 +1,7 @@
 """Disks that should be mounted along a path, and are not.
 
-What is written there lands on the disk below, and is hidden once the missing disk is back.
+Files that are written to such a path land on the underlying disk, and are hidden once the missing
+disk is mounted again.
 """
 
 from __future__ import annotations
@@ -115,7 +116,7 @@ class _Search:
 def _differ(source: str, point: str) -> bool:
     """Return whether a bind mount shows another directory than its source; False if unknown.
 
-    A sandbox may hide the source, and so may the bind mount itself.
+    The answer is unknown if a sandbox may hide the source, or if the bind mount itself covers it.
     """
     if host.is_below(source, point) or host.mounts() != host.mounts("1"):
         return False

@@ -79,7 +79,7 @@ def install(name: str, wrappers: Path | None = None) -> Done:
     done = process.Done(1, "", "this machine has none of apt-get, dnf and zypper")
     if process.exists("dnf"):
         done = install_with_dnf(name)
-    # A machine may have both, and repositories for only one of them.
+    # A machine may have both dnf and zypper, and repositories for only one of them.
     if not done.ok and process.exists("zypper"):
         done = run("zypper", "--non-interactive", "--quiet", "install", "--no-recommends", name)
     return done
@@ -95,7 +95,8 @@ def _install_deb(name: str, wrappers: Path | None) -> Done:
     done = run(*command, wrappers=wrappers)
     if done.ok or _LOCKED.search(done.err):
         return done
-    # A new machine has no package lists, or outdated ones. One broken source does not matter.
+    # A new machine has no package lists, or outdated ones. Retry even if the update fails, because
+    # a broken repository need not be the one with this package.
     updated = run("apt-get", "update")
     done = run(*command, wrappers=wrappers)
     return process.Done(done.status, done.out, updated.err + done.err)

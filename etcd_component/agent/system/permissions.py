@@ -33,7 +33,7 @@ def denies(path: Path, user: UnixUser, access: int) -> bool:
     if status.st_uid == user.uid:
         granted = owner
     elif _has_acl(path):
-        granted = group | others  # The bits of the group are the most that an entry grants.
+        granted = group | others  # With an ACL, the group bits are its mask.
     else:
         granted = group if status.st_gid in {user.gid, *user.groups} else others
     return granted & access != access

@@ -11,7 +11,10 @@ import time
 from etcd_component.agent.system import tcp
 
 _TRIES, _SECONDS = 2, 0.75
-"""Together less than the two seconds in which etcd must have connected to a peer by default."""
+"""The number of queries, and the seconds to wait for each.
+
+Together they stay below the two seconds in which etcd must connect to a peer by default.
+"""
 _REMEMBERED = 8.0
 """Seconds for which a failure is returned at once, so that a probe waits for it only once."""
 _failed_until: dict[str, float] = {}

@@ -140,7 +140,7 @@ def systemctl(*arguments: str) -> bool:
 
 
 def require(*arguments: str) -> None:
-    """Run `systemctl WORDS`. Raises Refusal if it fails."""
+    """Run systemctl with these arguments. Raises Refusal if it fails."""
     if not systemctl(*arguments):
         command = " ".join(("systemctl", *arguments))
         refuse(f"`{command}` failed. Run it to see why, fix that and run this again")
@@ -204,9 +204,9 @@ def load_new(file: Path) -> None:
 
 
 def remove_unit(file: Path) -> bool:
-    """Stop a unit and delete its file, unless that is somebody else's. Raises Refusal.
+    """Stop a unit and delete its file, unless the file is foreign. Raises Refusal.
 
-    Returns whether the file existed; then the caller reloads systemd.
+    Return whether the file was deleted. The caller must then reload systemd.
     """
     if not file.exists() or is_foreign(file):
         return False
@@ -245,7 +245,8 @@ def restart_without_waiting(unit: str) -> None:
         dependents.announce(unit, dependent_units.CONFLICTS)
     else:
         require("restart", "--no-block", ALONE, unit)
-    # This merges with that restart, and adds what the unit requires, such as its data's mount.
+    # A start job merges with a queued restart. It also starts what the unit requires, such as its
+    # data's mount.
     require("start", "--no-block", unit)
 
 
@@ -260,7 +261,8 @@ def recent_journal(unit: str, seconds: float, lines: int) -> list[tuple[float, s
     options = (f"--since=@{time.time() - seconds:.3f}", "-r", f"-n{lines}", "-o", "short-unix")
     text = run("journalctl", "-u", unit, *options, "-a", "--no-pager", seconds=5).out
     now, found = time.time(), re.findall(r"(?m)^(\d+\.\d+) .*?: (.*)$", text)
-    # Skip entries dated in the future, from before the clock was set back. They would stay recent.
+    # Skip entries dated in the future, which were written before the clock was set back. They would
+    # otherwise keep counting as recent.
     return [(now - float(when), message) for when, message in found if float(when) <= now]
 
 

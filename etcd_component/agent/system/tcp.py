@@ -80,7 +80,8 @@ def _connect(line: socket.socket, address: str, port: int) -> str:
         line.connect((address, port))
     if not select.select([], [line], [], _DIAL_SECONDS)[1]:
         return links.DROPPED
-    # Old kernels do not keep the ICMP message. There a rejection reads as its error number.
+    # Old kernels do not keep the ICMP message, so there the outcome follows from the error number
+    # alone.
     with contextlib.suppress(BlockingIOError):
         for _, _, extended in line.recvmsg(1, 512, socket.MSG_ERRQUEUE)[1]:
             return links.REJECTED if tuple(extended[4:7]) in _REJECTIONS else links.NO_ROUTE
@@ -109,8 +110,8 @@ def round_trip(address: str, port: int, limit: float) -> float | None:
     end = time.monotonic() + _PATIENCE_SECONDS
     while len(samples) < _LEAST_SAMPLES or (min(samples) > limit and time.monotonic() < end):
         if samples and min(samples) > limit:
-            # A firewall may reject only one packet a second. Without a pause of that length,
-            # every sample would include the repetition of a packet.
+            # A firewall may send only one rejection a second. Without a pause as long as the last
+            # sample, every sample would include a retransmission.
             time.sleep(max(samples[-1] / 1000, _LEAST_PAUSE_SECONDS))
         sample = handshake(address, port)
         if sample.outcome in links.BLOCKED:

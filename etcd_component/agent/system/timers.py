@@ -12,7 +12,7 @@ RuntimeDirectoryPreserve=yes
 StateDirectory=etcd-node
 StateDirectoryMode=0711
 """
-"""The settings of a service for locks and records."""
+"""The unit settings that give a service its directories for locks and records."""
 SANDBOX = """\
 NoNewPrivileges=yes
 ProtectSystem=strict

@@ -22,8 +22,8 @@ def install(texts: Mapping[str, str]) -> None:
 def write(texts: Mapping[str, str]) -> list[str]:
     """Write units by name, and remove those with an empty text. Raises Refusal.
 
-    Returns the units to `start`: the timers and sockets, or without any the services themselves.
-    The caller has made sure that the names are free; see `unit_names.conflicts`.
+    Return the units to `start`: the timers and sockets, or the services if there are neither. The
+    caller has made sure that the names are free; see `unit_names.conflicts`.
     """
     for name, text in texts.items():
         if text:
@@ -47,7 +47,7 @@ def has_ours(names: Iterable[str]) -> bool:
 
 
 def remove(names: Iterable[str]) -> bool:
-    """Stop and delete units, except those of others. Returns whether any was here.
+    """Stop and delete units, except foreign ones. Return whether any was deleted.
 
     Raises Refusal.
     """

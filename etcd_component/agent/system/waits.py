@@ -21,9 +21,9 @@ class Waits(NamedTuple):
     start: float = 90
     """Until a started member is ready."""
     new_ca: float = 15
-    """Until the other members have replaced an expired CA too; then the rollout waits for them."""
+    """Until the other members have replaced an expired CA too. Afterwards the update goes on."""
     founders: float = 3
-    """Until the other founders have started; then this one is left to wait for them."""
+    """Until the other founders have started. Afterwards this etcd waits for them on its own."""
     peers: float = 60
     """Until a joining member finds a peer in a formed cluster."""
     join: float = 480
@@ -57,7 +57,7 @@ class Waits(NamedTuple):
     followers: float = 3
     """In a destroy, until the leader's followers have stopped."""
     can_run: float = 60
-    """Until a member with doubtful data has proved that it can run with it."""
+    """Until a member whose data may be damaged has become ready with that data."""
     survey: float = 10
     """Until all members are healthy and report their versions."""
     cluster_version: float = 30

@@ -1,7 +1,7 @@
 """The snapshot before an upgrade, taken on the leader's node.
 
-Each member checks who the leader is, and the leader takes the snapshot. The result is saved: if the
-leader changes before the first restart, another snapshot is taken.
+Each member checks who the leader is, and the leader takes the snapshot. Each member also records
+which leader it saw: if the leader changes before the first restart, another snapshot is taken.
 """
 
 from __future__ import annotations
@@ -81,7 +81,7 @@ def save(session: Session, paths: Paths, name: str, event: str, file_name: str, 
     mounts.require(paths.snapshots)
     for directory in (SNAPSHOTS, paths.snapshots):
         files.make_directory(directory, files.PRIVATE)
-    # Left behind by killed runs.
+    # Delete the incomplete snapshots of killed runs.
     files.remove(*own_files.snapshots(paths, ".part"))
     purpose = f"the snapshot before the {event}"
     disks.require_space(purpose, paths.snapshots, size, "; no changes were made", stays=True)

@@ -52,7 +52,8 @@ def check(
     paths = instance.paths
     if not state.has_joined:
         return None
-    # A member that has switched but is down must remain repairable.
+    # Skip the checks if the version is already linked, unless the change is unfinished and the
+    # member runs. A member that has switched but is down must remain repairable.
     if software.is_linked(paths, version) and not (
         state.former_version and systemd.is_active(paths.unit)
     ):

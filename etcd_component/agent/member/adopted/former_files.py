@@ -99,7 +99,8 @@ def restore_owner(owners: dict[str, list[int]], directory: Path) -> None:
 def note_etc_owner(owners: dict[str, list[int]]) -> None:
     """Save the former owner of /etc/etcd outside it, in case the run is interrupted.
 
-    The adoption's record is in that directory, so it may exist only while root owns the directory.
+    The adoption's record also stores the owner, but the record is inside /etc/etcd and may exist
+    only while root owns that directory.
     """
     noted = {path: each for path, each in owners.items() if path == str(CONFIGURATIONS)}
     files.atomic_write(FORMER_ETC_OWNER, json.dumps(noted))

@@ -88,7 +88,8 @@ def start_ours(instance: Instance, record: NodeAdoption) -> None:
         _stop(record.unit, instance)
         data_directory.prepare(instance)
         systemd.restart_without_waiting(paths.unit)
-    # The drop-in blocks the former unit anyway, so this must not fail the switch.
+    # The drop-in blocks the former unit anyway, so a failure to disable that unit must not fail the
+    # switch.
     with contextlib.suppress(Refusal):
         unit_pin.disable_blocked(paths)
 

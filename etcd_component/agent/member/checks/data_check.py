@@ -29,7 +29,7 @@ class _OpenFile(NamedTuple):
     status: os.stat_result
     position: int
     link: Path
-    """Its descriptor in /proc."""
+    """The link to the file's descriptor in /proc."""
 
     @property
     def is_database(self) -> bool:
@@ -88,7 +88,8 @@ def _log_fault(directory: Path, held: Sequence[_OpenFile]) -> str:
             return f"{path} was deleted, renamed or replaced"
         if not wal.reaches(path, each.position):
             return f"{path} was truncated or overwritten"
-    # The checksums run through all files, also those that etcd has closed.
+    # Each WAL file continues the checksum of the previous file, so a start also needs the files
+    # that etcd has closed.
     for before, after in zip(pieces, pieces[1:]):
         if int(after.name[:16], 16) != int(before.name[:16], 16) + 1:
             return f"the WAL file before {after} is missing"

@@ -27,7 +27,7 @@ _SECONDS = 1.5
 _RECOVERY = 15
 """Seconds for crashed members to restart and elect a leader."""
 _RECENT = 60
-"""Seconds after a crash in which a member may be about to crash again."""
+"""Seconds after an automatic restart in which a member still counts as failing."""
 _HASHED_BYTES = 256 << 20
 """The largest database that is compared while it serves: a checksum reads all of it."""
 

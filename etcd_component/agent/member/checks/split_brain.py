@@ -101,10 +101,12 @@ def _compare_once(instance: Instance, declared: str) -> SplitCheck:
     if own not in answers and state.has_joined:
         cluster_id, members = wal.cluster_id(instance.data), stored_members(instance.data)
         accounts.append(Account(own.name, own.url, cluster_id, members, runs=False))
-    # The machine of a former peer may serve another stack by now.
+    # The machine of a former peer may serve another stack by now. Compare only the declared peers,
+    # the members that they or this member list, and the machines that list this member.
     ours = {own.url, *(peer.url for peer in named)}
     ours |= {entry.peer_url for each in accounts if each.peer_url in ours for entry in each.members}
-    # The fence deals with a cluster that a restore has replaced.
+    # Skip a cluster that a restore has replaced: the fence keeps its members from serving their
+    # data.
     replaced = state.replaced.cluster_id if state.replaced else None
     relevant = (
         _named(each)
@@ -112,7 +114,7 @@ def _compare_once(instance: Instance, declared: str) -> SplitCheck:
         if each.peer_url in ours or instance.own_among(each.members)
         if each.cluster_id != replaced
     )
-    # A member may answer at a former address too.
+    # A member may also answer at a former address, so keep one account for each name.
     compared = [*{each.name: each for each in relevant}.values()]
     heard = {own.name, *(_named(each).name for each in accounts)}
     silent = {peer.name for peer in by_url.values() if peer not in answers} - heard
@@ -181,7 +183,8 @@ def objection_to_join(instance: Instance, declared: str) -> str:
 def objection_to_backup(name: str, found: Sequence[Side]) -> str:
     """Return why this member takes no backup; empty unless a larger side than its own runs.
 
-    Its backup would become `latest`, and would count for the schedule and retention of the others.
+    A backup of the smaller side would become `latest`, and would count for the schedule and
+    retention of the other members.
     """
     own = sides.side_of(name, found)
     if own is None or all(len(each.running) <= len(own.running) for each in found):

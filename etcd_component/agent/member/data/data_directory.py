@@ -49,7 +49,7 @@ def system_directory(path: Path, real: Path, choose: Remedy = _ELSEWHERE) -> Mac
     `real` is the path with links resolved. Checks, creation and removal use that path; the links
     are kept.
     """
-    # Circular links remain unresolved.
+    # Resolving leaves circular links in place, so a link that remains in `real` is broken.
     for part in (real, *real.parents):
         if part.is_symlink():
             return MachineFinding(

@@ -34,7 +34,8 @@ def new_pki_directory(paths: Paths) -> Path:
 def pki_directories(paths: Paths) -> list[Path]:
     """Return the directory of the current certificates, and any that killed runs left behind."""
     found, linked = files.matching(paths.etc, "pki-[0-9a-f]{16}"), files.link_target(paths.pki)
-    # Up to release 0.5 the names were as short as `pki-backup`, so only the link identifies one.
+    # Up to release 0.5 the names were as short as a user's own `pki-backup`, so such a directory
+    # counts as ours only if the link leads to it.
     return [*found, paths.etc / linked] if re.fullmatch(r"pki-(\w{6}|\w{8})", linked) else found
 
 

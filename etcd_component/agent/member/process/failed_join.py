@@ -34,8 +34,8 @@ def objection(
     """Return why a cluster may depend on this instance's data; empty if none does.
 
     `clients` use different certificates, since the peers may accept only one of them. `founders`
-    are the members of the bootstrap that is requested now. Their cluster does not depend on data
-    that was started with other founders.
+    lists the members of the bootstrap that is requested now. If exactly those members have formed a
+    cluster, that cluster does not depend on data that was started with other founders.
     """
     if state.has_joined or state.has_left or state.was_adopted:
         return f"{instance.name} has joined its cluster"

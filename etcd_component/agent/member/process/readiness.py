@@ -39,15 +39,15 @@ if TYPE_CHECKING:
 _PAUSE = 0.1
 """The minimum number of seconds between two checks."""
 _SILENCE = 5.0
-"""Seconds until a message lists the missing members."""
+"""Seconds of waiting after which a message lists the members that do not answer."""
 _IDLE = 4.0
 """Seconds between two calls of `_advance_log`, for a member that may be waiting for a log entry."""
 _ADVANCE_SECONDS = 1.0
 _FAILOVER = 0.2
 """Seconds that clients get to move to the other members before a restarted member returns.
 
-Many clients must log in again there, and the member's start also makes each of the other members
-hash its database.
+The pause separates two loads on the other members: many clients must log in there again, and this
+member's start makes each of them hash its database.
 """
 _FAILURES = 3
 """The number of failed starts after which waiting is useless."""

@@ -75,7 +75,7 @@ def run(run: Run) -> None:
         serve(listener, lambda authority: _destination(paths, authority))
     text = files.read_text(paths.configuration)
     descriptor = unnamed_file(configuration(text, paths.cluster))
-    # The gRPC gateway dials the member's own client port.
+    # The gRPC gateway dials the member's own client port, which must bypass the proxy.
     own = (urlsplit(url).netloc for url in value_in(text, "listen-client-urls").split(","))
     proxy = {
         "HTTPS_PROXY": f"http://127.0.0.1:{listener.getsockname()[1]}",
@@ -91,7 +91,7 @@ def unnamed_file(text: str) -> int:
     if hasattr(os, "memfd_create"):
         descriptor = os.memfd_create("etcd.yaml")
     else:
-        # A Python that was built for old systems, such as conda's.
+        # A Python that was built for old systems, such as conda's, lacks `memfd_create`.
         with tempfile.TemporaryFile() as file:
             descriptor = os.dup(file.fileno())
     os.write(descriptor, text.encode())
@@ -102,8 +102,9 @@ def unnamed_file(text: str) -> int:
 def configuration(text: str, cluster: str) -> str:
     """Return the configuration with which etcd expects the cluster's name in peer certificates.
 
-    The certificates of moved members lack their former addresses. Only members' certificates have
-    the cluster's name.
+    etcd would otherwise expect the address that it dials, but the certificates of moved members
+    lack their former addresses. The check still admits only members, because no other certificate
+    has the cluster's name.
     """
     return text.replace("\nPeerTLSInfo:\n", f"\nPeerTLSInfo:\n  ServerName: '{cluster}'\n")
 

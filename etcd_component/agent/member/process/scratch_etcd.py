@@ -61,7 +61,7 @@ def serving(
     The log is written to `work`. `options` are additional options of etcd; if they enable TLS,
     clients must use it.
     """
-    # etcd's user may enter the directories above, but not list them.
+    # Let etcd's user pass through the parent directories of `work`, but not list them.
     for parent in work.parents:
         if SNAPSHOTS in (parent, *parent.parents):
             parent.chmod(0o711)
@@ -101,8 +101,9 @@ def serving(
 def _ending_with_this_thread() -> Callable[[], None] | None:
     """Return a `preexec_fn` that has the child killed when this thread ends; None without prctl.
 
-    The etcd of a killed agent would otherwise keep its locks, and block every later run. A change
-    of the user cancels the request, but `Popen` makes that change first.
+    The etcd of a killed agent would otherwise keep the agent's locks, and block every later run. A
+    change of the user cancels the prctl setting, but `Popen` changes the user before it calls the
+    hook.
     """
     try:
         import ctypes
@@ -114,7 +115,7 @@ def _ending_with_this_thread() -> Callable[[], None] | None:
 
     def request() -> None:
         prctl(_PR_SET_PDEATHSIG, number)
-        if os.getppid() != parent:  # It has died before the request.
+        if os.getppid() != parent:  # The parent died before the prctl call.
             os._exit(1)
 
     return request

@@ -17,7 +17,7 @@ from etcd_component.shared.io import files
 
 _PAUSE = 0.01
 _PATIENCE = 5.0
-"""Seconds after which etcd is left to exit on its own."""
+"""Seconds to wait until etcd has closed its data. After that it is left to exit on its own."""
 
 
 def begin(job: str, unit: str, data: Path, linger: float = 0) -> None:
@@ -57,7 +57,7 @@ def _end_when_closed(process: int, pid: int, data: Path) -> None:
             # systemd counts this signal as a clean exit.
             signal.pidfd_send_signal(process, signal.SIGHUP)
         except OSError:
-            pass  # It has ended.
+            pass  # The process has exited.
         return
 
 

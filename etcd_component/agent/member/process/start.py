@@ -31,7 +31,10 @@ if TYPE_CHECKING:
 # The unit calls `stamp` before each start of etcd, so this module imports TLS and HTTP late.
 
 _BOOTSTRAP_SECONDS = 660
-"""Seconds after which a `join` has certainly ended, even if its process ID is in use again."""
+"""Seconds for which a bootstrap permit is valid.
+
+By then its `join` has certainly ended, and another process may have the same process ID.
+"""
 
 
 def fingerprint(paths: Paths) -> str:
@@ -227,8 +230,9 @@ def restart_if_down(
 ) -> None:
     """Restart a member that is down, so that it uses its new files at once.
 
-    A running member waits for its rollout. A broken member must not wait: it may need the new
-    files, and it would block the restart of the others, which come first.
+    A running member waits for its rollout. A broken member must not wait: it may need the new files
+    to start, and while it is down, it blocks the restart of the members that come before it in the
+    rollout.
     """
     if systemd.is_active(instance.paths.unit):
         return

@@ -109,10 +109,11 @@ class Turn:
         )
 
     def look(self, observe: Callable[[], _T], allows: Callable[[_T], bool]) -> _T:
-        """Return the result of `observe`; if it `allows` the stop, it was made during the turn.
+        """Call `observe` and return its result, holding the turn if the result `allows` the stop.
 
-        Any other result releases the turn, so that a repair can take it while this run waits for a
-        healthy cluster. Raises Refusal.
+        A result that allows the stop is returned only if it was observed during the turn; otherwise
+        the turn is taken and `observe` is called again. Any other result releases the turn, so that
+        a repair can take it while this run waits for a healthy cluster. Raises Refusal.
         """
         for _ in range(_LOOKS):
             seen = observe()

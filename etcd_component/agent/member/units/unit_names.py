@@ -183,8 +183,8 @@ def hides_running_etcd(own: Paths) -> bool:
 def hides_enabled_unit(own: Paths) -> bool:
     """Return whether the unit that ours hides is enabled, according to its boot links.
 
-    The former unit of an adopted member does not count: without its data it would form a new
-    cluster.
+    Return False for the former unit of an adopted member. That unit must not stay enabled, because
+    without its data it would form a new cluster.
     """
     if unit_pin.is_pinned(own):
         return False
@@ -193,7 +193,7 @@ def hides_enabled_unit(own: Paths) -> bool:
 
 
 def hides_etcd_in_use(own: Paths) -> bool:
-    """Return whether the hidden etcd runs, or would have been started by the last boot."""
+    """Return whether our unit file hides another etcd that runs, or is enabled and not masked."""
     was_masked = _kept_mask(own).is_symlink()
     is_stopped = files.is_ours(own.unit_file) and hides_enabled_unit(own) and not was_masked
     return is_stopped or hides_running_etcd(own)

@@ -82,7 +82,8 @@ def remove(paths: Paths) -> None:
 def disable_blocked(paths: Paths) -> None:
     """Disable the units that our drop-ins block. Raises Refusal.
 
-    At a boot without our unit file, they could bootstrap a cluster.
+    The drop-ins block them only while our unit file exists. At a boot without that file, an enabled
+    unit could bootstrap a cluster.
     """
     for file in installed(paths):
         if file != file_of(paths, paths.unit):
