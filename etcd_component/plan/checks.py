@@ -1,7 +1,7 @@
-"""The one list of the checks of an update. Preview, update and preflight all run it.
+"""The list of all checks of an update. Preview, update and preflight all run it.
 
-A check is a pure function from a plan to its `Problem`s. If it needs an answer of the machines, it
-reads `StackPlan.observed`, which `observe` has filled before its stage.
+A check is a pure function from a plan to its `Problem`s. If it needs an answer from the machines,
+it reads `StackPlan.observed`, which `observe` has filled before the check's stage.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -43,15 +43,15 @@ Check = Callable[[StackPlan], Iterable[Problem]]
 
 
 class CheckStage(Enum):
-    """A review runs the stages in this order, and ends at the first that has a refusal.
+    """A group of checks. A review runs the stages in this order, up to the first refusal.
 
-    Those after ADVICE have no order among them, because each waits for an event of the engine.
+    The stages after ADVICE have no order among them, because each waits for an event of the engine.
     """
 
     REPLACEMENT = auto()
-    """Pulumi is told to replace resources, perhaps those of a cluster that is not under review."""
+    """Pulumi was asked to replace resources, perhaps of a cluster that is not under review."""
     PRECONDITION = auto()
-    """Refusals that come alone, because those of EDIT would follow with the wrong advice."""
+    """Refusals that are shown alone, because the checks of EDIT would add misleading advice."""
     EDIT = auto()
     """The edit is compared with the state, and with `observe.edit`. Most refusals belong here."""
     MACHINES = auto()
@@ -63,9 +63,12 @@ class CheckStage(Enum):
     CONNECTIONS = auto()
     """SSH ports and uploads were tried."""
     OBSERVED = auto()
-    """The plan has all that the machines add to it."""
+    """The plan has been completed with all observations of the machines."""
     PREDICTION = auto()
-    """The nodes would refuse. They may know more than the state, so an update skips this stage."""
+    """Refusals that the nodes would make later.
+
+    An update skips this stage and lets the nodes decide, because they may know more than the state.
+    """
     STORED_LOGINS = auto()
     """The Patronis in `hosts` have tried their logins and the voters, if their tokens will end."""
     CORRECTED_LOGINS = auto()
@@ -75,7 +78,10 @@ class CheckStage(Enum):
     UNDECLARED = auto()
     """The program has ended without some clusters. It may yet declare them, so this only warns."""
     DROPPED = auto()
-    """Their keys were read. A preview warns, and an update refuses just before it deletes them."""
+    """The keys of the undeclared clusters were read.
+
+    A preview warns, and an update refuses just before it deletes those clusters.
+    """
     DELETIONS = auto()
     """All resources are registered, so it is known which ones Pulumi deletes."""
     LOGINS = auto()

@@ -1,6 +1,7 @@
-"""Checks that ask the table of operations about the situation that the state shows.
+"""Checks that apply the table of operations to the situation that the state shows.
 
-Troubles such as a full database are seen on the machines: the preview warns, and the nodes refuse.
+Troubles such as a full database show only on the machines. For those, the preview warns and the
+nodes refuse.
 """
 
 from collections.abc import Iterable, Iterator
@@ -28,13 +29,15 @@ def must_wait(plan: ClusterPlan) -> Iterator[Problem]:
     asked = plan.operations
     moves = any(each.operation is Operation.MOVE for each in asked)
     if moves and not operations.has_reached_version(plan):
-        # No member changes its version first while another is down, as one that moves is.
+        # A member that moves is down, and the first member does not change its version while
+        # another is down. So a version change that has reached no member cannot block the move.
         minor = {Operation.UPGRADE, Operation.DOWNGRADE}
         situation = replace(situation, under_way=situation.under_way - minor)
     if found := [*_refused(plan, situation, asked)]:
         yield from found
     else:
-        # A join that is under way waits for nothing, but that of a further member does.
+        # A join that is under way waits for nothing. The join of a further member must still wait
+        # for the other operations.
         others = replace(situation, under_way=situation.under_way - {Operation.GROW})
         yield from _refused(plan, others, operations.further(plan))
 
@@ -57,13 +60,13 @@ def _refusal(plan: ClusterPlan, request: OperationRequest, decision: table.Decis
 
 
 def must_wait_for_adoption(plan: ClusterPlan) -> Iterator[Problem]:
-    """Ask the table early during an adoption, where the advice of later checks would not apply."""
+    """Refuse conflicts early during an adoption, where the advice of later checks is wrong."""
     if plan.adopting:
         yield from must_wait(plan)
 
 
 def must_wait_for_valid_ca(plan: ClusterPlan) -> Iterator[Problem]:
-    """Refuse what the table holds back while the CA has expired, in one message for all edits."""
+    """Refuse the operations that must wait for a valid CA, in one message for all edits."""
     expired = plan.pki.expired_ca
     if expired is None:
         return

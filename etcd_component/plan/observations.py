@@ -1,4 +1,4 @@
-"""`observe` records here what it finds on machines and in files, and the checks judge it."""
+"""What `observe` has found on machines and in files, for the checks to judge."""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -15,9 +15,9 @@ from etcd_component.ssh.connections.probe import Answer
 from etcd_component.ssh.diagnosis.failures import Failure
 
 Occupants = Mapping[tuple[str, str], str]
-"""A machine was seen to hold this instance of the stack. The key is its cluster and address."""
+"""The instance of the stack that each machine was seen to hold, by cluster and address."""
 CLOUD_INIT, NO_CLAIM, NO_DATA = "cloud-init-runs", "no-claim-here", "no-data-here"
-"""The answer of a machine has each of these words that is true of it."""
+"""Words that a machine's answer contains if they apply to it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +45,7 @@ class HostingMachine:
 
 @dataclass(frozen=True, slots=True)
 class SnapshotFile:
-    """A restore uploads this local file."""
+    """A local file that a restore uploads."""
 
     path: str
     name: str
@@ -54,12 +54,12 @@ class SnapshotFile:
     is_encrypted: bool = False
     damage: str | None = None
     size: int = 0
-    """The database has so many bytes. It is 0 if that is unknown."""
+    """The size of the database in bytes; 0 if unknown."""
 
 
 @dataclass(frozen=True, slots=True)
 class SilentPort:
-    """An SSH port has accepted a connection, and sent no banner for so many `seconds`."""
+    """An SSH port that accepted a connection, but sent no banner within `seconds`."""
 
     host: str
     port: int
@@ -71,12 +71,12 @@ class SilentPort:
 
 @dataclass(frozen=True, slots=True)
 class UploadTrial:
-    """A machine was asked whether it can take an upload. All fields are empty if it can."""
+    """The result of testing whether a machine can take an upload. All fields are empty if so."""
 
     home_fault: str = ""
     home_fix: str = ""
     greeting: str | None = None
-    """The login prints this line before SFTP starts."""
+    """The line that the login prints before SFTP starts."""
     greeting_source: str = ""
     sftp_fault: str = ""
     is_roots_home: bool = False
@@ -85,49 +85,52 @@ class UploadTrial:
 
 @dataclass(frozen=True, slots=True)
 class OutdatedLogin:
-    """A login in the state fails although its machine is up."""
+    """A login in the state that fails although its machine is up."""
 
     login: Login
     needed_by: tuple[str, ...]
-    """Pulumi deletes these resources or members with the login."""
+    """The resources or members that Pulumi deletes with this login."""
     reason: str
 
 
 @dataclass(frozen=True, slots=True)
 class PatroniView:
-    """A cluster has these scopes. Its users and roles are read only if logins may change."""
+    """The Patroni scopes in a cluster. Users and roles are read only if logins may change."""
 
     reading: ScopesReading
     users: Mapping[str, Collection[str]] = field(default_factory=dict)
-    """Each user has these roles."""
+    """The roles of each user."""
     roles: Mapping[str, Collection[RangePermission]] = field(default_factory=dict)
     alarms: Collection[str] | None = ()
-    """Alarms of these kinds are raised; None if etcd did not say. Read only with a scope."""
+    """The kinds of the active alarms; None if unknown. They are read only if there is a scope."""
     learners: Sequence[ObservedMember] = ()
     """The learners that are not hidden. They are queried only if the update stops a voter."""
 
     @property
     def write_obstacle(self) -> str:
-        """Return why etcd cannot store a pause, as a clause; empty if no reason was seen."""
+        """A clause that says why etcd cannot store a pause; empty if no reason was seen."""
         if self.reading.is_stale:
             return "etcd has no quorum"
         return f"etcd takes no writes under the alarm {min(self.alarms)}" if self.alarms else ""
 
     @property
     def is_paused(self) -> bool:
-        """Tell whether each scope that has a member was seen to be paused."""
+        """Whether each scope that has a member was seen to be paused."""
         scopes = [each for each in self.reading.scopes if each.servers]
         return bool(scopes) and not self.reading.doubt and all(s.stays_paused for s in scopes)
 
     @property
     def live(self) -> list[Scope]:
-        """Return the scopes that have a live member. Without a quorum, keys prove no life."""
+        """The scopes that have a live member.
+
+        Empty without a quorum, when the keys may be stale.
+        """
         reading = self.reading
         return [] if reading.is_stale else [each for each in reading.scopes if each.is_live]
 
     @property
     def in_use(self) -> list[Scope]:
-        """Return the live scopes, and the paused ones, whose PostgreSQL runs without Patroni."""
+        """The live scopes, and the paused ones, whose PostgreSQL may run without Patroni."""
         scopes = () if self.reading.is_stale else self.reading.scopes
         return [each for each in scopes if each.is_live or each.has_pause]
 
@@ -146,7 +149,7 @@ class LoginsView:
     deliverable: frozenset[str] = frozenset()
     """The clients of Patroni whose bundle has a certificate, and a password that etcd accepts."""
     reports: Mapping[str, Mapping[str, DeliveryReport]] = field(default_factory=dict)
-    """By client and address."""
+    """The reports of the servers, by client and address."""
     is_corrected: bool = False
     """Whether the reports are from after the update's attempt to correct the logins."""
     skipped: str = ""
@@ -155,45 +158,48 @@ class LoginsView:
 
 @dataclass(frozen=True, slots=True)
 class Observations:
-    """Each field is empty until it is observed, and stays so in a preview that does not connect."""
+    """The observations of a review.
+
+    Each field is empty until it is observed, and stays so in a preview that does not connect.
+    """
 
     occupants: Occupants = field(default_factory=dict)
     snapshots: Mapping[str, SnapshotFile] = field(default_factory=dict)
-    """The key is the cluster that restores the file."""
+    """The local snapshot files, by the cluster that restores them."""
     patroni: Mapping[str, PatroniView] = field(default_factory=dict)
-    """The key is a cluster whose edit may concern Patroni. No resource may depend on the value."""
+    """The scopes of each cluster whose edit may concern Patroni. No resource may depend on them."""
     servers: Mapping[str, Mapping[str, Mapping[str, DeliveryReport]]] = field(default_factory=dict)
     """What the clients with `hosts` have on their servers, by cluster, client and address."""
     logins: Mapping[str, LoginsView] = field(default_factory=dict)
-    """The key is a cluster whose update may make a Patroni in `hosts` log in again."""
+    """Patroni's logins, by cluster, if the update may make a Patroni in `hosts` log in again."""
     restart_pending: Collection[str] = ()
     """The members that a rollout restarts for other files, although the state does not show it."""
     before_replacement: Mapping[str, Sequence[ObservedMember]] = field(default_factory=dict)
     """The members that etcd lists, for each cluster in which `--replace` names one."""
     endpoints: Mapping[str, Mapping[str, Endpoint]] = field(default_factory=dict)
-    """A preview has asked these members, by cluster, because Patroni may have to rely on them."""
+    """A preview's answers from members that Patroni may have to rely on, by cluster and name."""
     clocks: Mapping[str, int] = field(default_factory=dict)
-    """The nodes of these instances, whose CA seems out of date, have told their time."""
+    """The time on each node whose CA seems to be outside its validity, by instance."""
     machines: Mapping[HostingMachine, Answer] = field(default_factory=dict)
     beside_absent: Mapping[str, Sequence[ObservedMember]] = field(default_factory=dict)
-    """A cluster that gets a higher quota without some of its machines lists these members."""
+    """The member list of each cluster that gets a higher quota without some of its machines."""
     silent_ports: Sequence[SilentPort] = ()
     uploads: Mapping[str, UploadTrial] = field(default_factory=dict)
-    """The key is the name of an instance or of the monitor."""
+    """The results of the upload tests, by the name of the instance or of the monitor."""
     to_adopt: Mapping[str, Mapping[str, Found]] = field(default_factory=dict)
     """The members that still run as before their adoption, by cluster and instance."""
     stopped_in_adoption: Collection[str] = ()
-    """An interrupted adoption has left these instances without a running etcd."""
+    """The instances that an interrupted adoption has left without a running etcd."""
     not_restored: Collection[str] = ()
-    """The nodes of these instances have answered that they have not done the pending restore."""
+    """The instances whose nodes report that they have not done the pending restore."""
     other_etcd: Collection[str] = ()
-    """A running etcd has the ports or the data directory of these new instances."""
+    """The new instances whose ports or data directory a running etcd already uses."""
     outdated_logins: Sequence[OutdatedLogin] = ()
     damaged_data: Collection[str] = ()
     """The voters that stay while others leave, but could not start again with their data."""
     sound_data: Collection[str] = ()
     """The members that leave with complete data; queried only if all voters are damaged."""
     refused_logins: Mapping[str, Failure] = field(default_factory=dict)
-    """The machines of these instances, or of the monitor, answer but would run no step."""
+    """The failure of each machine that answers but would run no step, by instance or monitor."""
     unanswered_logins: Mapping[str, str] = field(default_factory=dict)
-    """The machines of these instances, or of the monitor, may be down. The value is the reason."""
+    """The error of each machine that may be down, by instance or monitor."""

@@ -1,4 +1,4 @@
-"""The operations of a plan in the terms of the table."""
+"""The operations of a plan, as the table of operations names them."""
 
 from collections.abc import Iterator
 
@@ -37,10 +37,10 @@ def asked(plan: ClusterPlan) -> list[OperationRequest]:
 
 
 def only_removes_clients(plan: ClusterPlan) -> bool:
-    """Tell whether members lack the revocation of removed clients, and no operation comes with it.
+    """Return whether the update revokes removed clients, and has no other operation.
 
-    Without their users, the certificates give no access through a member that misses the update.
-    That does not hold for a client that is declared again.
+    Once their users are deleted, the certificates give no access even through a member that misses
+    the update. That does not hold for a client that is declared again.
     """
     previous, cluster = plan.previous, plan.cluster
     ending = plan.pki.revocations.ending
@@ -86,14 +86,14 @@ def reverted(plan: ClusterPlan) -> Iterator[OperationRequest]:
 
 
 def further(plan: ClusterPlan) -> Iterator[OperationRequest]:
-    """Yield the join of instances that no update has declared yet, beside one that is under way."""
+    """Yield a request for the joins of further instances, while another join is under way."""
     new = [each.name for each in plan.joining if each.name not in plan.previous.instances]
     if Operation.GROW in plan.previous.under_way:
         yield from _named(Operation.GROW, new, "cannot join")
 
 
 def has_reached_version(plan: ClusterPlan) -> bool:
-    """Tell whether a member is known to run the declared minor version."""
+    """Return whether a member is known to run the declared minor version."""
     return plan.cluster.settings.minor in map(minor_of, _running(plan))
 
 

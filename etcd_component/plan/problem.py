@@ -1,4 +1,4 @@
-"""Every check of an update reports its refusals and warnings as a `Problem`."""
+"""`Problem`, with which every check of an update reports its refusals and warnings."""
 
 from dataclasses import KW_ONLY, dataclass
 from typing import Self
@@ -13,7 +13,7 @@ from etcd_component.shared.machine.finding import MachineFinding
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """A check refuses the update or warns of it. All fields are printed, so none holds a secret."""
+    """A refusal or a warning of a check. All fields are printed, so none may hold a secret."""
 
     place: str
     """A cluster, an instance or an address; empty if `text` names the place."""
@@ -25,14 +25,16 @@ class Problem:
     rank: Rank = Rank.WARNING
     """The importance of a warning."""
     afterwards: str | None = None
-    """A warning's replacement at the end of an update that went well; empty if that settles
-    the warning, and None if all of it still holds."""
+    """The text that replaces a warning at the end of a successful update.
+
+    Empty if the success settles the warning, and None if all of the warning still holds.
+    """
     separator: str = "; "
-    """The message has this between the text and the remedy."""
+    """What the message has between the text and the remedy."""
 
     @classmethod
     def at(cls, place: str, finding: MachineFinding) -> Self:
-        """Refuse with the finding of a rule that the program shares with the agent."""
+        """Return a refusal at `place` from the finding of a rule that is shared with the agent."""
         return cls(place, finding.problem, finding.fix)
 
     @property
@@ -41,7 +43,7 @@ class Problem:
         return code_of(self.text)
 
     def __str__(self) -> str:
-        """Return the message, which keeps both its vocabularies."""
+        """Return the message, which keeps its wording for both an inventory and a program."""
         return str(self.as_message())
 
     def as_message(self) -> Message:

@@ -1,4 +1,4 @@
-"""Some checks depend on how Pulumi was called, and on the rest of the program."""
+"""How Pulumi was called, and what the rest of the program declares. Some checks need that."""
 
 from dataclasses import dataclass, field
 
@@ -8,13 +8,16 @@ from etcd_component.state.saved_plan import SavedPlan
 
 @dataclass(frozen=True, slots=True)
 class RunContext:
-    """The defaults describe a plain `pulumi up` of a stack that has only one configuration."""
+    """The circumstances of a run.
+
+    The defaults are a plain `pulumi up` of a single configuration.
+    """
 
     is_preview: bool = False
     replaced: tuple[str, ...] = ()
-    """`--replace` names these URNs or patterns."""
+    """The URNs or patterns that `--replace` names."""
     saved_plan: SavedPlan | None = None
-    """An update of all resources must follow this plan of `--plan`."""
+    """The plan of `--plan`, which an update of all resources must follow."""
     needs_all_steps: bool = True
     """The update runs all its steps, and ends at the first one that fails."""
     is_update: bool = True
@@ -22,25 +25,28 @@ class RunContext:
     is_limited: bool = False
     """`--target` or `--exclude` leaves out resources."""
     targets: tuple[str, ...] = ()
-    """No resource changes but those with these URNs or patterns; empty if any may."""
+    """The URNs or patterns of the only resources that may change; empty if all may."""
     whole_stack: bool = True
     """The program has no cluster and no monitor outside this configuration."""
     declared: tuple[Cluster, ...] = field(default=(), repr=False)
-    """The program has loaded these clusters so far, also in other configurations."""
+    """The clusters that the program has loaded so far, including those of other configurations."""
     undeclared: frozenset[str] = frozenset()
-    """The state has these clusters, and the program has not declared them so far."""
+    """The clusters that the state has, and the program has not declared so far."""
     commands: frozenset[str] = frozenset()
-    """The program has registered these remote Commands so far."""
+    """The remote Commands that the program has registered so far."""
     has_prerequisites: bool = False
     """A component waits for other resources, which may set up its logins."""
     can_check_restores: bool = True
     """False under mocks that have neither the snapshot nor the state of a restore."""
     has_sudo_password: bool = False
     stack: str = ""
-    """Commands in advice call the stack by this name."""
+    """The name of the stack, for commands in advice."""
 
     def may_update(self, owner: str) -> bool:
-        """Tell whether a step of a cluster or an instance may run. Its name begins with theirs."""
+        """Return whether a step of `owner`, a cluster or an instance, may run.
+
+        The name of each step begins with the name of its owner.
+        """
 
         def matches(target: str) -> bool:
             name = target.rpartition("::")[2]

@@ -1,6 +1,6 @@
-"""Values for what an update does. The preview words them, and the resources register them.
+"""Values for what an update does. The preview describes them, and the resources register them.
 
-`plan.build` makes them, also for an edit that a check then refuses.
+`plan.build` creates them, even for an edit that a check then refuses.
 """
 
 from collections.abc import Iterable, Mapping
@@ -29,7 +29,7 @@ from etcd_component.state.records.stack import StackRecord
 
 
 class MemberAction(Enum):
-    """The update does one of these to the membership of each declared instance."""
+    """What the update does to the membership of a declared instance."""
 
     FOUND = auto()
     """The instance is part of a new cluster."""
@@ -45,7 +45,7 @@ class MemberAction(Enum):
 
 
 class MemberFiles(NamedTuple):
-    """A member runs with this `etcd.yaml` and this systemd unit."""
+    """The `etcd.yaml` and the systemd unit that a member runs with."""
 
     config: str
     unit: str
@@ -53,18 +53,18 @@ class MemberFiles(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class MovePlan:
-    """A member gets another address in this update, or got one earlier and keeps those steps."""
+    """A member's change of address, in this update or in an earlier one whose steps remain."""
 
     begins: bool
     is_pending: bool
     """The cluster may not know the new peer URL yet."""
     expects_data_from: str
-    """The node must find the data that the member had at this address. Empty if it need not."""
+    """The former address, whose data the node must find. Empty if it need not."""
 
 
 @dataclass(frozen=True, slots=True)
 class NodePlan:
-    """The update claims and prepares the machine of an instance."""
+    """How the update claims and prepares the machine of an instance."""
 
     is_new: bool
     """No update has claimed this machine yet."""
@@ -73,23 +73,23 @@ class NodePlan:
     is_half_removed: bool
     """An undone removal may have deleted the agent or left services, so the claim runs again."""
     prunes: tuple[str, ...]
-    """The claim removes these services, which are neither declared nor in the state."""
+    """The services that the claim removes, because they are neither declared nor in the state."""
     needs_guard_first: bool
     """The machine may hold a member without a guard, so it is guarded before it is claimed."""
     needs_age: bool
     """The machine encrypts or decrypts backups."""
     first_address: str
-    """The claim identifies the machine by this address, which stays the same after a move."""
+    """The address by which the claim identifies the machine. It stays the same after a move."""
     corrects_address: bool
     """The instance was tried at another address, and never joined."""
     origin: tuple[str, ...]
-    """The state remembers the address, data directory and role with which the instance joins."""
+    """The address, data directory and role with which the instance joins, kept in the state."""
     corrects_origin: bool
     """The instance was tried with another origin, and never joined."""
     changes_resource_ids: bool
     """The machine comes from other Pulumi resources than in the last update."""
     data_notices: tuple[str, ...]
-    """The update renames these lines of Pulumi's tree, which say what happens to the data."""
+    """The lines of Pulumi's tree that say what happens to the data, which the update renames."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -132,39 +132,39 @@ class MemberPlan:
 
     @property
     def name(self) -> str:
-        """Return the name of the instance."""
+        """The name of the instance."""
         return self.instance.name
 
     @property
     def is_hidden(self) -> bool:
-        """Tell whether its configuration hides its client URL from Patroni."""
+        """Whether the member's configuration hides its client URL from Patroni."""
         return hides_client_url(self.files.config)
 
     @property
     def begins_move(self) -> bool:
-        """Tell whether the member has another address than in the last update."""
+        """Whether the member has another address than in the last update."""
         return self.move is not None and self.move.begins
 
     @property
     def is_moving(self) -> bool:
-        """Tell whether the update begins or continues a move of the member."""
+        """Whether the update begins or continues a move of the member."""
         return self.move is not None and self.move.is_pending and not self.instance.lost
 
 
 @dataclass(frozen=True, slots=True)
 class UndeclaredMember:
-    """A member is no longer declared, so Pulumi deletes it at the end of the update."""
+    """A member that is no longer declared, so that Pulumi deletes it at the end of the update."""
 
     name: str
     node: Node | None
-    """The node is None if the login in the state cannot be decrypted."""
+    """The member's node; None if the login in the state cannot be decrypted."""
     is_retained: bool
     """With `retain_on_delete`, Pulumi only forgets the member, which stays in its cluster."""
 
 
 @dataclass(frozen=True, slots=True)
 class Removal:
-    """The instance `through` removes a member that cannot leave by itself."""
+    """The removal of a member that cannot leave by itself, done by the instance `through`."""
 
     name: str
     peer_url: str
@@ -174,7 +174,7 @@ class Removal:
 
 @dataclass(frozen=True, slots=True)
 class BootstrapPlan:
-    """The founding members form the cluster once."""
+    """Whether and how the founding members form the cluster, which happens only once."""
 
     is_allowed: bool
     """If false, instances can only join, because the cluster exists without its founders."""
@@ -194,17 +194,17 @@ def names_of(members: Iterable[MemberPlan | UndeclaredMember | Instance]) -> lis
 
 @dataclass(frozen=True, slots=True)
 class RestorePlan:
-    """The update replaces all data of the cluster."""
+    """A restore, which replaces all data of the cluster."""
 
     wanted: Restore
     seed: str
     """The instance that restores the data. The others then join it."""
     request: str
-    """A later attempt compares this digest of `from` to find out whether it was corrected."""
+    """A digest of `from`, by which a later attempt finds out whether `from` was corrected."""
     begun_at: str
-    """An interrupted attempt had this seed. Empty without one."""
+    """The seed of an interrupted attempt; empty if there was none."""
     begun_source: str
-    """The restore continues with this backup or kept data, even if a newer one exists."""
+    """The backup or kept data with which the restore continues, even if a newer backup exists."""
     backs_up_first: bool
     to_fence: tuple[Instance, ...]
     """The members that are lost, so the restore cannot stop them."""
@@ -212,22 +212,22 @@ class RestorePlan:
 
 @dataclass(frozen=True, slots=True)
 class FencingPlan:
-    """Machines that miss a restore must not serve their former data."""
+    """The machines that miss a restore, and must not serve their former data."""
 
     left_behind: tuple[LeftBehind, ...]
-    """After the update, these machines may still have data from before a restore."""
+    """The machines that may still have data from before a restore, after the update."""
     returning: tuple[Instance, ...]
     """The members that were lost during the last restore, and are no longer marked as lost."""
 
 
 @dataclass(frozen=True, slots=True)
 class UnfinishedDestroy:
-    """The update takes back a destroy that has failed or was interrupted."""
+    """A destroy that has failed or was interrupted, and that the update takes back."""
 
     uninstalled: tuple[Instance, ...]
-    """The update installs these instances again."""
+    """The instances that the update installs again."""
     survivors: tuple[str, ...]
-    """The destroy has not uninstalled these members. Some may no longer be declared."""
+    """The members that the destroy has not uninstalled. Some may no longer be declared."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -239,20 +239,20 @@ class AdoptionPlan:
     has_begun: bool
     """An earlier update has claimed a node."""
     is_corrected: bool
-    """`found` replaces what an attempt has recorded that claimed no node."""
+    """`found` replaces the record of an earlier attempt that claimed no node."""
     enables_auth: bool
     """The cluster came without authentication, and has it after the update."""
     orders_guards: bool
     """The guards keep the order that the adoption gave them."""
     notified: frozenset[str]
-    """The nodes of these instances already know that the adoption is finished."""
+    """The instances whose nodes already know that the adoption is finished."""
 
 
 # ---- the whole update
 
 
 class Mode(Enum):
-    """An update finds its cluster in one of these stages. A restore can come with any of them."""
+    """The stage in which an update finds its cluster. A restore can come with any stage."""
 
     CREATE = auto()
     """The cluster has no member."""
@@ -262,39 +262,42 @@ class Mode(Enum):
 
 @dataclass(frozen=True, slots=True)
 class OperationRequest:
-    """An update begins, continues or reverts an operation of the table."""
+    """An operation of the table that an update begins, continues or reverts."""
 
     operation: Operation
     denial: str
-    """Its refusal begins with these words, such as "etcd-4 cannot join"."""
+    """The first words of its refusal, such as "etcd-4 cannot join"."""
     names: tuple[str, ...] = ()
     """The instances, users or roles that it concerns; empty for the whole cluster."""
 
 
 @dataclass(frozen=True, slots=True)
 class ClusterPlan:
-    """The update does this to one cluster."""
+    """What the update does to one cluster."""
 
     cluster: Cluster
     previous: ClusterRecord
-    """Checks and sentences may refer to the last update. The steps of `resources` must not."""
+    """The record of the last update.
+
+    Checks and messages may read it, but the steps in `resources` must not.
+    """
     now: float
-    """The plan holds for this time, in seconds since 1970."""
+    """The time for which the plan holds, in seconds since 1970."""
     mode: Mode
     bootstrap: BootstrapPlan
     members: Mapping[str, MemberPlan]
-    """Each declared instance has an entry under its name, in the order of their numbers."""
+    """The plan of each declared instance, by name, in the order of their numbers."""
     undeclared: tuple[UndeclaredMember, ...]
     lost_removals: tuple[Removal, ...]
     unjoined_removals: tuple[Removal, ...]
-    """The cluster may list these instances, which never joined, under an outdated peer URL."""
+    """The instances that never joined, but that the cluster may list under an outdated peer URL."""
     deletes_instances: bool
     """Pulumi deletes the resources of an instance, which need not be a member."""
     restore: RestorePlan | None
     restore_number: int
-    """All commands carry the number of the last restore, pending or not. It is 0 without one."""
+    """The number of the last restore, pending or not, which all commands carry; 0 without one."""
     abandoned_restore: int
-    """The update gives up the unfinished restore with this number. It is 0 without one."""
+    """The number of the unfinished restore that the update gives up; 0 without one."""
     deletes_former_data: bool
     """The nodes delete the data that they have kept from before the last restore."""
     fencing: FencingPlan
@@ -308,7 +311,10 @@ class ClusterPlan:
     backup_first: BackupFirstPlan
     delivery: DeliveryPlan
     operations: tuple[OperationRequest, ...] = ()
-    """The table is asked about these. They follow from the fields above, like those below."""
+    """The operations to check against the table.
+
+    Like the fields below, they are derived from the fields above.
+    """
     client_needs: tuple[ClientNeed, ...] = ()
     trust_change: TrustChange = field(default_factory=TrustChange)
     departures: tuple[Departure, ...] = ()
@@ -317,16 +323,19 @@ class ClusterPlan:
     hides_learners_first: bool = False
     """Hidden learners restart before the voters. In a recovery they restart after them."""
     deferral: Deferral | None = None
-    """An update sets this after it has tried Patroni's logins. A preview shows all steps."""
+    """What an update leaves pending after it has tried Patroni's logins.
+
+    A preview does not set it, and so shows all steps.
+    """
 
     @property
     def place(self) -> str:
-        """Return the place of a problem that concerns the whole cluster."""
+        """The place of a problem that concerns the whole cluster."""
         return f"cluster {self.cluster.name}"
 
     @property
     def has_operation(self) -> bool:
-        """Tell whether the update begins an operation, or meets one that is half done."""
+        """Whether the update begins an operation, or meets one that is half done."""
         return bool(self.operations or self.previous.under_way)
 
     def members_to(self, *actions: MemberAction) -> list[MemberPlan]:
@@ -335,22 +344,22 @@ class ClusterPlan:
 
     @property
     def present(self) -> list[MemberPlan]:
-        """Return the instances that are not lost."""
+        """The instances that are not lost."""
         return [each for each in self.members.values() if not each.instance.lost]
 
     @property
     def joining(self) -> list[MemberPlan]:
-        """Return the instances that become members."""
+        """The instances that become members."""
         return self.members_to(MemberAction.FOUND, MemberAction.JOIN, MemberAction.ADOPT)
 
     @property
     def staying(self) -> list[MemberPlan]:
-        """Return the instances that are members before and after the update."""
+        """The instances that are members before and after the update."""
         return self.members_to(MemberAction.KEEP, MemberAction.SKIP)
 
     @property
     def restart_order(self) -> list[MemberPlan]:
-        """Return all instances in the order of their rollouts."""
+        """All instances, in the order of their rollouts."""
         hidden = [each for each in self.members.values() if each.is_hidden]
         others = [each for each in self.members.values() if not each.is_hidden]
         # An update with a deferral only repairs the cluster.
@@ -359,38 +368,38 @@ class ClusterPlan:
 
     @property
     def restarting(self) -> list[MemberPlan]:
-        """Return the members that restart, in the order of their restarts."""
+        """The members that restart, in the order of their restarts."""
         return [each for each in self.restart_order if each.restarts]
 
     @property
     def rejoining(self) -> list[MemberPlan]:
-        """Return the members that get the data of the others if their own is lost or corrupt."""
+        """The members that get the data of the others if their own is lost or corrupt."""
         return [each for each in self.staying if each.rejoins]
 
     @property
     def lost(self) -> list[MemberPlan]:
-        """Return the instances that are lost, including those that were removed before."""
+        """The instances that are lost, including those that were removed before."""
         return self.members_to(MemberAction.REMOVE_LOST, MemberAction.IGNORE_LOST)
 
     @property
     def leaving(self) -> list[UndeclaredMember]:
-        """Return the undeclared members that really leave, because Pulumi does not retain them."""
+        """The undeclared members that really leave, because Pulumi does not retain them."""
         return [each for each in self.undeclared if not each.is_retained]
 
     @property
     def moving(self) -> list[MemberPlan]:
-        """Return the members whose move the update begins or continues."""
+        """The members whose move the update begins or continues."""
         return [each for each in self.members.values() if each.is_moving]
 
     @property
     def adopting(self) -> Adoption | None:
-        """Return the adoption that the update begins or continues."""
+        """The adoption that the update begins or continues, or None."""
         return self.adoption.found if self.adoption and self.adoption.is_pending else None
 
 
 @dataclass(frozen=True, slots=True)
 class StackPlan:
-    """The update does this to the clusters of one configuration."""
+    """What the update does to the clusters of one configuration."""
 
     configuration: Configuration
     previous: StackRecord
@@ -399,7 +408,7 @@ class StackPlan:
     run: RunContext = field(default_factory=RunContext)
     observed: Observations = field(default_factory=Observations, repr=False)
     refusals: tuple[Problem, ...] = ()
-    """`checks.checked` sets these and the warnings to the results of the stages that it runs."""
+    """The refusals of the stages that `checks.checked` has run. It sets `warnings` too."""
     warnings: tuple[Problem, ...] = ()
 
     def cluster(self, name: str) -> ClusterPlan:

@@ -25,7 +25,7 @@ _EDITS = {
     Operation.CERT_LOGINS: "of {etcd_cert_logins}",
     Operation.PASSWORD_ROTATION: "of root's password",
 }
-"""The templates of the words that follow "the edit"."""
+"""For each operation, the template of the words that follow "the edit"."""
 
 
 def build_step(plan: ClusterPlan, request: OperationRequest) -> Manual:

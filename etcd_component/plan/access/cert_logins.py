@@ -1,8 +1,8 @@
 """The rules for when a cluster can allow logins by certificate.
 
-etcd then takes the common name of every trusted certificate for a login. An ordinary CA has named
-all its certificates, former generations included. So no member may ever have that setting and such
-a CA at once, wherever an update is interrupted.
+With that setting, etcd takes the common name of every trusted certificate for a user name. An
+ordinary CA has put a common name into all its certificates, former generations included. So no
+member may ever have the setting and trust such a CA at once, wherever an update is interrupted.
 """
 
 from collections.abc import Iterable, Iterator
@@ -61,7 +61,7 @@ def shared_ca(stack: StackPlan) -> Iterator[Problem]:
 
 
 def ca_of_other_calls(stack: StackPlan) -> Iterator[Problem]:
-    """Refuse a CA with which a cluster issues logins that the program has loaded separately."""
+    """Refuse a CA that also issues logins for a separately loaded cluster of the program."""
     for plan in stack.clusters:
         yield from _shared_with(plan, stack.run.declared)
 

@@ -15,7 +15,7 @@ from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.patroni.scope import Scope
 
 _DIRECTORIES = {PATRONI: DIRECTORY, VIP_MANAGER: "/etc/vip-manager"}
-"""The manual has these directories for the files."""
+"""The directory of the files for each kind of client, as the manual gives it."""
 _REDELIVER = Text(
     "undo this edit, run {pulumi:up} until it names no server, restart Patroni in a pause if it was"
     " started with other endpoints, and repeat the edit"
@@ -27,7 +27,7 @@ class ClientCommands:
     """The names with which the command `client` reaches one cluster."""
 
     stack: str = ""
-    """Without it, the command takes the selected stack."""
+    """The stack's name. If it is empty, the command uses the selected stack."""
     cluster: str = ""
     """The cluster's name; empty for the only cluster of a stack."""
 
@@ -52,7 +52,7 @@ class ClientCommands:
         return shlex.join(["etcd-cluster", "client-replaced", *words])
 
     def install(self, clients: Sequence[str]) -> str:
-        """Advise to give each Patroni the files of its client, of which there must be one."""
+        """Return advice to give each Patroni its client's files. `clients` must not be empty."""
         first, *others = clients
         likewise = f"; likewise for {some_of(others)}" if others else ""
         return Text(
@@ -64,7 +64,7 @@ class ClientCommands:
         )
 
     def renew(self, plan: ClusterPlan, scopes: Sequence[Scope]) -> str:
-        """Advise to replace the certificates on the database servers of these scopes."""
+        """Return advice to replace the certificates on the database servers of `scopes`."""
         clients = [
             each.name
             for each in plan.cluster.settings.clients
@@ -97,7 +97,7 @@ def clients_of_kind(plan: ClusterPlan, kind: str) -> list[str]:
 
 
 def recipients(plan: ClusterPlan) -> str:
-    """Return whom the reader has to give new files; empty if the update serves all clients."""
+    """Name the clients that need new files by hand; empty if the update delivers to all."""
     settings, delivered = plan.cluster.settings, plan.delivery.clients
     if not delivered:
         return "all clients"

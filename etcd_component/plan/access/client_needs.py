@@ -11,10 +11,10 @@ from etcd_component.plan.delivery import coverage
 from etcd_component.plan.types import ClusterPlan, Mode
 
 _KINDS = frozenset({table.PATRONI, table.GENERIC})
-"""An undeclared client may be any of these. Kubernetes can log in only if it is declared."""
+"""The kinds that an undeclared client may have. Kubernetes can log in only if it is declared."""
 _EVEN_WITHOUT_CLIENTS = (table.ROOT_PASSWORD, table.UNKNOWN_CERTIFICATES, table.LOST_ACCESS)
 _Found = tuple[table.Need, Sequence[str]]
-"""Each value pairs a row with the users that it concerns. No user stands for all users."""
+"""A row, and the users that it concerns. An empty sequence means all users."""
 
 
 def planned(plan: ClusterPlan) -> Iterator[ClientNeed]:
@@ -44,7 +44,7 @@ def planned(plan: ClusterPlan) -> Iterator[ClientNeed]:
 
 
 def ends_only_passwords(plan: ClusterPlan) -> bool:
-    """Tell whether the update takes no other access away than that by old passwords."""
+    """Return whether old passwords are the only access that the update may take away."""
     needs = {each.need for each in plan.client_needs}
     return not _takes_access(plan, needs - {table.PASSWORD, table.ROOT_PASSWORD})
 
@@ -56,7 +56,7 @@ def _takes_access(plan: ClusterPlan, needs: set[table.Need]) -> bool:
 
 
 def may_have_vip_manager(plan: ClusterPlan) -> bool:
-    """Tell whether one is declared, or may have come with an adopted cluster or with Pigsty."""
+    """Return whether a vip-manager is declared, or may have come with an adoption or Pigsty."""
     settings = plan.cluster.settings
     is_declared = any(each.kind == table.VIP_MANAGER for each in settings.clients)
     return bool(is_declared or settings.pigsty_paths or plan.adoption)

@@ -24,14 +24,14 @@ from etcd_component.state.records.pki import PkiRecord, Revocations
 
 @dataclass(frozen=True, slots=True)
 class OutdatedFiles:
-    """The worst of a client's former files, compared with its cluster."""
+    """The most outdated files that a client may still have, compared with its cluster."""
 
     endpoints: tuple[str, ...]
-    """The former list of which the fewest remain; empty if the endpoints have not changed."""
+    """The former list with the fewest current endpoints; empty if they have not changed."""
     remaining: tuple[str, ...]
-    """Those of `endpoints` that are still voters."""
+    """The entries of `endpoints` that are still voters."""
     end: int
-    """The first end of a former certificate that is neither revoked nor of a removed CA, or 0."""
+    """The earliest expiry of a former certificate that members still accept, or 0."""
     has_refused_certificate: bool
 
     @property
@@ -41,7 +41,10 @@ class OutdatedFiles:
 
 
 def planned(previous: ClusterRecord, cluster: Cluster, issued: Certificates) -> FormerFilesPlan:
-    """Add what this update replaces to the record, so that one without an edit adds nothing."""
+    """Return each client's recorded former files, plus the files that this update replaces.
+
+    An update without an edit therefore adds nothing.
+    """
     pki, by_client = previous.pki, {}
     replaced = [each for each in _endpoints_before(previous) if {*each} != {*cluster.endpoints}]
     for client in cluster.settings.clients:
@@ -102,7 +105,7 @@ def about_to_fail(stack: StackPlan) -> Iterator[Problem]:
 
 
 def _dangers(plan: ClusterPlan, files: FormerFiles) -> Iterator[tuple[str, bool]]:
-    """Yield the words for each danger, and whether an earlier update has brought it about."""
+    """Yield a description of each danger, and whether an earlier update caused it."""
     pki, trust = plan.previous.pki, plan.pki.trust
     # A renewed CA has no certificate yet, but keeps its name and key.
     renewed = (pki.ca(each.number).pem for each in trust.generated if each.is_renewed)
@@ -160,13 +163,16 @@ def _compared(
 
 
 def _endpoints_before(previous: ClusterRecord) -> list[tuple[str, ...]]:
-    """Return those of the outputs and of the command `client`, which differ in mid-update."""
+    """Return the endpoint lists of the stack's outputs and of the command `client`.
+
+    The two lists differ while an update is unfinished.
+    """
     lists = (previous.endpoints, _installed_endpoints(previous))
     return [tuple(sorted(each)) for each in lists if each]
 
 
 def _installed_endpoints(record: ClusterRecord) -> tuple[str, ...]:
-    """Return those of the voters; none once a destroy has deleted the record of any."""
+    """Return the voters' endpoints, or none if a destroy has deleted any voter's record."""
     urls = [each.client_url for each in map(record.of, record.present) if not each.is_learner]
     return tuple(url.removeprefix("https://") for url in urls) if all(urls) else ()
 

@@ -12,7 +12,7 @@ from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan
 
 _TIMERS: Final = {backup.USER: Text("{etcd_backup}"), defrag.USER: Text("{etcd_defrag}")}
-"""The parameters that declare these users."""
+"""The parameter that declares each timer's user."""
 
 
 def lowered(plan: ClusterPlan) -> Iterator[Problem]:

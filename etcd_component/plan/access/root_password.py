@@ -37,7 +37,8 @@ def unknown_password(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse an update that would not know root's current password."""
     previous, cluster = plan.previous, plan.cluster
     if adopted_cluster.is_undecided(previous, cluster):
-        return  # No node has used what a refused update has recorded.
+        # No node is claimed yet, so none has used a password that a refused update recorded.
+        return
     number = cluster.settings.root_password_generation
     if previous.is_formed and max(number - 1, 1) not in previous.access.root_passwords:
         yield unknown_former(cluster)
@@ -97,7 +98,7 @@ def unchanged(cluster: Cluster, *, is_recorded: bool) -> Problem:
 
 
 def unannounced_change(cluster: Cluster, current: str) -> Problem | None:
-    """Return the refusal of a configured password that is not its generation's `current` one."""
+    """Return a refusal if the configured password differs from its generation's `current` one."""
     settings, number = cluster.settings, cluster.settings.root_password_generation
     if settings.root_password not in (None, current):
         return Problem(

@@ -8,7 +8,7 @@ from etcd_component.model import Authority, Client
 
 
 class AccessEntry(NamedTuple):
-    """An entry names a user, a role, or a client, which stands for its user and its role."""
+    """A user, a role or a client. A client stands for both its user and its role."""
 
     kind: Literal["client", "role", "user"]
     name: str
@@ -19,7 +19,7 @@ class AccessEntry(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class RootPasswordPlan:
-    """The state keeps root's password by generation. The update applies the declared one."""
+    """What the update does with root's password, which the state keeps by generation."""
 
     changes: bool
     is_first: bool
@@ -29,12 +29,15 @@ class RootPasswordPlan:
     is_corrected: bool
     """The configured password replaces one that a refused adoption has left in the state."""
     releases_next: bool
-    """A change was taken back. The update unprotects its password, and the next one deletes it."""
+    """A change was reverted, and the password of the next generation is still protected.
+
+    This update unprotects that password, and the next update deletes it.
+    """
 
 
 @dataclass(frozen=True, slots=True)
 class CertLoginsPlan:
-    """The update allows or ends logins by certificate."""
+    """How the update changes logins by certificate."""
 
     turns_on: bool
     turns_off: bool
@@ -48,17 +51,17 @@ class CertLoginsPlan:
 
 @dataclass(frozen=True, slots=True)
 class AccessPlan:
-    """The update does this to the users, roles and passwords of a cluster."""
+    """What the update does to the users, roles and passwords of a cluster."""
 
     root: RootPasswordPlan
     cert_logins: CertLoginsPlan
     turns_on_auth: bool
-    """An adopted cluster has run without authentication so far."""
+    """The update enables authentication in an adopted cluster that has run without it."""
     created: tuple[AccessEntry, ...]
     changed: tuple[AccessEntry, ...]
     removed: tuple[AccessEntry, ...]
     dropped: tuple[AccessEntry, ...]
-    """etcd deletes these users and roles, including a client's former user if its login changes."""
+    """The users and roles to delete in etcd, with a client's former user if its login changes."""
     switching_clients: tuple[Client, ...]
     """The clients that change from a password to a login by certificate, or back."""
     password_changes: tuple[str, ...]
@@ -77,16 +80,16 @@ class AccessPlan:
 
 @dataclass(frozen=True, slots=True)
 class ClientNeed:
-    """A row of `advice.clients` applies to the update."""
+    """A row of `advice.clients` that applies to the update."""
 
     need: Need
     users: tuple[str, ...]
-    """The row concerns these users, or all if there is none."""
+    """The users that the row concerns. Empty means all users."""
     clients: tuple[str, ...]
-    """The users among them that are declared as clients."""
+    """The concerned users that are declared as clients."""
     kinds: frozenset[str]
-    """The programs behind those users may be of these kinds."""
+    """The kinds of program that may log in as the concerned users."""
     delivered: tuple[Client, ...]
-    """The clients that have `hosts`, and are among those users or take their place."""
+    """The clients with `hosts` that are among the concerned users, or that replace them."""
     by_hand: frozenset[str]
-    """The programs behind the other users may be of these kinds."""
+    """The kinds of the concerned programs whose files the update does not deliver."""

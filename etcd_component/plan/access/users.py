@@ -16,7 +16,7 @@ from etcd_component.render.access import permission_words
 from etcd_component.state.records.cluster import ClusterRecord
 
 _Document = Mapping[str, Any]
-"""`desired_state.cluster_document` builds this document of users and roles."""
+"""The users and roles, as `desired_state.cluster_document` builds them."""
 
 
 def planned(
@@ -59,7 +59,7 @@ def planned(
 
 
 def is_half_applied(previous: ClusterRecord) -> bool:
-    """Tell whether a change of access has begun, so that undoing it may change etcd too."""
+    """Return whether a change of access has begun, so that reverting it may change etcd too."""
     access, users = previous.access, previous.declared.get("users", {})
     roles = {
         name: [[*permission_words(Permission(*each))] for each in permissions]
@@ -112,7 +112,10 @@ def _dropped(previous: ClusterRecord, after: _Document) -> Iterator[AccessEntry]
 
 
 def _has_other_grants(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """Tell whether a step has other roles or permissions, as an interrupted update leaves it."""
+    """Return whether the recorded step of a user or role has other grants than are declared.
+
+    An interrupted update can leave such a step behind.
+    """
     users, roles = (previous.access.managed.get(kind, {}) for kind in ("user", "role"))
     return any(
         users.get(user.name) not in (None, [*user.roles]) for user in cluster.all_users
@@ -154,7 +157,7 @@ def _loses(before: Iterable[Permission], after: Iterable[Permission]) -> bool:
 
 
 def _permissions(document: _Document, names: Iterable[str]) -> Iterator[Permission]:
-    """Yield the permissions of these roles, with reading and writing apart."""
+    """Yield the permissions of these roles, with `readwrite` split into read and write."""
     roles = {**document.get("roles", {}), ROOT: [["readwrite", "prefix", ""]]}
     for role in names:
         for access, *keys in roles.get(role, ()):

@@ -1,4 +1,4 @@
-"""The plan of an adoption, and the model as the inspection or the record completes it."""
+"""The plan of an adoption, and the model completed with inspected or recorded values."""
 
 import json
 from collections.abc import Collection, Sequence
@@ -45,7 +45,7 @@ def planned(
 
 
 def is_undecided(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """Tell whether the cluster is to be adopted, and no node is claimed yet."""
+    """Return whether the cluster is to be adopted, and no node is claimed yet."""
     return bool(cluster.settings.adopt) and not previous.adoption.has_begun
 
 
@@ -66,7 +66,7 @@ def from_inspection(cluster: Cluster, members: Sequence[Found]) -> Cluster:
         first.origin,
         tuple(instance.name for instance in cluster.present),
         first.version,
-        # A learner does not say.
+        # A learner does not report whether authentication is enabled.
         auth=all(found.access.enabled is not False for found in members),
         named_peers=all(
             cluster.name in port.names for found in members for port in (found.client, found.peer)
@@ -123,7 +123,7 @@ def with_version(cluster: Cluster, running: str, checksums: releases.Checksums) 
 
 
 def is_changing_version(members: Collection[Found]) -> bool:
-    """Tell whether another stack of this program has left a change of the version half done."""
+    """Return whether another stack of this program has left a version change half done."""
     minors = {
         minor_of(each) for found in members for each in (found.version, found.cluster_version)
     }
@@ -157,7 +157,7 @@ def ending_version_change(cluster: Cluster, members: Collection[Found]) -> Clust
 
 
 def _keeps_options(settings: Settings, minor: str) -> bool:
-    """Tell whether `etcd_options` means the same in another minor version."""
+    """Return whether `etcd_options` means the same in another minor version."""
     if minor == settings.minor:
         return True
     try:

@@ -1,4 +1,4 @@
-"""An adoption rules out some edits before it and afterwards. `conflicts` refuses the others."""
+"""Refusals of edits before and after an adoption. `conflicts` refuses those during it."""
 
 from collections.abc import Iterator
 
@@ -16,7 +16,7 @@ from etcd_component.shared.operations.operations import Operation
 
 
 def ruled_out(plan: ClusterPlan) -> Iterator[Problem]:
-    """Refuse what the state rules out, without a look at the nodes."""
+    """Refuse the edits that the state alone rules out, without observing the nodes."""
     previous = plan.previous
     recorded = previous.adoption.found
     if recorded and previous.adoption.is_finished:

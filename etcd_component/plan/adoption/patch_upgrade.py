@@ -1,4 +1,4 @@
-"""The patch upgrade that members of another tool get with the restart of their adoption. Pure."""
+"""The patch upgrade that members of another tool get when their adoption restarts them."""
 
 from collections.abc import Collection, Iterator
 from dataclasses import replace
@@ -17,7 +17,7 @@ from etcd_component.shared.machine.finding import MachineFinding
 
 
 def with_upgrade(cluster: Cluster, members: Collection[Found]) -> Cluster:
-    """The cluster, whose adoption records the upgrade to its version if there is one.
+    """Return the cluster, with any upgrade to the declared version recorded in its adoption.
 
     Raises InvalidValue if the members need an upgrade, and the inventory names none that works.
     """
@@ -42,7 +42,7 @@ def with_upgrade(cluster: Cluster, members: Collection[Found]) -> Cluster:
 
 
 def problems(settings: Settings, found: Found) -> Iterator[MachineFinding]:
-    """Why the release of an upgrade cannot be installed beside that of a running member."""
+    """Yield the reasons why the new release cannot be installed beside a member's current one."""
     version = settings.version
     if found.installed or found.version == version or not can_switch(found.version, version):
         return

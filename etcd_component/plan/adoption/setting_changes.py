@@ -14,14 +14,17 @@ from etcd_component.shared.adoption.found import Found
 
 UNSET: Final = "unset"
 _FILES: Final = ("cert-file", "key-file", "trusted-ca-file", "crl-file")
-"""The ends of the flags with paths: the files move, which is no change of behaviour."""
+"""The suffixes of flags that hold paths.
+
+An adoption moves the files, which changes no behaviour.
+"""
 
 
 def changes(found: Found, cluster: Cluster, instance: Instance) -> dict[str, str]:
-    """What differs between a running member and the instance that adopts it, sorted by setting.
+    """Return the settings that differ between a running member and the instance that adopts it.
 
-    Each is `before -> after` in words, by the name of etcd's flag.
-    Two ways to write the same value are no change, nor is etcd's default that becomes explicit.
+    The keys are etcd's flags, sorted, and each value reads `before -> after`. Another spelling of
+    the same value is no change, nor is a default of etcd that becomes explicit.
     """
     minor = minor_of(found.version)
     rendered = flags.of_file(yaml_text.load(etcd_config(cluster, instance)))

@@ -1,4 +1,4 @@
-"""An instance of the model in the terms that a running member is compared with."""
+"""An instance of the model, converted for the comparison with a running member."""
 
 from etcd_component.model import EXTERNAL, Cluster, Instance, Permission, Settings, User
 from etcd_component.render.backup import keep
@@ -7,7 +7,7 @@ from etcd_component.shared.adoption.found import Wanted, WantedServices, certifi
 
 
 def wanted(cluster: Cluster, instance: Instance) -> Wanted:
-    """The argument of `decide.adoption.mismatches`, for a cluster with `etcd_adopt`."""
+    """Return the expected member, which an adoption compares with the running one."""
     settings = cluster.settings
     metrics = str(settings.options.get("listen-metrics-urls", ""))
     return Wanted(
@@ -44,7 +44,7 @@ def wanted(cluster: Cluster, instance: Instance) -> Wanted:
 
 
 def passwords(cluster: Cluster) -> dict[str, str]:
-    """The given passwords of its users, for `inspection.inspect`."""
+    """Return the configured passwords of the cluster's users, for `inspection.inspect`."""
     return {user.name: user.password for user in _users(cluster) if user.password is not None}
 
 
@@ -74,5 +74,8 @@ def _found(permission: Permission) -> permissions.RangePermission:
 
 
 def _users(cluster: Cluster) -> tuple[User, ...]:
-    """Not the user of backups, whose new password all nodes get."""
+    """Return the declared users and those of the clients.
+
+    The user for backups is left out, because all nodes get its new password.
+    """
     return (*cluster.settings.users, *(client.user for client in cluster.settings.clients))

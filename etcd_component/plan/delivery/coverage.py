@@ -7,7 +7,10 @@ from etcd_component.plan.types import ClusterPlan
 
 
 def delivering(plan: ClusterPlan, prefix: str) -> list[Client]:
-    """Return the clients with `hosts` that cover a scope; none if one without is closer to it."""
+    """Return the clients with `hosts` whose keys cover a scope.
+
+    Return none if a client without `hosts` covers the scope with a longer prefix.
+    """
     clients = plan.cluster.settings.clients
     covering = [c for c in clients if c.kind == PATRONI and prefix.startswith(c.permission.key)]
     closest = max(covering, key=lambda c: (len(c.permission.key), bool(c.delivery)), default=None)
@@ -15,14 +18,14 @@ def delivering(plan: ClusterPlan, prefix: str) -> list[Client]:
 
 
 def successors(plan: ClusterPlan, name: str) -> list[Client]:
-    """Return the clients with `hosts` that have this name, or take its place."""
+    """Return the clients with `hosts` that have this name, or replace the client that had it."""
     rotation = plan.delivery.rotations.of(name)
     names = {name, *(rotation.successors if rotation else ())}
     return [each for each in plan.delivery.clients if each.name in names]
 
 
 def kept_certificates(plan: ClusterPlan) -> dict[str, str]:
-    """Return the clients with `hosts` that get no new certificate, by its serial number."""
+    """Return the clients with `hosts` that keep their certificate, by its serial number."""
     return {
         plan.previous.pki.issued(each.name).current: each.name
         for each in plan.delivery.clients
@@ -31,7 +34,7 @@ def kept_certificates(plan: ClusterPlan) -> dict[str, str]:
 
 
 def unprotected_serials(plan: ClusterPlan, label: str) -> list[str]:
-    """Return what an entry of the revocation list revokes without waiting for a successor."""
+    """Return the serial numbers that a revocation entry revokes without waiting for a successor."""
     revocations = plan.pki.revocations
     ended = {each: revocations.ended[name] for name, each in revocations.ended_labels.items()}
     protected = {*plan.delivery.hold.serials} - kept_certificates(plan).keys()
@@ -40,7 +43,10 @@ def unprotected_serials(plan: ClusterPlan, label: str) -> list[str]:
 
 
 def revoked_at_once(plan: ClusterPlan) -> dict[str, str]:
-    """Return those serial numbers for all new entries, each with its client if that is known."""
+    """Return the serial numbers that the new entries revoke without waiting for a successor.
+
+    Each maps to the name of its client, which is empty if unknown.
+    """
     clients, revocations = plan.previous.pki.clients, plan.pki.revocations
     holders = {serial: name for name, each in clients.items() for serial in each.serials}
     labels = (*(revocations.ended_labels[name] for name in revocations.ending), *revocations.added)

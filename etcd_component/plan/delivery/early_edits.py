@@ -35,7 +35,10 @@ _END_LOGINS = _HELD | {table.ROOT_PASSWORD, table.LOST_PERMISSIONS, table.PRUNIN
 
 
 def needs_look(plan: ClusterPlan) -> bool:
-    """Tell whether the edit ends something that the servers may use, without waiting for them."""
+    """Return whether the review must inspect the servers of clients.
+
+    That is so if the edit ends something that they may use, and does not wait for them.
+    """
     has_patroni = any(each.kind == table.PATRONI for each in plan.delivery.clients)
     ends_login = any(
         each.need in _END_LOGINS
@@ -66,7 +69,7 @@ def refusals(stack: StackPlan) -> Iterator[Problem]:
 
 
 def warnings(stack: StackPlan) -> Iterator[Problem]:
-    """Name the servers that an accepted demotion or a half-done edit leaves behind."""
+    """Warn of the servers that may be locked out by an edit that is accepted or half done."""
     for plan in stack.clusters:
         seen = Evidence(stack, plan)
         for invalidation in seen.invalidations:
@@ -88,7 +91,7 @@ def warnings(stack: StackPlan) -> Iterator[Problem]:
 
 
 class Evidence:
-    """What the servers of one cluster's clients have answered. Without a look, it shows nothing."""
+    """The answers from the servers of one cluster's clients. Empty if they were not inspected."""
 
     def __init__(self, stack: StackPlan, plan: ClusterPlan) -> None:
         """Take the observations of the review."""
@@ -114,7 +117,7 @@ class Evidence:
         return [*found.values()]
 
     def proven_scopes(self) -> frozenset[str]:
-        """Return the prefixes of the scopes that are verified to outlast the change of TLS."""
+        """Return the prefixes of the scopes that are verified to survive the change of TLS."""
         if not self.invalidations or not trust_change.depends_only_on_files(self._plan):
             return frozenset()
         clients = self._plan.delivery.clients
@@ -152,7 +155,10 @@ class Evidence:
         return delivered.difference(*(each.prefixes for each in found))
 
     def _delivered(self) -> ScopesReading:
-        """Leave out the scopes whose files are copied by hand, which have their own guard."""
+        """Return Patroni's keys without the scopes whose files are copied by hand.
+
+        Those scopes have a check of their own.
+        """
         reading = self.view.reading
         scopes = (each for each in reading.scopes if coverage.delivering(self._plan, each.prefix))
         return replace(reading, scopes=tuple(scopes))
@@ -181,7 +187,7 @@ class Evidence:
 
 
 def _judged(report: DeliveryReport, invalidation: Invalidation) -> DeliveryReport:
-    """Compare the certificates with what the edit needs, and no longer with the state."""
+    """Return the report with its certificates compared with the edit instead of the state."""
 
     def compared(seen: FoundSettings) -> FoundSettings:
         others = tuple(each for each in seen.differs if each not in {CERTIFICATE, TRUST})
@@ -195,7 +201,10 @@ def _judged(report: DeliveryReport, invalidation: Invalidation) -> DeliveryRepor
 def _ways(
     plan: ClusterPlan, seen: Evidence, invalidation: Invalidation, found: Sequence[ServerObstacle]
 ) -> Iterator[str]:
-    """A refused update delivers nothing, so only one without the edit brings missing files."""
+    """Yield the ways out of a refusal.
+
+    A refused update delivers nothing, so only an update without the edit can bring missing files.
+    """
     if not invalidation.first_step and all(each.reason is Reason.UNKNOWN_SERVERS for each in found):
         yield "If that takes an update, leave this edit out of it"
     else:

@@ -16,7 +16,7 @@ from etcd_component.shared.protocol.delivery import FoundSettings
 
 @dataclass(frozen=True, slots=True)
 class Invalidation:
-    """One such edit, and what it needs on the servers of clients."""
+    """An edit that ends a CA or a certificate at once, and what it needs on clients' servers."""
 
     event: str
     """What happens, as a clause."""
@@ -24,7 +24,10 @@ class Invalidation:
     spares: Callable[[FoundSettings], bool]
     """Whether a server's files still work afterwards. They need not be the newest for that."""
     suspects: tuple[Client, ...]
-    """The clients that must be verified. Any other counts only if it is seen to be cut off."""
+    """The clients that must be verified.
+
+    Other clients count only if they are seen to be cut off.
+    """
     has_begun: bool
     """Whether a member has the edit already, so that a refusal would leave it half done."""
     first_step: str = ""
@@ -32,7 +35,7 @@ class Invalidation:
 
 
 def may_wait(plan: ClusterPlan) -> bool:
-    """Tell whether the review has servers to look at, and would delay no recovery by that."""
+    """Return whether the update has servers to inspect, and is not an urgent recovery."""
     is_recovery = (
         plan.restore or plan.abandoned_restore or plan.unfinished_destroy or plan.pki.expired_ca
     )
@@ -40,15 +43,19 @@ def may_wait(plan: ClusterPlan) -> bool:
 
 
 def planned(plan: ClusterPlan) -> list[Invalidation]:
-    """Return those of an update. The renewal of a CA is none, because former files still work."""
-    # That edit has its own refusal, and no file on a server would lift it.
+    """Return the invalidations of an update.
+
+    The renewal of a CA is not among them, because former files still work.
+    """
+    # An edit that skips steps of a CA rotation has its own refusal, which no file on a server would
+    # lift.
     if not may_wait(plan) or ca_rotation.skips_steps(plan):
         return []
     return [*_of_signer(plan), *_of_removed_cas(plan), *_of_revocations(plan)]
 
 
 def pause_suffices(plan: ClusterPlan, prefix: str) -> bool:
-    """Tell whether a change of TLS may cut off a paused scope, as it may without `hosts`."""
+    """Return whether a pause lets a change of TLS cut off a scope, as it does without `hosts`."""
     had_hosts = any(
         each.kind == PATRONI and prefix.startswith(each.permission.key) and not each.delivery
         for each in plan.cluster.settings.clients
@@ -60,7 +67,11 @@ def pause_suffices(plan: ClusterPlan, prefix: str) -> bool:
 
 
 def _in_use(plan: ClusterPlan) -> tuple[Client, ...]:
-    """Leave out new clients, except for Patroni, whose keys may show it with other files."""
+    """Return the clients with `hosts` whose files a server may already use.
+
+    A new client counts only if it replaces another or is Patroni's, because Patroni may already run
+    with other files.
+    """
     known, rotations = plan.previous.pki.clients, plan.delivery.rotations
     clients = plan.delivery.clients
     return tuple(c for c in clients if c.kind == PATRONI or c.name in known or rotations.to(c.name))
@@ -104,7 +115,11 @@ def _of_removed_cas(plan: ClusterPlan) -> Iterator[Invalidation]:
 
 
 def _of_revocations(plan: ClusterPlan) -> Iterator[Invalidation]:
-    """A certificate that the stack has not issued may be the one that Patroni had before."""
+    """Yield an invalidation if the update revokes certificates at once.
+
+    If the stack has not issued one of them, all of Patroni's clients are suspects, because it may
+    be the certificate that Patroni had before.
+    """
     if not (revoked := coverage.revoked_at_once(plan)):
         return
     holders, numbers = {*revoked.values()}, {int(each, 16) for each in revoked}

@@ -29,7 +29,10 @@ _FIXED_LOGIN = "it reads its login from a variable, a flag or a file that update
 
 
 def are_foreseen(plan: ClusterPlan) -> bool:
-    """Tell whether the review looks for such servers. No recovery waits for that."""
+    """Return whether the review looks for servers that a rotation locks out.
+
+    It does not during a recovery, which must not be delayed.
+    """
     kinds = {each.kind for each in plan.delivery.rotations.unfinished}
     is_recovery = any(each.operation in RECOVERIES for each in plan.operations)
     return (
@@ -39,7 +42,7 @@ def are_foreseen(plan: ClusterPlan) -> bool:
 
 
 def warnings(stack: StackPlan) -> Iterator[Problem]:
-    """Name the servers that keep credentials which this update ends."""
+    """Warn of the servers that will still have credentials which this update ends."""
     for plan in filter(are_foreseen, stack.clusters):
         view = stack.observed.patroni.get(plan.cluster.name)
         reports = stack.observed.servers.get(plan.cluster.name, {})
@@ -119,7 +122,7 @@ def _delivered(plan: ClusterPlan, client: Client, report: DeliveryReport) -> Del
 
 
 def _new_parts(plan: ClusterPlan, client: Client) -> set[str]:
-    """Return what the client gets from this update, and did not get from the last one."""
+    """Return the credentials that the client gets from this update, and not from the last one."""
     access, name = plan.previous.access, client.name
     parts = {CERTIFICATE} if plan.pki.certificates.clients[name].reissue else set()
     wanted = client.password or access.generated_passwords.get((name, client.password_generation))

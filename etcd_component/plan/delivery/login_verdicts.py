@@ -1,7 +1,7 @@
-"""Decides whether each Patroni can log in again, and whether an update may end its token.
+"""Decisions on whether each Patroni can log in again, and whether an update may end its token.
 
-Patroni keeps using its token, so a wrong login shows only when that ends, and then demotes the
-primary at once. A pause would only defer the demotion, and so waives nothing here.
+Patroni keeps using its token, so a wrong login shows only when the token ends. Patroni then demotes
+the primary at once. A pause would only defer the demotion, so it lifts no refusal here.
 `stored_logins` puts these decisions into words.
 """
 
@@ -56,7 +56,7 @@ class Trial:
 
     @property
     def program(self) -> ClientProgram:
-        """Patroni's settings. If the server could not compare them, they have only the reason."""
+        """Patroni's settings, or only the error if the server could not compare them."""
         key = self.login.renamed_to or self.login.member
         own = (each for each in self.report.programs if each.member_key == key)
         unknown = ClientProgram(problem=self.report.error or self.login.error)
@@ -73,7 +73,7 @@ class Trial:
 
 @dataclass(frozen=True, slots=True)
 class Patroni:
-    """A Patroni that has a member key, however late it renews that key."""
+    """A Patroni that has a member key, even if it is late in renewing that key."""
 
     scope: Scope
     member: Server
@@ -128,7 +128,10 @@ def to_correct(stack: StackPlan, plan: ClusterPlan) -> list[Trial]:
 
 
 def trials_of(patronis: list[Patroni]) -> list[Trial]:
-    """Return the trials of these Patronis. Only one with the verdict UNKNOWN may have none."""
+    """Return the trials of these Patronis.
+
+    Only a Patroni with the verdict UNKNOWN may have none.
+    """
     return [each.trial for each in patronis if each.trial]
 
 
@@ -142,7 +145,10 @@ def blocking(plan: ClusterPlan, seen: LoginsView) -> list[Patroni]:
 
 
 def of_update(stack: StackPlan, plan: ClusterPlan, seen: LoginsView) -> UpdateVerdict:
-    """Refuse an unsafe update, unless it has urgent work that no other edit could do alone."""
+    """Decide whether the update proceeds, is refused or is deferred.
+
+    An unsafe update is refused, unless it has urgent work that no other edit could do alone.
+    """
     if not (trials := trials_of(blocking(plan, seen))):
         return UpdateVerdict.PROCEED
     is_urgent = tokens.repairs(stack, plan, seen.down) or renewed_clients(plan, trials)
@@ -160,7 +166,10 @@ def renewed_clients(plan: ClusterPlan, trials: list[Trial]) -> list[str]:
 
 
 def _trials(key: str, seen: LoginsView) -> list[Trial | None]:
-    """Return one for each server. Of two clients there, the one that can fix Patroni counts."""
+    """Return a Patroni's trial on each server, or `[None]` if no server has reported on it.
+
+    If a server has two clients, prefer the client whose delivery can fix Patroni.
+    """
     found = [
         Trial(client, address, login, report)
         for client, reports in seen.reports.items()

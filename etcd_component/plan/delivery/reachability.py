@@ -1,4 +1,4 @@
-"""Decides from the probes of database servers which voters each Patroni depends on.
+"""The voters that each Patroni depends on, decided from the probes of database servers.
 
 `reachability_problems` puts these decisions into words.
 """
@@ -122,7 +122,7 @@ def wait_for_reached_voter(removal: Departure, check: RemovalCheck) -> Wait | No
 
 
 def _find_probes(key: str, member: Server, reports: Reports) -> Iterator[tuple[str, Probe]]:
-    """Yield the probes that speak for a Patroni, each with its server's address, the best first."""
+    """Yield the probes that apply to a Patroni, each with its server's address, the best first."""
     servers = _by_address(reports)
     running = {
         address

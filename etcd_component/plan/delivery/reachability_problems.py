@@ -64,7 +64,7 @@ def refuse_removal(plan: ClusterPlan, removal: Departure, check: RemovalCheck) -
 def warn_before_removal(
     plan: ClusterPlan, removal: Departure, check: RemovalCheck
 ) -> Iterator[Problem]:
-    """Yield what the reader must know of a removal that goes ahead."""
+    """Yield the warnings for a removal that goes ahead."""
     yield from _warn_of_unchecked(plan, removal.going, check.seen, check.doubt)
     if replicas := check.seen.depending_on(removal.going):
         text = Coded(
@@ -74,7 +74,8 @@ def warn_before_removal(
         )
         yield Problem(plan.place, text, _advise_all(replicas), is_warning=True)
     for reach in _primaries(check.seen.reaches):
-        # It may still hold its key over a connection that is older than the firewall's rule.
+        # The primary may still hold its key over a connection that is older than the firewall's
+        # rule.
         if reach.failures and not reach.reached:
             text = Coded(
                 "primary-reaches-no-voter",
@@ -89,7 +90,7 @@ def warn_before_removal(
 def warn_of_new_voters(
     plan: ClusterPlan, failures: Mapping[str, Collection[ProbeFailure]]
 ) -> Iterator[Problem]:
-    """Name each server that cannot reach a voter that has just joined. The key is its address."""
+    """Warn of each server that cannot reach a new voter. `failures` is keyed by its address."""
     for address, own in failures.items():
         missed = {
             name: each
@@ -121,7 +122,7 @@ def describe_failures(failures: Mapping[str, ProbeFailure]) -> str:
 def advise_on_failures(
     server: str, failures: Collection[ProbeFailure], *, are_proxies: bool = False
 ) -> Remedy:
-    """Return what lets a server use these endpoints."""
+    """Return advice on how to let a server reach the endpoints that failed."""
     if unresolved := [each.endpoint.rpartition(":")[0] for each in failures if each.is_unresolved]:
         return by_hand(Action.OTHER, f"make {join_words(unresolved)} resolvable on {server}")
     closed = [each.endpoint for each in failures if not each.is_connected]
@@ -163,7 +164,10 @@ def _warn_of_removal(
 def _warn_of_interruptions(
     stack: StackPlan, plan: ClusterPlan, seen: Reachability
 ) -> Iterator[Problem]:
-    """Members restart one at a time, but all that get a new address restart together."""
+    """Warn of a primary that reaches only voters that stop at the same time.
+
+    Members restart one at a time, but all that get a new address restart together.
+    """
     stopping = {*tokens.stopping(stack, plan, ())} - {*names_of(plan.leaving)}
     stopping -= replaced_members(stack)
     before = reachability.endpoints_before(plan)

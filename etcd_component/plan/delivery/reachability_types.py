@@ -17,12 +17,12 @@ class Reach:
     address: str
     reached: tuple[str, ...]
     failures: Mapping[str, ProbeFailure]
-    """Why it cannot use each of the other voters, by name."""
+    """Why Patroni cannot use each of the other voters, by name."""
     unlisted: tuple[str, ...] = ()
     """The voters that a Patroni with `use_proxies` lacks in its settings, and never learns of."""
 
     def depends_on(self, voters: Collection[str]) -> bool:
-        """Tell whether it reaches some of these voters, and is known to miss all others."""
+        """Return whether Patroni reaches some of these voters, and is known to miss all others."""
         misses_others = any(name not in voters for name in (*self.failures, *self.unlisted))
         return bool(self.reached) and {*self.reached} <= {*voters} and misses_others
 
@@ -42,7 +42,10 @@ class Reachability:
         return [each for each in self.reaches if each.depends_on(voters)]
 
     def without(self, down: Collection[str]) -> "Reachability":
-        """Leave out voters that do not serve. They are of no use, and show no firewall."""
+        """Return a copy without the voters that are down.
+
+        Such a voter is of no use to Patroni, and its failed probe is no sign of a firewall.
+        """
         reaches = [
             replace(
                 each,

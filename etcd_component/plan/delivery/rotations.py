@@ -1,4 +1,4 @@
-"""What an edit retires of the clients with `hosts`, and who takes its place."""
+"""The credentials that an edit retires from clients with `hosts`, and their successors."""
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
@@ -15,7 +15,10 @@ from etcd_component.state.records.cluster import ClusterRecord
 
 
 def planned(previous: ClusterRecord, cluster: Cluster, revocations: RevocationPlan) -> DeliveryPlan:
-    """Add the rotations of this edit to the recorded ones, which only a release ends."""
+    """Return the delivery plan, with this edit's rotations added to the recorded ones.
+
+    A recorded rotation ends only when it is released.
+    """
     clients = tuple(each for each in cluster.settings.clients if each.delivery)
     recorded = previous.access.rotations
     revoked = _serials(previous, revocations.labels).union(*revocations.ended.values())
@@ -24,7 +27,8 @@ def planned(previous: ClusterRecord, cluster: Cluster, revocations: RevocationPl
     for former in _former_clients(previous, clients):
         name = former.client
         successors = tuple(each.name for each in _successors(previous, cluster, former))
-        # The servers of an unfinished rotation may have either login, so no guard can judge them.
+        # Without a successor, start no rotation. But keep holding a client that is part of an
+        # unfinished one: its servers may have either login, so no guard can judge them.
         if not (successors or recorded.of(name) or recorded.to(name)):
             continue
         serials = Hold(serials=tuple(previous.pki.issued(name).serials & newly_revoked))
@@ -66,7 +70,7 @@ def _former_clients(previous: ClusterRecord, clients: Sequence[Client]) -> list[
 def _half_created(
     previous: ClusterRecord, clients: Sequence[Client]
 ) -> Iterator[tuple[str, tuple[Kind, str]]]:
-    """Yield name, kind and keys of the clients that only the steps of their roles may record.
+    """Yield name, kind and keys of the clients that may be recorded only by their role's step.
 
     No step records a kind, so assume that of a new client with the same access to related keys.
     Prefer Patroni, whose rotation has the strictest checks.
@@ -88,9 +92,10 @@ def _overlaps(client: Client, keys: str) -> bool:
 def _successors(
     previous: ClusterRecord, cluster: Cluster, former: CredentialRotation
 ) -> Iterator[Client]:
-    """Yield the client itself if it stays, and otherwise those that take over its keys.
+    """Yield the client itself if it stays, and otherwise the clients that take over its keys.
 
-    Each may have only a part of them, as when one for a namespace is split by scope.
+    A successor may have only a part of the keys, as when a client for a whole namespace is split
+    into one for each scope.
     """
     clients = cluster.settings.clients
     if same := [each for each in clients if each.name == former.client]:
@@ -109,7 +114,10 @@ def _successors(
 
 
 def _retired_login(previous: ClusterRecord, cluster: Cluster, client: str) -> Hold:
-    """Return the client's users that are removed or get a password, and their removed roles."""
+    """Return a hold of the client's users that are removed or get a new password.
+
+    It includes those of their roles that are removed.
+    """
     before = previous.declared.get("users", {})
     existing = {
         *before,
@@ -127,7 +135,7 @@ def _retired_login(previous: ClusterRecord, cluster: Cluster, client: str) -> Ho
 
 
 def _gets_password(previous: ClusterRecord, cluster: Cluster, name: str) -> bool:
-    """Tell whether a client's password changes. Without authentication, none is in use."""
+    """Return whether a client's password changes. Without authentication, none is in use."""
     record = previous.access
     client = next((each for each in cluster.settings.clients if each.user.name == name), None)
     if client is None or name not in record.applied_passwords or previous.adoption.is_auth_off:

@@ -69,7 +69,7 @@ def deferral(stack: StackPlan, plan: ClusterPlan) -> Deferral | None:
 
 
 def warnings(stack: StackPlan) -> Iterator[Problem]:
-    """Name each Patroni that is unsafe or unknown, and announce a deferral in a preview."""
+    """Warn of each Patroni that is unsafe or unknown, and announce a deferral in a preview."""
     for plan, seen in _observed(stack):
         if deferred := deferral(stack, plan):
             if stack.run.is_preview:
@@ -107,7 +107,11 @@ def fault(trial: Trial) -> str:
 
 
 def _is_at_risk(stack: StackPlan, plan: ClusterPlan) -> bool:
-    """A restore has its own warning, and with unknown arguments the update tries the logins."""
+    """Return whether the warning about unchecked logins must mention a demotion.
+
+    A restore has its own warning. If arguments are unknown in a preview, the update tries the
+    logins itself.
+    """
     return tokens.may_end(stack, plan) and not (plan.restore or stack.configuration.unknown)
 
 
@@ -133,7 +137,10 @@ def _ways_out(stack: StackPlan, plan: ClusterPlan, seen: LoginsView, *more: str)
 
 
 def _new_certificate(plan: ClusterPlan, trials: list[Trial]) -> str:
-    """Only a certificate that the state has recorded can be delivered before the steps."""
+    """Return advice for a client that may need a new certificate.
+
+    Only a certificate that the state has recorded can be delivered before the steps.
+    """
     if tokens.can_take_back(plan):
         return "If the client needs a new certificate, first run an update without this edit"
     if login_verdicts.renewed_clients(plan, trials):

@@ -1,4 +1,4 @@
-"""Which updates end the tokens of clients, and which parts of an update must not wait for that.
+"""Which updates end the tokens of clients, and which parts of an update are too urgent to wait.
 
 `down` always means the voters that do not serve.
 """
@@ -17,7 +17,10 @@ from etcd_component.state.records.machine import Counters
 
 
 def may_end(stack: StackPlan, plan: ClusterPlan, down: Collection[str] = ()) -> bool:
-    """Tell whether a serving voter stops, an adoption runs, or a user or role changes."""
+    """Return whether the update may end a client's token.
+
+    It may if a serving voter stops, an adoption runs, or a user or role changes.
+    """
     voters = _disrupted(stack, plan) & serving(stack, plan, down)
     return bool(voters or plan.adopting or _changes_users(stack, plan))
 
@@ -36,7 +39,7 @@ def stopping(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -> list
 
 
 def serving(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -> frozenset[str]:
-    """Return the members at which a client may have a token. A learner takes no login."""
+    """Return the members at which a client may have a token. A learner accepts no login."""
     declared = plan.members_to(MemberAction.KEEP, MemberAction.ADOPT)
     declared += [e for e in resumed_joins(plan) if e.name in stack.observed.restart_pending]
     staying = (each.name for each in declared if not (each.instance.learner or each.is_promoted))
@@ -55,15 +58,15 @@ def repairs(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -> list[
 
 
 def can_take_back(plan: ClusterPlan) -> bool:
-    """Tell whether no token would end if the user undid the edit.
+    """Return whether the user could revert the edit, so that no token would end.
 
-    Undoing a half-done operation ends tokens too, and the renewal of a CA is no edit.
+    Reverting a half-done operation ends tokens too, and the renewal of a CA needs no edit.
     """
     return not (plan.previous.under_way or is_half_applied(plan.previous) or plan.pki.trust.renewed)
 
 
 def recovers_cluster(plan: ClusterPlan) -> bool:
-    """Tell whether the update brings back a whole cluster, so that it waits for no server."""
+    """Return whether the update recovers a whole cluster, and so waits for no client's server."""
     return bool(
         plan.restore or plan.abandoned_restore or plan.unfinished_destroy or plan.pki.expired_ca
     )
@@ -72,7 +75,7 @@ def recovers_cluster(plan: ClusterPlan) -> bool:
 def is_cure(
     plan: ClusterPlan, alarms: Collection[str] | None, members: Sequence[ObservedMember]
 ) -> bool:
-    """Tell whether the update may end an alarm that stops writes. None means unknown alarms."""
+    """Return whether the update may end an alarm that stops writes. None means unknown alarms."""
     cures = {NOSPACE: may_raise_quota(plan, members), CORRUPT: bool(plan.rejoining)}
     return any(cures.get(kind) for kind in (cures if alarms is None else alarms))
 
@@ -127,7 +130,10 @@ def _removed(plan: ClusterPlan) -> set[str]:
 
 
 def _may_restart(plan: ClusterPlan, member: MemberPlan) -> bool:
-    """Without a recorded rollout, the state does not show which files a member has loaded."""
+    """Return whether the update may restart a member that it keeps.
+
+    Without a recorded rollout, the state does not show which files the member has loaded.
+    """
     return (
         member.restarts
         or plan.previous.of(member.name).rollout is None
@@ -140,13 +146,16 @@ def _may_restart(plan: ClusterPlan, member: MemberPlan) -> bool:
 
 
 def _is_repaired(plan: ClusterPlan, member: MemberPlan) -> bool:
-    """A repair lasts until the rollout, which restarts a member whose files were edited by hand."""
+    """Return whether the member's repair counter is higher than in its last rollout.
+
+    A repair lasts until the rollout, which restarts a member whose files were edited by hand.
+    """
     rollout = plan.previous.of(member.name).rollout
     return member.instance.repair > (rollout.counters.repair if rollout else 0)
 
 
 def _changes_users(stack: StackPlan, plan: ClusterPlan) -> bool:
-    """Tell whether the update changes any user or role, or Pulumi replaces one.
+    """Return whether the update changes any user or role, or Pulumi replaces one.
 
     Each change invalidates all signed tokens. With a simple token, a request that overlaps the
     change fails with `revision of auth store is old`, which also makes Patroni log in again.

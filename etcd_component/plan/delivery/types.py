@@ -12,7 +12,7 @@ __all__ = ["CredentialRotation", "CredentialRotations", "Deferral", "DeliveryPla
 
 @dataclass(frozen=True, slots=True)
 class Deferral:
-    """An update must end no token, but has urgent work. It does that work, and then fails."""
+    """An update that must end no token, but has urgent work. It does that work, and then fails."""
 
     serving: frozenset[str]
     """The voters that only get their files. Their other steps, users and roles stay pending."""
@@ -27,21 +27,21 @@ class DeliveryPlan:
     """What an update does for the clients of a cluster after its steps."""
 
     clients: tuple[Client, ...] = ()
-    """Those with `hosts`."""
+    """The clients that have `hosts`."""
     rotations: CredentialRotations = field(default_factory=CredentialRotations)
-    """Those that the update begins, and those that an earlier one has left."""
+    """The rotations that this update begins, and those that earlier updates left unfinished."""
     revoked: frozenset[str] = frozenset()
-    """The held serial numbers that a release revokes. The others are of a reverted edit."""
+    """The held serial numbers that a release revokes. Other held ones come from a reverted edit."""
 
     @property
     def hold(self) -> Hold:
-        """What the steps must not take away."""
+        """The logins and certificates that the steps must keep valid."""
         return self.rotations.hold
 
     def former_names(self, client: str) -> tuple[str, ...]:
-        """Return the clients whose place this one takes."""
+        """Return the names of the clients that this client replaces."""
         return tuple(each.client for each in self.rotations.to(client) if each.client != client)
 
     def changes_password(self, client: Client) -> bool:
-        """Tell whether etcd may keep another password for a client than the declared one."""
+        """Return whether etcd may keep another password for a client than the declared one."""
         return client.user.has_password and client.name in self.hold.users

@@ -1,6 +1,7 @@
 """The rule for whether the servers of a client are verified to use a new login, certificate or CA.
 
-An update, its review and the status all ask it. What was not seen is never verified.
+An update, its review and the status all apply this rule. A server that was not observed is never
+verified.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -22,11 +23,11 @@ from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merged
 from etcd_component.ssh.diagnosis.failures import Failure, Kind
 
 Reports = Mapping[str, DeliveryReport]
-"""What one client has on its servers, by their addresses."""
+"""The reports of one client's servers, by address."""
 
 
 class Successor(Flag):
-    """What must be in use before its predecessor stops working."""
+    """The new credentials that must be in use before the former ones stop working."""
 
     LOGIN = auto()
     CERTIFICATE = auto()
@@ -55,14 +56,14 @@ class ServerObstacle:
     """One server, or one program on it, that is not verified."""
 
     server: str
-    """Its address, or the name of a member that is not listed. Empty if no server is known."""
+    """The server's address, or the name of an unlisted member. Empty if no server is known."""
     reason: Reason
     text: str
     """A clause that names the server."""
     remedy: Remedy
     """What to do before the next update; empty if that update is enough."""
     prefixes: tuple[str, ...] = ()
-    """The scopes that may depend on it."""
+    """The prefixes of the scopes that may depend on the server."""
 
     def __str__(self) -> str:
         return join("; ", filter(None, (self.text, self.remedy)))
@@ -86,7 +87,7 @@ def obstacles(
     *,
     others: Iterable[DeliveryReport] = (),
 ) -> list[ServerObstacle]:
-    """Return what keeps the predecessor valid; nothing if it may end.
+    """Return the obstacles that keep the former credentials valid; none if they may end.
 
     `accepted` is `etcd_accept_demotion`. `others` are the reports of the cluster's other clients,
     whose servers may run members of the same scopes.
@@ -154,12 +155,16 @@ def needed_by(plan: DeliveryPlan, *rotations: CredentialRotation) -> Successor:
 
 
 def with_recorded_servers(client: Client) -> Client:
-    """Let the recorded servers stand for those of Outputs. Patroni's keys reveal any other."""
+    """Return the client with its list of servers marked as complete.
+
+    The recorded servers then stand in for those of unresolved Outputs. Patroni's keys reveal any
+    further server.
+    """
     return replace(client, delivery=client.delivery and replace(client.delivery, is_complete=True))
 
 
 def is_waived(obstacle: ServerObstacle, accepted: Collection[str]) -> bool:
-    """Tell whether each scope that may depend on the server may be demoted.
+    """Return whether a demotion is accepted for each scope that may depend on the server.
 
     A pause does not count: it only defers the demotion, and does not protect vip-manager.
     """
@@ -180,7 +185,11 @@ def own_programs(reports: Iterable[DeliveryReport]) -> list[ClientProgram]:
 
 
 def of_failed_visit(address: str, error: str) -> ServerObstacle:
-    """Call a server silent only if no other cause is known, such as its host key or sudo."""
+    """Return the obstacle for a server that could not be inspected.
+
+    It says that the server does not answer only if no other cause is known, such as its host key or
+    sudo.
+    """
     if isinstance(error, Failure) and error.kind is not Kind.UNCLEAR:
         return _obstacle(
             address, Reason.NO_ANSWER, join(": ", [address, error.problem]), error.remedy
@@ -191,7 +200,7 @@ def of_failed_visit(address: str, error: str) -> ServerObstacle:
 
 
 def merged_lines(lines: Iterable[tuple[str, str]]) -> list[str]:
-    """Return the lines about servers, which come with their addresses, and equal ones once."""
+    """Merge equal lines about several servers into one. `lines` are pairs of address and text."""
     shared = merged(MachineFailure(address, address, line) for address, line in lines)
     return [each.words + each.likewise for each in shared]
 
@@ -238,7 +247,8 @@ def _of_server(
                 yield _obstacle(address, *found, prefix)
     elif report.error:
         yield _obstacle(address, Reason.UNDELIVERABLE, join(": ", [address, report.error]))
-    # Any Patroni that runs unseen is found by its key, but another program leaves no trace.
+    # A Patroni that was not found here shows up by its member key. Another program leaves no such
+    # trace, so judge it by the delivered files.
     elif client.kind != PATRONI or report.settings.certificate:
         if lacks := _lacks(report.settings, successor):
             yield _obstacle(address, Reason.OUTDATED, join(" ", [address, lacks]))
@@ -273,7 +283,11 @@ def _of_program(
 def _of_process(
     client: Client, who: str, program: ClientProgram, error: str, successor: Successor
 ) -> tuple[Reason, str, str] | None:
-    """Patroni reads certificates and CAs for each connection, an API server only the former."""
+    """Return why a running program may not have loaded its new files, or None.
+
+    Patroni reads its certificates and CAs for each connection. A Kubernetes API server reads only
+    its certificates again.
+    """
     cause = Text(" ({error})", error=error) if error else ""
     if client.kind == PATRONI:
         if Successor.LOGIN in successor and not program.has_loaded_login:
@@ -321,7 +335,10 @@ def _restart(client: Client, program: ClientProgram) -> str:
 def _of_keys(
     keys: str, reading: ScopesReading, known: Sequence[str] = ()
 ) -> Iterator[ServerObstacle]:
-    """The whole prefix depends on this obstacle, because it may have more scopes than `known`."""
+    """Yield an obstacle if Patroni's keys may not show all servers below the prefix `keys`.
+
+    The obstacle applies to the whole prefix, which may have more scopes than `known`.
+    """
     if reading.error or reading.is_stale:
         fix: str = Text("correct what {etcd-cluster:status} reports")
     elif _may_hide_scopes(keys, reading):
@@ -334,14 +351,21 @@ def _of_keys(
 
 
 def _may_hide_scopes(keys: str, reading: ScopesReading) -> bool:
-    """The search reads a declared prefix by itself, so only a crowd within that can hide one."""
+    """Return whether the search for scopes skipped a part of the prefix `keys`.
+
+    The search reads each declared prefix separately, so only a skipped part within it can hide a
+    scope.
+    """
     return not reading.scope(keys) and any(each.startswith(keys) for each in reading.skipped)
 
 
 def _of_members(
     client: Client, reports: Reports, scopes: Sequence[Scope], others: Sequence[DeliveryReport]
 ) -> Iterator[ServerObstacle]:
-    """Find the members by name, because they may advertise other addresses than `hosts` has."""
+    """Yield an obstacle for each live member whose Patroni was not found on any server.
+
+    Members are matched by name, because they may advertise other addresses than `hosts` has.
+    """
     silent = {address for address, each in reports.items() if not each.has_answered}
     programs = own_programs(reports.values())
     programs += (
@@ -361,7 +385,11 @@ def _has_foreign_identity(program: ClientProgram) -> bool:
 
 
 def _accounts_for(program: ClientProgram, scope: Scope, member: Server) -> bool:
-    """A key outlives its Patroni for `ttl`, but one that is still renewed has another process."""
+    """Return whether the program is the Patroni behind a member key.
+
+    A key outlives its Patroni for `ttl`, so a stopped program can match. But a key that is still
+    renewed belongs to another process.
+    """
     has_ended = scope.is_silent(member) or member.state == "stopped"
     is_same = (program.prefix, program.name) == (scope.prefix, member.name)
     return is_same and (program.is_running or has_ended)

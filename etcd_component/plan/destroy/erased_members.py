@@ -2,7 +2,7 @@
 
 With `--continue-on-error`, Pulumi keeps only what the failed steps depend on. It uninstalls the
 other nodes, and deletes the CA and root's password, so no update can continue that cluster. The
-preview, the status, `destroy` and `inspect` all say so with the words of this module.
+preview, the status, `destroy` and `inspect` all take their wording from here.
 """
 
 from collections.abc import Iterator, Mapping
@@ -27,7 +27,7 @@ _FILE: Final = "./final.db"
 
 
 class Kept(Enum):
-    """An uninstall keeps this much of a member's data."""
+    """How much of a member's data an uninstall keeps."""
 
     FINAL_SNAPSHOT = auto()
     DATA = auto()
@@ -37,17 +37,17 @@ class Kept(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Remains:
-    """A destroy has erased some members of this cluster."""
+    """What is left of a cluster after a destroy has erased some of its members."""
 
     gone: tuple[str, ...]
-    """The erased members have these names, or these addresses if the state has lost the names."""
+    """The names of the erased members, or their addresses if the state has lost the names."""
     left: Mapping[str, str]
-    """The other members have these data directories, by name."""
+    """The data directories of the remaining members, by name."""
     kept: Kept
 
     @property
     def loss(self) -> str:
-        """Return a clause that says what has become of the members."""
+        """A clause that says what has become of the members."""
         count = f"{len(self.gone)} of {len(self.gone) + len(self.left)} members"
         which = f"{count} ({join_words(self.gone)})"
         return {
@@ -97,7 +97,7 @@ def removal(*, shares_stack: bool) -> Remedy:
 
 
 def data_recovery(found: Remains, *, shares_stack: bool = False) -> Remedy:
-    """Finish the destroy, and restore the newest data into a new cluster."""
+    """Return the advice to finish the destroy, and restore the newest data into a new cluster."""
     declare = Remedy("{step}, ", step=_by_hand("declare the cluster again"))
     return Remedy(
         "to get the data back, {save}; {declare}set {restore} and run {up}; then {clients}"

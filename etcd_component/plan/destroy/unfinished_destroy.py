@@ -1,4 +1,4 @@
-"""An update takes back a destroy that has not finished."""
+"""The plan for an update that takes back an unfinished destroy."""
 
 from etcd_component.model import Cluster
 from etcd_component.plan.types import UnfinishedDestroy

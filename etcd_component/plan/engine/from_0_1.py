@@ -1,6 +1,6 @@
-"""The first update after a migration from release 0.1 must not remove anything.
+"""The refusal of removals in the first update after a migration from release 0.1.
 
-Pulumi deletes with the scripts in the state, and a converted one has none yet.
+Pulumi deletes with the scripts in the state, and a converted state has none yet.
 """
 
 from collections.abc import Iterator
@@ -23,7 +23,10 @@ def pending(previous: StackRecord) -> list[str]:
 
 
 def early_removal(plan: StackPlan) -> Iterator[Problem]:
-    """Refuse any removal. The monitor counts only if no other call can declare it."""
+    """Refuse any removal during a migration.
+
+    A missing monitor counts as removed only if no other call can declare it.
+    """
     previous, monitor = review_scope.concerned(plan), plan.configuration.monitor
     declared = {each.cluster.name: each for each in plan.clusters}
     names = pending(previous)

@@ -19,7 +19,10 @@ from etcd_component.state.records.stack import ResourceRecord, StackRecord
 
 
 class RefusedReplacement(InvalidInventory):
-    """The first review of a run raises it for the whole stack, before any cluster is changed."""
+    """The refusal of a replacement, for the whole stack.
+
+    The first review of a run raises it, before any cluster is changed.
+    """
 
     subject = ""
     """The owners of the resources, such as `cluster a`, which may not be under review."""

@@ -1,4 +1,4 @@
-"""With `retain_on_delete`, Pulumi shows a resource as deleted, but does not run its deletion."""
+"""Advice for `retain_on_delete`, with which Pulumi shows a deletion but does not run it."""
 
 from collections.abc import Iterator
 

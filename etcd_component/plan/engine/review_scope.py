@@ -1,4 +1,4 @@
-"""A program may declare its clusters in several calls, and each is reviewed on its own."""
+"""The scope of one review. A program may declare clusters in several calls, each reviewed alone."""
 
 from collections.abc import Iterator
 
@@ -11,9 +11,10 @@ from etcd_component.state.records.stack import StackRecord
 
 
 def concerned(plan: StackPlan) -> StackRecord:
-    """Return the last update without the clusters that another call may declare.
+    """Return the stack's record without the clusters that another call may declare.
 
-    No other call can declare a cluster whose port or data directory this configuration takes.
+    An undeclared cluster stays in it if this configuration takes its port or data directory,
+    because no other call can declare it then.
     """
     if plan.run.whole_stack:
         return plan.previous
@@ -37,7 +38,7 @@ def clash_with_other_calls(plan: StackPlan) -> Iterator[Problem]:
 
 
 def other_clusters(stack: StackPlan, plan: ClusterPlan) -> Iterator[str]:
-    """Say how to update another cluster, for a refusal that heeds `--target`."""
+    """Yield advice on how to update only another cluster, for a refusal that heeds `--target`."""
     if name := min(stack.previous.clusters.keys() - {plan.cluster.name}, default=""):
         # The pattern for the cluster `etcd` would also match the steps of `etcd-b`.
         is_prefix = plan.cluster.name.startswith(f"{name}-")

@@ -1,4 +1,4 @@
-"""The refusal of another transport than the steps in the state have.
+"""The refusal of an SSH transport other than that of the steps in the state.
 
 The type of a step is part of its URN. Pulumi would create all steps anew and then delete the
 recorded ones, whose deletions remove the members and uninstall their nodes.
@@ -20,7 +20,10 @@ from etcd_component.state.records.stack import StackRecord
 
 
 def unconverted(plan: StackPlan) -> Iterator[Problem]:
-    """Refuse the first component that asks for another transport. An inventory has one for all."""
+    """Refuse the first component whose transport differs from the state.
+
+    One refusal is enough, because an inventory sets one transport for all components.
+    """
     monitor = plan.configuration.monitor
     components: list[Cluster | Monitor] = [*plan.configuration.clusters, *filter(None, [monitor])]
     problems = (of_component(plan.previous, each, plan.run.stack) for each in components)

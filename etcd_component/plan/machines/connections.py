@@ -1,4 +1,7 @@
-"""Pulumi's plugin would hang at a silent SSH port, and would not explain a failed upload."""
+"""Refusals for silent SSH ports and failing uploads.
+
+Pulumi's plugin would hang at a silent port, and would not explain a failed upload.
+"""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -70,7 +73,7 @@ def _of_port(port: SilentPort) -> Problem:
 
 
 def of_upload(trial: UploadTrial, place: str = "") -> Iterator[Problem]:
-    """Yield each reason why one machine would take no upload."""
+    """Yield each reason why an upload to one machine would fail."""
     if trial.home_fault:
         text = Coded(
             "upload-home-unusable",

@@ -40,13 +40,13 @@ def planned(
 
 
 def is_correctable(previous: ClusterRecord, instance: Instance) -> bool:
-    """Tell whether an update has tried the instance, which is not bound to its data yet."""
+    """Return whether an update has tried the instance, but it is not bound to its data yet."""
     was_tried = instance.name in previous.instances
     return was_tried and not (instance.lost or previous.is_permanent(instance.name))
 
 
 def begins_repair(applied: InstanceRecord, instance: Instance) -> bool:
-    """Tell whether `etcd_repair` was raised since the node was last claimed."""
+    """Return whether `etcd_repair` was raised since the node was last claimed."""
     return instance.repair > (applied.claim.counters.repair if applied.claim else 0)
 
 
@@ -64,7 +64,7 @@ def _is_half_removed(
 def _prunes(
     applied: InstanceRecord, cluster: Cluster, instance: Instance, *, is_due: bool
 ) -> tuple[str, ...]:
-    """Return the services that no step would install or remove.
+    """Return the services that the claim prunes, because no step would install or remove them.
 
     Unless a pruning `is_due`, the list does not grow, because each change runs the claim again.
     """

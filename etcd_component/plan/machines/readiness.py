@@ -1,4 +1,4 @@
-"""The answers of machines show whether they have booted, and still hold their members."""
+"""Checks that machines have booted, and still hold their members."""
 
 import re
 from collections.abc import Iterator, Mapping
@@ -62,7 +62,10 @@ def unusable(stack: StackPlan) -> Iterator[Problem]:
 
 
 def _without_password(stack: StackPlan) -> Iterator[Problem]:
-    """Name a failed password for sudo once. It refuses an update that needs the answers."""
+    """Report a missing or wrong sudo password once for all machines.
+
+    It is a refusal if the update needs the answer of one of them, and otherwise a warning.
+    """
     failed = {each: it for each, it in stack.observed.machines.items() if it.is_of_password}
     is_needed = any(
         each.is_new or each.is_replaced or each.moves or each.node.login.lacks_host_key
@@ -94,7 +97,11 @@ def _not_ready(answers: Mapping[HostingMachine, Answer]) -> Iterator[Problem]:
 
 
 def _unchecked(instance: Instance, answer: Answer) -> Problem:
-    """Warn of a silent machine, because some clouds give a new machine the ID of the old one."""
+    """Return the warning for a machine that could not be checked.
+
+    It may have been replaced unnoticed, because some clouds give a new machine the ID of the old
+    one.
+    """
     text = Coded(
         "machine-not-checked",
         "{name} cannot be checked ({why})",

@@ -14,7 +14,7 @@ from etcd_component.state.records.cluster import ClusterRecord
 
 
 def is_replaced(previous: ClusterRecord, instance: Instance) -> bool:
-    """Tell whether another resource has replaced a recorded one, or is about to."""
+    """Return whether Pulumi has replaced a recorded resource of the machine, or is about to."""
     before, now = previous.of(instance.name).resource_ids, instance.node.resource_ids
     return bool(before.difference(now) and now - before) and not instance.lost
 
@@ -63,9 +63,10 @@ def upcoming(plan: ClusterPlan) -> Iterator[Problem]:
 def refusals(
     plan: ClusterPlan, gone: Mapping[str, str], empty: Container[str]
 ) -> Iterator[Problem]:
-    """Refuse the instances in `gone`, which has the evidence that each has another machine.
+    """Refuse the instances whose machine was replaced, and any loss of quorum through that.
 
-    `empty` are all instances without data, also those that rejoin.
+    `gone` maps each such instance to the evidence. `empty` has all instances without data,
+    including those that rejoin.
     """
     members = [each.name for each in _voters(plan)]
     names = [name for name in members if name in gone or name in empty]
@@ -125,7 +126,7 @@ def _voters(plan: ClusterPlan) -> list[Instance]:
 
 
 def _cost(plan: ClusterPlan, names: Container[str]) -> str:
-    """Say what the loss of these members does to the cluster; empty if it can replace them."""
+    """Describe what the loss of these members does to the cluster; empty if it can replace them."""
     voters = _voters(plan)
     left = sum(not (each.lost or each.name in names) for each in voters)
     if left == len(voters) or left >= quorum(len(voters)) or plan.restore:

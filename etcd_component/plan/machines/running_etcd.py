@@ -1,4 +1,4 @@
-"""A new cluster cannot share its ports or its data directory with an etcd that already runs."""
+"""The warning about a running etcd whose ports or data directory a new cluster would need."""
 
 from collections.abc import Iterator
 
@@ -9,7 +9,7 @@ from etcd_component.plan.types import StackPlan
 
 
 def in_the_way(stack: StackPlan) -> Iterator[Problem]:
-    """Warn of such an etcd, and point to its adoption."""
+    """Warn of a running etcd that is in the way of a new cluster, and point to its adoption."""
     for plan in stack.clusters:
         present = plan.cluster.present
         occupied = [each.node.address for each in present if each.name in stack.observed.other_etcd]

@@ -1,4 +1,4 @@
-"""A failed SSH login stops a preview, unless that would hold back the recovery of a cluster."""
+"""Checks of SSH logins. A failed one stops a preview, unless that would hold back a recovery."""
 
 from collections.abc import Iterator
 
@@ -17,7 +17,7 @@ _RECOVERIES = frozenset(
     {Operation.RESTORE, Operation.REMOVE_LOST, Operation.REJOIN, Operation.RAISE_QUOTA}
 )
 _CERTAIN = frozenset({Kind.HOST_KEY, Kind.SUDO})
-"""Failures that Pulumi's plugin has too. Others may be those of the system's `ssh` alone."""
+"""The failures that Pulumi's plugin has too. Others may affect only the system's `ssh`."""
 _CERTAIN_WITH_OPENSSH = _CERTAIN | {Kind.DENIED}
 
 
@@ -74,7 +74,7 @@ def _is_new(plan: StackPlan, name: str) -> bool:
 
 
 def is_recovery(stack: StackPlan) -> bool:
-    """Tell whether the update recovers a cluster, which must not wait for another machine."""
+    """Return whether the update recovers a cluster, which must not wait for another machine."""
     for plan in stack.clusters:
         if _RECOVERIES & ({each.operation for each in plan.operations} | plan.previous.under_way):
             return True

@@ -1,9 +1,9 @@
 """The machines that an urgent update leaves out, because they are down.
 
-Every rollout waits until all nodes have their files, so one machine that is down would keep the
-others from the quota that brings back writes. It would also keep the user of a removed client from
-being deleted. Its resources stay in the state as they are, and the next update that reaches it
-completes it.
+Every rollout waits until all nodes have their files. So one machine that is down would keep the
+others from getting the higher quota that brings back writes. It would also keep the user of a
+removed client from being deleted. The resources of an absent machine stay in the state as they are,
+and the next update that reaches the machine completes them.
 """
 
 from collections.abc import Collection, Iterator, Sequence
@@ -31,10 +31,10 @@ def to_ask(plan: ClusterPlan) -> list[Instance]:
 
 
 def may_raise_quota(plan: ClusterPlan, members: Sequence[ObservedMember] = ()) -> bool:
-    """Tell whether a member may get a higher quota.
+    """Return whether a member may get a higher quota.
 
-    The state does not say which quota an interrupted rollout has left the members with, so
-    that counts unless `members` report theirs.
+    The state does not show which quota the members have after an interrupted rollout. Such a
+    rollout therefore counts as a raise, unless `members` report their quotas.
     """
     if any(each.quota for each in members):
         return defrag.raises_quota(members, plan.cluster.settings.quota_bytes)
@@ -48,10 +48,10 @@ def left_out(
     silent: Collection[str],
     members: Sequence[ObservedMember],
 ) -> Cluster:
-    """Return the cluster with its absent instances marked.
+    """Return the cluster with the instances marked as absent that a higher quota cannot wait for.
 
-    `silent` are the instances that accept no SSH login or lack a disk, and `members` is what
-    another one sees.
+    `silent` names the instances that accept no SSH login or lack a disk. `members` is the cluster
+    as another instance sees it.
     """
     cluster = plan.cluster
     # A member that runs on with its former quota would raise NOSPACE again at once.
@@ -85,7 +85,7 @@ def no_voter_to_spare(stack: StackPlan) -> Iterator[Problem]:
 
 
 def restart_decision(cluster: Cluster, members: Sequence[ObservedMember]) -> table.Decision:
-    """Ask the table whether the members that run may restart with a higher quota."""
+    """Return the table's decision on restarting the running members with a higher quota."""
     voters = _voters(cluster, members)
     troubles = quorum_troubles(len(voters), sum(each.takes_part for each in voters))
     return table.in_trouble(Operation.RAISE_QUOTA, troubles)

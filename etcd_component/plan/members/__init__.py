@@ -1,1 +1,1 @@
-"""The plan of which members found, join, restart, move or leave, and its checks."""
+"""The plan of which members bootstrap, join, restart, move or leave, and its checks."""

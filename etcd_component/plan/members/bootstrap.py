@@ -69,6 +69,6 @@ def unjoined(
 
 
 def _may_have_joined(recorded: InstanceRecord, destroy: UnfinishedDestroy | None) -> bool:
-    """Tell whether an interrupted join or destroy may have left a member."""
+    """Return whether an interrupted join or destroy may have left a member."""
     is_prepared = None not in (recorded.binary, recorded.revoked, recorded.config)
     return not recorded.lost and (is_prepared or destroy is not None)

@@ -47,7 +47,11 @@ def outdated_logins(plan: StackPlan) -> Iterator[Problem]:
 
 
 def former_launchers(plan: StackPlan) -> Iterator[Problem]:
-    """Warn for the deletions that no review sees, as those of `--replace` and of a destroy."""
+    """Warn if the state has the `ssh` script of release 0.7, which fails at a sudo password.
+
+    The warning is for the deletions that no review sees, such as those of `--replace` and of a
+    destroy.
+    """
     logins = (each.login for each in plan.previous.deletions if each.login.sudo)
     is_outdated = any(each.sudo_attempt is SudoAttempt.NONE for each in logins)
     if plan.run.has_sudo_password and is_outdated and not plan.observed.outdated_logins:
@@ -67,7 +71,7 @@ def no_login_to_leave(plan: StackPlan) -> Iterator[Problem]:
 
 
 def _only_warns(plan: StackPlan) -> bool:
-    """Tell whether to warn instead of refusing.
+    """Return whether to warn instead of refusing.
 
     An update fails only after its other steps, but a failed preview would prevent those too.
     """
@@ -115,7 +119,7 @@ def _of_logins(outdated: Sequence[OutdatedLogin]) -> Problem:
 
 
 def _of_openssh(lines: Sequence[str]) -> Problem:
-    """Return the refusal for steps that have no key in the state, so that `relogin` is no cure."""
+    """Return the refusal for steps that have no key in the state, which `relogin` cannot fix."""
     text = Coded(
         "no-login-to-delete",
         "Pulumi deletes with the SSH settings of the last update, which do not work for you, so"

@@ -30,7 +30,8 @@ def may_go_first(plan: ClusterPlan) -> bool:
 
 def find_postponed(plan: ClusterPlan) -> frozenset[str]:
     """Return the learners that keep the scheme of their client URL until the next update."""
-    # The half-done rolling restart may be the one that hides the learner, which has to go on.
+    # A half-done rolling restart does not count: it may be the one that hides the learner, and must
+    # then go on.
     continues_operation = bool(plan.previous.under_way - {Operation.RESTART})
     if plan.restore or not (_is_recovery(plan) or continues_operation):
         return frozenset()
@@ -50,7 +51,7 @@ def _is_recovery(plan: ClusterPlan) -> bool:
         _RECOVERIES.intersection(each.operation for each in plan.operations)
         or plan.pki.expired_ca
         or plan.members_to(MemberAction.SKIP)
-        # The timers of the defragmentation end NOSPACE.
+        # The defragmentation timers clear a NOSPACE alarm.
         or defrag.switch
         or defrag.settings
     )

@@ -1,4 +1,4 @@
-"""An instance keeps its data directory and its role once it has joined."""
+"""Refusals of changes to the data directory or the role of an instance that has joined."""
 
 from collections.abc import Container, Iterator, Sequence
 
@@ -42,9 +42,10 @@ def removal_advice(cluster: Cluster, instance: Instance) -> str:
 def refusal(
     cluster: Cluster, instance: Instance, recorded: Sequence[str] | None, *, has_moved: bool = False
 ) -> Problem | None:
-    """Say why a member cannot have this address, data directory or role; None if it can.
+    """Return why a member cannot have this address, data directory or role, or None if it can.
 
-    `recorded` is its origin; empty if it is unknown. `moves` checks the address if it `has_moved`.
+    `recorded` is its origin, which is empty if unknown. If the member `has_moved`, `moves` checks
+    the address instead.
     """
     if not recorded:
         return None

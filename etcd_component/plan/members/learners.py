@@ -55,7 +55,8 @@ def _unrecorded(stack: StackPlan, plan: ClusterPlan) -> dict[str, int]:
 def _blocking(plan: ClusterPlan, unrecorded: Iterable[str] = ()) -> list[str]:
     """Return the members that are learners during the joins, if etcd allows no further one.
 
-    Those that leave do so only when all others have joined, but lost ones are removed before.
+    A learner that leaves still counts, because it leaves only after all joins. A lost one does not,
+    because it is removed first.
     """
     previous = plan.previous
     if plan.restore:

@@ -1,4 +1,4 @@
-"""Only a quorum can remove a lost voter."""
+"""The refusal to remove lost voters without a quorum."""
 
 from collections.abc import Iterator
 

@@ -110,7 +110,10 @@ def lost_removals(
 
 
 def _arrival(previous: ClusterRecord, cluster: Cluster, mode: Mode) -> MemberAction:
-    """Decide how instances become members. They also join members that leave afterwards."""
+    """Decide how new instances become members: by adoption, by a join or by the bootstrap.
+
+    They join even if all current members are going to leave.
+    """
     if mode is Mode.ADOPT:
         return MemberAction.ADOPT
     has_member = any(previous.of(each.name).is_member for each in cluster.present)
@@ -132,7 +135,7 @@ def _with_other_scheme(files: MemberFiles) -> MemberFiles:
 
 
 def _gets_new_files(applied: InstanceRecord, cluster: Cluster, files: MemberFiles) -> bool:
-    """Tell whether the update installs another version, configuration or unit."""
+    """Return whether the update installs another version, configuration or unit."""
     if applied.binary and applied.binary.version != cluster.settings.version:
         return True
     return (applied.etcd_config, (applied.config or {}).get(cluster.unit)) != files
@@ -145,7 +148,10 @@ def _is_outdated(
     bundle: str | None,
     key: str | None,
 ) -> bool:
-    """Compare with a member's last rollout. The CA bundle and the token key are None if new."""
+    """Return whether a member's last rollout differs from what this update installs.
+
+    The CA bundle and the token key are None if the update generates new ones.
+    """
     if last is None:
         return False
     if bundle is None or key is None or last.version != version:

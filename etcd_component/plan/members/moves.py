@@ -32,9 +32,10 @@ def number(previous: ClusterRecord, instance: Instance) -> int:
 
 
 def _expects_data_from(previous: ClusterRecord, instance: Instance, restored: int) -> str:
-    """Return the former address, as long as the node must find the member's data; else empty.
+    """Return the former address while the node must find the member's data, and otherwise "".
 
-    That is until a counter is raised, so that the next update has nothing to change.
+    The value stays after the move until a counter is raised, so that the next update has nothing to
+    change.
     """
     if previous.moves(instance):
         return previous.instances[instance.name].address
@@ -66,7 +67,7 @@ def without_certificate(plan: ClusterPlan) -> Iterator[Problem]:
 
 
 def of_learners(plan: ClusterPlan) -> Iterator[Problem]:
-    """Refuse a learner's new peer URL if its release of etcd would get that wrong."""
+    """Refuse a new peer URL for a learner if the running etcd release mishandles that change."""
     if plan.restore:
         return  # The members of a restored cluster join anew.
     versions = [plan.previous.version_of(each) for each in plan.cluster.present]
@@ -78,10 +79,10 @@ def of_learners(plan: ClusterPlan) -> Iterator[Problem]:
 
 
 def _changes_listed_url(applied: InstanceRecord, instance: Instance) -> bool:
-    """Tell whether the member list is known to have another peer URL than the declared one.
+    """Return whether the member list is known to have another peer URL than the declared one.
 
-    After an interrupted update the installed URL may not be the listed one, and the edit may
-    revert it. Then the node decides, which sees the list.
+    After an interrupted update the installed URL may not be the listed one, and the edit may revert
+    it. The node then decides, because it sees the member list.
     """
     if applied.peer_url in {"", instance.peer_url}:
         return False
@@ -91,9 +92,10 @@ def _changes_listed_url(applied: InstanceRecord, instance: Instance) -> bool:
 
 
 def changes_peer_port(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """Tell whether a member has another peer port than the declared one.
+    """Return whether a member has another peer port than the declared one.
 
-    An update records its port before it reaches a node, so a revert may leave the installed one.
+    An update records the new port before it reaches a node. So after a revert, the declared port
+    may still be the installed one, which is no change.
     """
     urls = previous.peer_urls
     return any(

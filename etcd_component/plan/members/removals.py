@@ -1,6 +1,6 @@
 """The members that an update removes, and refusals of unintended removals.
 
-A renamed cluster is for Pulumi one that is destroyed and another that is new.
+To Pulumi, renaming a cluster means destroying it and creating another.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -22,7 +22,7 @@ from etcd_component.state.records.stack import StackRecord
 
 
 def contested(stack: StackPlan) -> list[Instance]:
-    """Return the new instances at an address where the state has a member to displace."""
+    """Return the joining instances at an address that the state gives to another member."""
     leaving = _holders(undeclared(review_scope.concerned(stack), stack.configuration.clusters))
     found = []
     for plan in stack.clusters:
@@ -32,7 +32,7 @@ def contested(stack: StackPlan) -> list[Instance]:
 
 
 def successor(recorded: InstanceRecord, occupants: Occupants) -> str:
-    """Return the instance that was seen on the recorded one's machine; empty if no other was."""
+    """Return the other instance that was seen on a recorded instance's machine, or ""."""
     seen = occupants.get((recorded.cluster, recorded.address), "")
     return "" if seen == recorded.name else seen
 
@@ -111,9 +111,9 @@ def _renumbered(plans: Iterable[ClusterPlan], occupants: Occupants) -> Iterable[
 def _may_be_another_machine(
     previous: ClusterRecord, holder: InstanceRecord, instance: Instance
 ) -> bool:
-    """Tell whether the host key leaves open which machine has the address.
+    """Return whether the host key leaves open which machine has the address.
 
-    Its data then decides.
+    In that case, the data on the machine decides.
     """
     former, own = holder.claimed_with, previous.of(instance.name).claimed_with
     if former is None:
@@ -126,8 +126,8 @@ def _renamed(
     previous: StackRecord, clusters: Sequence[Cluster], *, whole_stack: bool
 ) -> Iterable[Problem]:
     """Refuse to drop a cluster from the inventory while a new one has its addresses."""
-    # An inventory without a cluster is refused, so only `pulumi destroy` removes the last one.
-    # Anywhere else, that would destroy more than this cluster.
+    # An inventory without a cluster is refused, so only `pulumi destroy` removes the last cluster.
+    # In any other case, that command would destroy more than this cluster.
     is_last = whole_stack and len({each.cluster for each in previous.instances.values()}) == 1
     command = Text("{pulumi:destroy} before this edit") if is_last else Text("{pulumi:up}")
     for name, instances in _missing_clusters(previous, clusters).items():
@@ -215,7 +215,7 @@ def _protected(
             continue
         names = join_words([instance.name for instance in protected])
         if all(successor(each, occupants) for each in protected):
-            # No update can lift it: their machines refuse the steps of these instances.
+            # No update can lift the protection, because the machines refuse these instances' steps.
             yield Problem(
                 f"cluster {name}",
                 Coded(
@@ -256,7 +256,10 @@ def _protected(
 
 
 def _lost_but_protected(previous: StackRecord, clusters: Sequence[Cluster]) -> Iterable[Problem]:
-    """An update records `etcd_lost` at once, but lifts the protection only after the removal."""
+    """Refuse to drop a lost instance that is still protected.
+
+    An update records `etcd_lost` at once, but lifts the protection only after the removal.
+    """
     for instance in undeclared(previous, clusters):
         if instance.lost and instance.protected:
             yield Problem(

@@ -7,7 +7,10 @@ from etcd_component.shared.protocol.facts import Facts
 
 
 def is_up_to_date(plan: ClusterPlan, member: MemberPlan, facts: Facts) -> bool:
-    """Tell whether a member runs with what the update installs. New token keys restart it."""
+    """Return whether a member already runs with what the update installs.
+
+    A new token key counts as a change, because it restarts the member.
+    """
     previous, cluster = plan.previous, plan.cluster
     bundle, key = plan.pki.trust.bundle, plan.pki.token_key.public_key
     if bundle is None or key is None or facts.unit != "active":

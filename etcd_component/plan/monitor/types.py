@@ -9,7 +9,7 @@ from etcd_component.plan.pki.types import Validity
 
 
 class MonitorAction(Enum):
-    """The update does one of these to the declared monitor."""
+    """What the update does to the declared monitor."""
 
     INSTALL = auto()
     MOVE = auto()
@@ -21,21 +21,21 @@ class MonitorAction(Enum):
 
 @dataclass(frozen=True, slots=True)
 class DeclaredMonitor:
-    """The stack has this monitor after the update."""
+    """The monitor that the stack has after the update."""
 
     model: Monitor
     action: MonitorAction
     files: Mapping[str, str] = field(repr=False)
     """The units, targets and rules that the monitor runs with, by file name."""
     first_address: str
-    """Its claim identifies the machine by this address, also after a move. Empty if it is new."""
+    """The address by which the claim identifies the machine, even after a move. Empty if new."""
     ca_validity: Validity
     certificate_validity: Validity
 
 
 @dataclass(frozen=True, slots=True)
 class RemovedMonitor:
-    """The update deletes a monitor from the state. It uninstalls it unless lost or retained."""
+    """A monitor that the update deletes from the state, and uninstalls unless lost or retained."""
 
     address: str
     is_lost: bool
@@ -47,7 +47,10 @@ class RemovedMonitor:
 
 @dataclass(frozen=True, slots=True)
 class MonitorPlan:
-    """The monitor has a plan of its own, because it may watch the clusters of several reviews."""
+    """What the update does to monitors.
+
+    It is a plan of its own, because the monitor may watch the clusters of several reviews.
+    """
 
     declared: DeclaredMonitor | None
     removed: tuple[RemovedMonitor, ...]

@@ -22,7 +22,10 @@ from etcd_component.shared.values.parsing import value_in
 def risks(
     plan: ClusterPlan, commands: ClientCommands, *, is_delivered: bool = False
 ) -> Iterator[Risk]:
-    """Yield the risks of any scope. If its files are delivered, `early_edits` judges the CAs."""
+    """Yield the risks that apply to every scope.
+
+    If the scope's files are delivered, `early_edits` judges the changes of CAs instead.
+    """
     needs, settings = {each.need for each in plan.client_needs}, plan.cluster.settings
     yield from _of_endpoints(plan, commands, is_delivered=is_delivered)
     if table.NEW_SIGNER in needs and not is_delivered:
@@ -66,7 +69,11 @@ def risks(
 def _of_endpoints(
     plan: ClusterPlan, commands: ClientCommands, *, is_delivered: bool
 ) -> Iterator[Risk]:
-    """Compare with the last finished update too. A half-done one has installed its endpoints."""
+    """Yield the risk that none of the endpoints that Patroni knows stays.
+
+    A half-done update has already installed its endpoints, so compare with the last finished update
+    too.
+    """
     previous, cluster = plan.previous, plan.cluster
     replaces_installed = any(each.need is table.ALL_ENDPOINTS for each in plan.client_needs)
     keeps_published = not {*previous.endpoints}.isdisjoint(cluster.endpoints)
@@ -118,7 +125,10 @@ def _check_hosts(plan: ClusterPlan, *, is_delivered: bool) -> str:
 
 
 def _ciphers(plan: ClusterPlan) -> str:
-    """Name what stays as openssl lists it. Go lets nobody choose among the suites of TLS 1.3."""
+    """Name the TLS versions and cipher suites that stay, as openssl lists them.
+
+    For TLS 1.3 that is only the version, because Go does not allow a choice among its suites.
+    """
     options = plan.cluster.settings.options
     staying = [] if options.get("tls-max-version") == "TLS1.2" else ["TLSv1.3"]
     if options.get("tls-min-version") != "TLS1.3":

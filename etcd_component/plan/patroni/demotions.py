@@ -27,18 +27,20 @@ from etcd_component.state.records.cluster import ClusterRecord
 _NEXT_LINE = ".\n  "
 _MOST_NAMES = 8
 _NO_DELETION = frozenset({Operation.DESTROY, Operation.SHRINK, Operation.ADOPTION})
-"""During these, an undeclared cluster may be half deleted already, or is only handed back."""
+"""During these operations, an undeclared cluster may be half deleted, or is only handed back."""
 
 
 def needs_keys(plan: ClusterPlan, *, is_preview: bool) -> bool:
-    """Tell whether Patroni's keys could lead to a refusal or a warning."""
+    """Return whether Patroni's keys could lead to a refusal or a warning."""
     if plan.mode is Mode.CREATE:
         return False
     if _recovers_cluster(plan):
-        # No recovery waits for the keys. Only a restore's preview asks whether to advise a pause.
+        # No recovery waits for the keys. Only the preview of a restore reads them, to decide
+        # whether to advise a pause.
         may_pause = any(PATRONI in each.kinds for each in plan.client_needs)
         return is_preview and may_pause and bool(plan.restore and not plan.restore.wanted.survivor)
-    # A plain restart is never refused, so a preview spends that time only on a declared Patroni.
+    # A plain restart is never refused, so a preview reads the keys for it only if a Patroni is
+    # declared.
     if plan.restarting and (is_declared(plan) or not is_preview):
         return True
     return (
@@ -50,7 +52,7 @@ def needs_keys(plan: ClusterPlan, *, is_preview: bool) -> bool:
 
 
 def is_judged(stack: StackPlan, plan: ClusterPlan) -> bool:
-    """Tell whether these checks speak for all scopes, so that general advice can be left out."""
+    """Return whether these checks cover all scopes, so that general advice can be left out."""
     seen = stack.observed.patroni.get(plan.cluster.name)
     if seen is None or seen.reading.doubt or _recovers_cluster(plan):
         return False
@@ -162,7 +164,7 @@ def unjudged(stack: StackPlan) -> Iterator[Problem]:
 
 
 def is_declared(plan: ClusterPlan) -> bool:
-    """Tell whether the cluster has a client of kind `patroni` before or after the update."""
+    """Return whether the cluster has a client of kind `patroni` before or after the update."""
     former = plan.previous.declared.get("clients", {}).values()
     return PATRONI in (*former, *(each.kind for each in plan.cluster.settings.clients))
 

@@ -8,7 +8,10 @@ from etcd_component.plan.types import ClusterPlan, Mode, names_of
 
 
 def planned(plan: ClusterPlan) -> Iterator[Departure]:
-    """Yield the departures that another voter outlasts. For the rest, no wait would help."""
+    """Yield the departures during which another voter stays available.
+
+    For any other departure, waiting for Patroni would not help.
+    """
     if plan.mode is not Mode.UPDATE or plan.restore:
         return
     leaving, readdressed, founders = _leaving(plan), _readdressed(plan), _founders(plan)
@@ -24,8 +27,9 @@ def planned(plan: ClusterPlan) -> Iterator[Departure]:
         others = {name: node for name, node in voters.items() if name not in going}
         if going and others:
             is_urgent = _delays_recovery(plan, change)
-            # Patroni knows some adopted member, but the others may have joined just before.
-            # After a restore, a member with a founder's name may be the successor of a lost one.
+            # Patroni is normally sure to know the founders. After an adoption it knows one of them,
+            # but the others may have joined just before. After a restore, a member with a founder's
+            # name may be the successor of a lost one.
             is_unsure = (plan.adoption or plan.restore_number) and not founders.isdisjoint(going)
             known = frozenset() if is_unsure else founders
             yield Departure(change, tuple(going), others, known, arriving, is_urgent)
@@ -64,7 +68,10 @@ def _readdressed(plan: ClusterPlan) -> list[str]:
 
 
 def _founders(plan: ClusterPlan) -> frozenset[str]:
-    """Return the founded or adopted members. A restore lets them join at the same endpoints."""
+    """Return the members that founded the cluster or were adopted, and have not moved.
+
+    A restore makes them join again, but at the same endpoints, so they still count.
+    """
     names = (entry.partition("=")[0] for entry in plan.previous.founders or ())
     return frozenset(
         each.name

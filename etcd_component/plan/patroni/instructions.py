@@ -1,4 +1,4 @@
-"""The steps against a risk, fitted to what the cluster and its scopes allow now."""
+"""Advice against a risk, adapted to what the cluster and its scopes currently allow."""
 
 import json
 from collections.abc import Iterable, Iterator, Sequence
@@ -23,7 +23,7 @@ class Instructions:
         self._seen = stack.observed.patroni.get(plan.cluster.name, PatroniView(ScopesReading()))
 
     def check(self, risk: Possible, scopes: Sequence[Scope]) -> list[str]:
-        """Say how to rule a risk out."""
+        """Return the steps that rule a risk out."""
         is_paused = bool(scopes) and all(each.stays_paused for each in scopes)
         if risk.needs_writes and self._seen.write_obstacle and not is_paused:
             return [f"{self._no_pause}. Until that has ended, leave out any edit that can wait"]
@@ -35,13 +35,13 @@ class Instructions:
         return [check, self._where(scopes if risk.needs_writes else ())]
 
     def left(self, risk: Possible, scopes: Sequence[Scope]) -> list[str]:
-        """Say what remains to do after an update that has ruled the risk out."""
+        """Return what remains to do after an update that has ruled the risk out."""
         if not risk.afterwards:
             return []
         return [risk.afterwards, self._where(scopes if risk.needs_writes else ())]
 
     def ways_around(self, risk: Certain, scopes: Sequence[Scope]) -> list[str]:
-        """Say how to make a refused edit without a demotion."""
+        """Return the ways to make a refused edit without a demotion."""
         if risk.locked_out:
             return [risk.safe_way]
         if self._seen.write_obstacle:
@@ -56,11 +56,11 @@ class Instructions:
         return [*lines, self._where(scopes)]
 
     def in_pause(self, risk: Certain, scopes: Sequence[Scope]) -> list[str]:
-        """Say what must happen before the pause ends."""
+        """Return the steps that must be taken before the pause ends."""
         return [self._after_pause(risk, scopes), self._where(scopes)]
 
     def without_pause(self, risk: Certain, scopes: Sequence[Scope]) -> list[str]:
-        """Say how to get the primaries back that an update is allowed to demote."""
+        """Return the steps that bring back the primaries that an update is allowed to demote."""
         repair = "After the update, " + risk.repair
         if self._seen.write_obstacle:
             return [Text("{no_pause}. {repair}", no_pause=self._no_pause, repair=repair), PREPARE]
@@ -80,7 +80,7 @@ class Instructions:
         return steps
 
     def _where(self, scopes: Sequence[Scope]) -> str:
-        """Say how `patronictl` reaches all of these scopes. It changes one group at a time."""
+        """Explain how to run `patronictl` for all these scopes. It changes one group at a time."""
         prefixes = {each.prefix for each in self._seen.reading.scopes}
         whole = {each.prefix: client_prefix(each.prefix, prefixes) for each in scopes}
         groups = sorted({int(own.split("/")[-2]) for own in whole if whole[own] != own})

@@ -1,7 +1,8 @@
 """Which members Patroni is sure to know, and how long an update waits until it knows another.
 
-Patroni asks for the members every 10 x ttl, and only those that it knows (`patroni/dcs/etcd.py`).
-If the last of them goes earlier, it stays cut off until its restart, also in a pause.
+Patroni refreshes its list of members every 10 x ttl, and asks only the members that it already
+knows (`patroni/dcs/etcd.py`). If the last of those leaves before a refresh, Patroni stays cut off
+until it restarts, even in a pause.
 """
 
 import math
@@ -24,7 +25,7 @@ from etcd_component.shared.protocol.endpoint import Endpoint
 
 _MOST_NAMES = 8
 _UNREAD = Scope("")
-"""A scope with Patroni's default times stands for those whose keys cannot be read."""
+"""A scope with Patroni's default times, which stands in for scopes whose keys cannot be read."""
 _WHILE_WAITING = (
     "The database servers must be able to reach those members. It is safe to interrupt the wait;"
     " the next update waits for the rest"
@@ -32,7 +33,10 @@ _WHILE_WAITING = (
 
 
 def exposed(plan: ClusterPlan, reading: ScopesReading) -> list[Scope]:
-    """Return the scopes to wait for. A member that is late with its renewal may yet come back."""
+    """Return the scopes to wait for.
+
+    A scope counts even if its members are late in renewing their keys, because they may come back.
+    """
     settings = plan.cluster.settings
     used = [each for each in reading.scopes if each.servers]
     if used or not (reading.error or reading.skipped):
@@ -44,7 +48,10 @@ def exposed(plan: ClusterPlan, reading: ScopesReading) -> list[Scope]:
 def wait_before(
     departure: Departure, scopes: Sequence[Scope], seen: Mapping[str, Endpoint]
 ) -> Wait | None:
-    """Return None if all scopes know a voter that stays. `seen` has the nodes that answered."""
+    """Return the wait before a departure, or None if all scopes know a voter that stays.
+
+    `seen` has the answers of the nodes that could be reached.
+    """
     going = {*departure.going}
     serving = {name for each in seen.values() for name in each.serving}
     if not seen:

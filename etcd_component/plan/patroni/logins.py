@@ -1,8 +1,9 @@
 """The scopes whose logins an update cuts off.
 
-The keys do not show which user Patroni is. So every user of etcd that can write a scope counts,
-declared or not. A user that the update creates does not, because Patroni cannot have it yet.
-What a credential rotation holds is not lost, because it ends only when the servers do without it.
+The keys do not show which user Patroni logs in as. So every etcd user that can write a scope
+counts, declared or not. A user that the update creates does not count, because Patroni cannot have
+it yet. A login that a credential rotation holds is not lost, because it ends only when no server
+uses it.
 """
 
 import itertools
@@ -47,7 +48,7 @@ _Rights = Mapping[str, Collection[RangePermission]]
 
 
 class _Loss(Enum):
-    """A user is cut off in one of these ways. The value is a template for its name."""
+    """The ways in which a user is cut off. Each value is a template that takes the user's name."""
 
     USER = "user {} is removed"
     RIGHTS = "user {} loses the right to read and write the scope"
@@ -56,13 +57,13 @@ class _Loss(Enum):
 
 
 def may_change(plan: ClusterPlan) -> bool:
-    """Tell whether the update may take a login or a certificate away."""
+    """Return whether the update may take a login or a certificate away."""
     revocations = plan.pki.revocations
     return bool(_applies_users(plan) or revocations.added or revocations.ending)
 
 
 def finishes_edit(plan: ClusterPlan) -> bool:
-    """Tell whether a half-done update had the same edits of users and revocations."""
+    """Return whether a half-done update had the same edits of users and revocations."""
     previous, cluster = plan.previous, plan.cluster
     records = [previous.of(each.name) for each in plan.present]
     wanted = {(r.declared.access, r.passwords) for r in records if r.declared and r.declared.access}
@@ -73,7 +74,10 @@ def finishes_edit(plan: ClusterPlan) -> bool:
 
 
 def _has_early_records(plan: ClusterPlan) -> bool:
-    """Tell whether the state has what release 0.5 records of this edit before it reaches a node."""
+    """Return whether the state has the records that release 0.5 writes early for this edit.
+
+    That release writes them before the update reaches a node.
+    """
     previous, revocations = plan.previous, plan.pki.revocations
     generated = (u for u in plan.cluster.all_users if u.has_password and u.password is None)
     return (
@@ -84,14 +88,14 @@ def _has_early_records(plan: ClusterPlan) -> bool:
 
 
 def edits_users(plan: ClusterPlan) -> bool:
-    """Tell whether a user, a role or a password changes, also by a half-done edit."""
+    """Return whether a user, a role or a password changes, also by a half-done edit."""
     access = plan.access
     is_edited = access.has_changes or access.password_changes or access.turns_on_auth
     return bool(is_edited or _with_pending_password(plan))
 
 
 def _applies_users(plan: ClusterPlan) -> bool:
-    """Tell whether etcd gets the declared users again, which also undoes changes made by hand.
+    """Return whether etcd gets the declared users again, which also undoes changes made by hand.
 
     The first voter applies them, so its repair or its replacement has that effect too.
     """
@@ -118,7 +122,7 @@ class Logins:
     def __init__(
         self, plan: ClusterPlan, seen: PatroniView, commands: ClientCommands, servers: Evidence
     ) -> None:
-        """`seen` must have the users and roles."""
+        """Prepare the comparison. `seen` must include the users and roles."""
         self._plan, self._seen, self._settings = plan, seen, plan.cluster.settings
         self._commands, self._servers, self._verified = commands, servers, servers.with_own_login()
         self._prefixes = {scope.prefix for scope in seen.reading.scopes}
@@ -176,7 +180,7 @@ class Logins:
     def _was_given_only(
         self, scope: Scope, lost: Collection[str], staying: Collection[str]
     ) -> bool:
-        """Tell whether the updates have delivered a lost login to a scope, and none that stays."""
+        """Return whether a scope's servers were delivered a lost login, and none that stays."""
         given = set()
         hosts = {host for each in scope.servers for host in each.hosts}
         for name, delivery in self._plan.previous.deliveries.items():
@@ -243,7 +247,7 @@ class Logins:
         return _can_read(rights, client_prefix(scope.prefix, self._prefixes))
 
     def _suffices(self, user: str, scope: Scope) -> bool:
-        """Tell whether a user can run a scope after the update, and loses no Citus group."""
+        """Return whether a user can run a scope after the update, and loses no Citus group."""
         after = self._after[user]
         before = self._before.get(user, ())
         did_without = _can_run(before, scope) and not self._reads_all_groups(before, scope)
@@ -284,7 +288,7 @@ class Logins:
         )
 
     def _is_abandoned(self, user: str, scope: Scope) -> bool:
-        """Tell whether this edit removes a client, and none of its successors can run the scope."""
+        """Return whether this edit removes a client, and no successor can run the scope."""
         plan = self._plan
         heirs = (each.name for each in coverage.successors(plan, user))
         return ("user", user) in plan.access.dropped and not any(
@@ -293,7 +297,7 @@ class Logins:
 
     @cached_property
     def _newly_declared(self) -> list[User]:
-        """Return the users that no update has managed. etcd may have them all the same."""
+        """The users that no update has managed yet. etcd may have them all the same."""
         previous = self._plan.previous
         known = {*previous.declared.get("users", ()), *previous.access.applied_passwords}
         known |= {name for name, _ in previous.access.generated}
@@ -308,7 +312,7 @@ class Logins:
 
     @cached_property
     def _revoked(self) -> dict[str, str]:
-        """Return the serial numbers that the update revokes, each with its client if known."""
+        """The serial numbers that the update revokes at once, each with its client if known."""
         return coverage.revoked_at_once(self._plan)
 
     def _of_last_logins(self, scope: Scope, lost: Mapping[str, _Loss]) -> Certain:
@@ -372,7 +376,7 @@ class Logins:
         )
 
     def _other_prefixes(self, scope: Scope, lost: Collection[str]) -> str:
-        """Set the scope's prefix beside those that may be meant for it, so that a typo shows."""
+        """Return a remark on the needed prefix and the declared ones, to reveal a typo."""
         needed = client_prefix(scope.prefix, self._prefixes)
         declared = {c.name: c.permission.key for c in self._settings.clients if c.kind == PATRONI}
         others = [
@@ -435,7 +439,10 @@ class Logins:
         )
 
     def _of_revocations(self, scope: Scope, writers: Collection[str]) -> Iterator[Possible]:
-        """Warn of revoked certificates. A login that is no client may have borrowed any of them."""
+        """Yield the risk that the scope still uses a revoked certificate.
+
+        A user that is not a declared client may have borrowed the certificate of any client.
+        """
         clients = self._plan.previous.pki.clients
         may_borrow = not writers or not {*writers} <= clients.keys()
         # openssl prints whole bytes.
@@ -512,7 +519,7 @@ class Logins:
 
 
 def _rights(users: Mapping[str, Collection[str]], roles: _Rights) -> _Rights:
-    """Return the permissions of each user that Patroni may be, except root."""
+    """Return the permissions of each user that Patroni may log in as, except root."""
     roles = {**roles, ROOT: _EVERYTHING}
     return {
         name: [permission for role in own for permission in roles.get(role, ())]
@@ -526,7 +533,7 @@ def _rights(users: Mapping[str, Collection[str]], roles: _Rights) -> _Rights:
 
 
 def _can_run(rights: Collection[RangePermission], scope: Scope) -> bool:
-    """Tell whether a user can read the whole scope in one request, and hold its leader's key."""
+    """Return whether a user can read the whole scope in one request, and hold its leader's key."""
     leader = scope.prefix.encode(errors="surrogateescape") + b"leader"
     return _can_read(rights, scope.prefix) and covers(rights, "write", leader, leader + b"\0")
 

@@ -1,4 +1,4 @@
-"""A risk says how an update may cost a scope its primary, and what to do about it."""
+"""Risks: how an update may cost a scope its primary, and what to do about it."""
 
 from dataclasses import dataclass
 from typing import Final
@@ -11,12 +11,16 @@ RESUME: Final = (
     "When `patronictl list` shows every member and the Leader, run `patronictl resume` until it"
     " prints Success"
 )
-"""If only a replica has come back, it would be promoted beside the primary. The list also shows
-keys that have not expired yet, so `resume` may come too early. It then fails, but exits with 0."""
+"""The advice on when to end a pause.
+
+If only a replica has come back, it would be promoted beside the primary. `patronictl list` also
+shows keys that have not expired yet, so `resume` may come too early. It then fails, but exits with
+0.
+"""
 
 
 def must_show(command: str, expected: str) -> str:
-    """Word a check of Patroni's configuration. No output never passes it."""
+    """Describe a check of Patroni's configuration, which an empty output does not pass."""
     return (
         "On each database server, Patroni's unit must set no variable PATRONI_ETCD3_*, and"
         f" `{command}` must show {expected}"
@@ -25,27 +29,27 @@ def must_show(command: str, expected: str) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Certain:
-    """The update cuts Patroni off. Scopes with an equal risk share one message."""
+    """A risk that is certain to cut Patroni off. Scopes with an equal risk share one message."""
 
     cause: str
     repair: str
     """The steps that connect Patroni again after the update."""
     safe_way: str = ""
-    """The steps that reach the same end without a gap; empty if only a pause helps."""
+    """The steps that make the same change without an outage; empty if only a pause helps."""
     has_begun: bool = False
     """The cause is older than this update, which therefore is not refused."""
     safe_way_pauses: bool = False
     """The safe way includes a pause, so a pause during the update is not offered besides."""
     locked_out: tuple[str, ...] = ()
-    """The servers of a client with `hosts` that lose their login. No pause excuses that."""
+    """The servers of a client with `hosts` that lose their login. A pause lifts no such refusal."""
 
 
 @dataclass(frozen=True, slots=True)
 class Possible:
-    """The outcome depends on something that the keys do not show."""
+    """A risk whose outcome depends on something that Patroni's keys do not show."""
 
     condition: str
-    """The clause that follows "if"."""
+    """The clause that follows "Patroni demotes its primary if"."""
     check: str
     needs_writes: bool = False
     """Its steps pause Patroni or change its times, which etcd has to store."""
@@ -54,11 +58,15 @@ class Possible:
     is_local: bool = False
     """Its check needs no shell on a database server."""
     afterwards: str | None = None
-    """The steps that are left once the update has seen Patroni renew its key; empty if none are.
-    It is None if the risk outlasts that, because it may show only at a later restart or fault."""
+    """The steps that remain once the update has seen Patroni renew its key; empty if none do.
+
+    None if the risk remains even then, because it may show only at a later restart or fault.
+    """
     unverified: tuple[str, ...] = ()
-    """Why servers in `hosts` could not rule the risk out. With any, the edit is refused, also in
-    a pause."""
+    """Why servers in `hosts` could not rule the risk out.
+
+    If there is any such reason, the edit is refused even in a pause.
+    """
 
 
 Risk = Certain | Possible

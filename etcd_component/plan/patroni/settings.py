@@ -23,7 +23,7 @@ _UPDATE = (
 _SPARE_VOTER: Final = 3
 """With fewer voters, etcd has no quorum while one of them restarts."""
 _LIMITS: Final[Mapping[str, tuple[range, str]]] = {
-    # It moves the leader's key to a new lease with a nested transaction.
+    # Patroni moves the leader's key to a new lease with a nested transaction.
     "max-txn-ops": (range(2), "refuses its transactions"),
     "max-request-bytes": (range(64 * 1024), "refuses its writes"),
     # All clients of the gateway share one connection, and each Patroni keeps a watch open.
@@ -34,7 +34,7 @@ _LIMITS: Final[Mapping[str, tuple[range, str]]] = {
 
 
 def may_matter(plan: ClusterPlan) -> bool:
-    """Tell whether an edit of the settings may concern a scope that is sound now."""
+    """Return whether an edit of the settings may harm a scope that is healthy now."""
     return bool(_gets_stricter(plan) or _elects_slower(plan) or [*_of_limits(plan)])
 
 
@@ -125,14 +125,17 @@ def _of_release(plan: ClusterPlan, scope: Scope) -> Iterator[Risk]:
 
 
 def _gets_stricter(plan: ClusterPlan) -> bool:
-    """Tell whether a member begins to require a login for lease renewals."""
+    """Return whether a member begins to require a login for lease renewals."""
     needs = {each.need for each in plan.client_needs}
     is_strict = not lists_members_without_login(plan.cluster.settings.version)
     return is_strict and bool(needs & {STRICTER_LOGINS, AUTHENTICATION})
 
 
 def _has_begun(plan: ClusterPlan) -> bool:
-    """Tell whether the update finishes or reverts one that has left the members' rules mixed."""
+    """Return whether an earlier update has begun to require the login on some members.
+
+    This update then finishes or reverts that change.
+    """
     if plan.adopting:
         return plan.previous.adoption.has_begun
     if plan.access.turns_on_auth:

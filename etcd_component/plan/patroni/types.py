@@ -26,7 +26,7 @@ class Departure:
     others: Mapping[str, Node | None] = field(repr=False)
     """The voters that serve meanwhile. A node is None if its login cannot be decrypted."""
     founders: frozenset[str]
-    """The members that have been there from the start, so Patroni knows their first endpoints."""
+    """The members that have been there from the start, whose first endpoints Patroni knows."""
     arriving: frozenset[str]
     """The members that get their endpoints earlier in the same update."""
     delays_recovery: bool

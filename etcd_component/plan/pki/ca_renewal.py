@@ -1,4 +1,4 @@
-"""The renewal of a CA needs no rotation, and neither does the replacement of an expired one."""
+"""The renewal of a CA and the replacement of an expired CA, neither of which needs a rotation."""
 
 from etcd_component.model import EXTERNAL, Authority, Settings
 from etcd_component.plan.pki.types import ExpiredCa
@@ -18,14 +18,14 @@ def expired(pki: PkiRecord, settings: Settings, now: float) -> ExpiredCa | None:
 
 
 def signer_is_postdated(plan: ClusterPlan) -> bool:
-    """Tell whether the CA that is to sign exists, but is not valid yet."""
+    """Return whether the CA that is to sign exists, but is not valid yet."""
     settings = plan.cluster.settings
     pem = declared_pem(plan.previous.pki, settings, settings.signer)
     return certificates.is_postdated(pem, plan.now)
 
 
 def cuts_off_nothing(plan: ClusterPlan) -> bool:
-    """Tell whether each CA in use is out of date, or still signs after the update."""
+    """Return whether each CA in use is out of date, or still signs after the update."""
     pki, settings = plan.previous.pki, plan.cluster.settings
     after = [declared_pem(pki, settings, each) for each in (settings.signer, settings.issuer)]
     return bool(pki.signers) and all(
@@ -35,7 +35,7 @@ def cuts_off_nothing(plan: ClusterPlan) -> bool:
 
 
 def is_renewal(former: str, new: str) -> bool:
-    """Tell whether two PEM texts begin with certificates of one CA, of which either will do."""
+    """Return whether two PEM texts begin with interchangeable certificates of the same CA."""
     before, after = certificates.first(former), certificates.first(new)
     if not (before and after and before.is_same_ca(after)):
         return False

@@ -33,7 +33,10 @@ def trusted_labels(cluster: Cluster) -> tuple[str, ...]:
 
 
 def planned(pki: PkiRecord, cluster: Cluster) -> RotationPlan:
-    """Decide which steps are complete afterwards. None becomes so while an instance is left out."""
+    """Decide which steps of a rotation are complete after the update.
+
+    No step becomes complete while an instance is left out.
+    """
     signer, trusted = signer_label(cluster), trusted_labels(cluster)
     is_new_signer = bool(signer) and signer not in pki.signing
     is_new_trust = bool(trusted) and trusted not in pki.trusted
@@ -47,7 +50,10 @@ def planned(pki: PkiRecord, cluster: Cluster) -> RotationPlan:
 
 
 def skips_steps(plan: ClusterPlan) -> bool:
-    """Tell whether the edit would cut off members or clients. A new cluster has none."""
+    """Return whether the edit skips a step, and so would cut off members or clients.
+
+    It never does in a new cluster, where no certificates are in use yet.
+    """
     return plan.previous.pki.is_certified and bool(_early_signer(plan) or _early_removal(plan))
 
 
@@ -80,7 +86,7 @@ def protected_first_ca(plan: ClusterPlan) -> Iterator[Problem]:
 
 
 def _may_sign(plan: ClusterPlan) -> bool:
-    """Tell whether all members have run with the signer beside another CA, and still do."""
+    """Return whether all members have run with the signer beside another CA, and still do."""
     signer = plan.cluster.settings.signer
     label = plan.cluster.settings.label_of(signer)
     return (
@@ -115,7 +121,7 @@ def _early_signer(plan: ClusterPlan) -> Coded | None:
 
 
 def _early_removal(plan: ClusterPlan) -> Coded | None:
-    """Say why a CA must stay although another one is on record as the signer; else None."""
+    """Say why a CA cannot be removed although the recorded signer is another; None if it can."""
     if not plan.previous.pki.trusted:
         return None
     declared = plan.cluster.settings.authorities

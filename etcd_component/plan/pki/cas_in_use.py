@@ -1,6 +1,7 @@
 """The CAs that a cluster relies on, wherever a rotation has stopped.
 
-The records of completed steps do not show that: they stay until a later step is complete.
+The records of completed steps do not show that, because they stay unchanged until a later step is
+complete.
 """
 
 from etcd_component.model import EXTERNAL, Authority
@@ -16,7 +17,8 @@ def of_label(label: str) -> Authority:
 def in_use(plan: ClusterPlan) -> list[Authority]:
     """Return the valid CAs that have signed a certificate which a member or a client may have.
 
-    A node may have installed the one that was issued for it, although its step was interrupted.
+    A node may have installed the certificate that was issued for it, although its step was
+    interrupted.
     """
     previous, pki = plan.previous, plan.previous.pki
     members = [each.name for each in plan.staying]
@@ -38,7 +40,7 @@ def in_use(plan: ClusterPlan) -> list[Authority]:
 
 
 def is_on_all_members(plan: ClusterPlan, authority: Authority) -> bool:
-    """Tell whether no update has begun to take a declared CA from the members."""
+    """Return whether a declared CA is still in all recorded bundles of the members."""
     previous, ca = plan.previous, certificates.first(plan.pki.trust.pems[authority])
     installed = (previous.of(each.name).pki.get("ca.crt", "") for each in plan.present)
     bundles = filter(None, map(certificates.parse, (previous.pki.bundle, *installed)))

@@ -87,11 +87,12 @@ class _Planner:
         )
 
     def _key_name(self, name: str, client: Client | None) -> str:
-        """Name the private key after all that calls for a new one.
+        """Return the name of the private key, which changes whenever a new key is needed.
 
         A client's key changes with its login, because a key that was harmless without its password
-        must not become a login. It also changes when certificates end: if an interrupted removal is
-        undone, the state still has the revoked certificate and its key.
+        must not become a login. It also changes when the client's certificates are revoked for
+        good. If an interrupted removal is undone, the state still has the revoked certificate and
+        its key.
         """
         generation = self.cluster.settings.cert_generation
         if client is None:
@@ -110,13 +111,16 @@ class _Planner:
         return tuple(sorted(after - before)), tuple(sorted(before - after))
 
     def _other_generations(self, client: Client) -> tuple[int, ...]:
-        """Include higher generations, whose certificates stay valid if their edit is undone."""
+        """Return the client's generations other than the declared one.
+
+        Higher ones count too, because their certificates stay valid if their edit is undone.
+        """
         known = {*range(1, client.cert_generation), *self.pki.issued(client.name).generations}
         return tuple(sorted(known - {client.cert_generation}))
 
 
 def _is_other_ca(before: str, after: str) -> bool:
-    """Tell whether a signer is replaced, and not just written in another layout."""
+    """Return whether a signer is replaced, and not just written in another PEM layout."""
     return bool(before) and (bodies(before) or before) != (bodies(after) or after)
 
 

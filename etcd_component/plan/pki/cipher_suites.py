@@ -1,6 +1,6 @@
-"""The certificates of the members cannot serve all cipher suites.
+"""The refusal of cipher suites that the members' ECDSA certificates cannot serve.
 
-No trial shows this: the agent and the peers use TLS 1.3, which ignores the setting.
+No trial would show that fault: the agent and the peers use TLS 1.3, which ignores the setting.
 """
 
 from collections.abc import Iterator
@@ -14,7 +14,10 @@ from etcd_component.render import yaml_text
 
 
 def only_rsa(plan: ClusterPlan) -> Iterator[Problem]:
-    """Refuse such suites if they may cut off a client. The inventory warns in the other cases."""
+    """Refuse a list of only RSA suites if it may cut off a client.
+
+    In the other cases, the validation of the inventory warns.
+    """
     settings = plan.cluster.settings
     may_have_clients = settings.adopt or plan.previous.members
     lacks_tls_1_3 = settings.options.get("tls-max-version") == "TLS1.2"

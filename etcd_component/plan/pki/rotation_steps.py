@@ -1,4 +1,4 @@
-"""The one remedy that leads from a cluster's present CAs to the declared ones."""
+"""The advice that leads from a cluster's current CAs to the declared ones."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -45,7 +45,7 @@ def _updates(plan: ClusterPlan, signer: Authority, *, may_sign: bool) -> Iterato
     files = [by_hand(Action.OTHER, f"give {whom} their files")] if whom else []
     is_default = not (settings.ca_trusted or settings.ca_signing or settings.ca_cert)
     if is_default and signer not in {1, EXTERNAL} and 1 not in previous.pki.generated_cas:
-        # The lines were deleted after a rotation. Another CA 1 would gain nothing.
+        # The CA settings were deleted after a rotation. Creating another CA 1 would gain nothing.
         yield _update(needed, signer) + Coded(
             "rotation-already-done", ". CA 1 no longer exists, so keep these settings"
         )
@@ -59,7 +59,7 @@ def _updates(plan: ClusterPlan, signer: Authority, *, may_sign: bool) -> Iterato
         )
         return
     if plan.access.cert_logins.turns_on or plan.access.cert_logins.turns_off:
-        # That setting changes only in an update that adds no CA.
+        # `etcd_cert_logins` can change only in an update that adds no CA.
         yield _update(needed, signer)
     missing = (each for each in needed if each not in settings.authorities)
     listed = _listed(previous, (*missing, *settings.authorities))
@@ -99,7 +99,10 @@ def _trusted_lists(previous: ClusterRecord) -> list[tuple[Authority, ...]]:
 
 
 def _listed(previous: ClusterRecord, needed: tuple[Authority, ...]) -> tuple[Authority, ...]:
-    """Return a list with these CAs. Prefer the members' list, because another restarts them."""
+    """Return a list of trusted CAs that includes `needed`.
+
+    Prefer a list that the members already run with, because a new list restarts them.
+    """
     fitting = (each for each in _trusted_lists(previous) if {*needed} <= {*each})
     return next(fitting, needed)
 
@@ -111,7 +114,7 @@ def _needed(plan: ClusterPlan, signer: Authority) -> tuple[Authority, ...]:
 def _present_signer(previous: ClusterRecord) -> Authority:
     """Return the CA that last signed all certificates.
 
-    No record names it if members keep their own.
+    No record names that CA while members keep the certificates from before their adoption.
     """
     unrecorded: Authority = EXTERNAL if previous.pki.external_ca else 1
     return max(map(cas_in_use.of_label, previous.pki.signing), key=_number, default=unrecorded)

@@ -1,4 +1,4 @@
-"""Whether an update takes TLS versions or cipher suites away from clients. Pure."""
+"""Whether an update takes TLS versions or cipher suites away from clients."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -13,12 +13,12 @@ _VERSIONS: Final = (_OLDEST, _NEWEST)
 
 
 def are_set(cluster: Cluster) -> bool:
-    """Tell whether the cluster limits its TLS versions or cipher suites."""
+    """Return whether the cluster limits its TLS versions or cipher suites."""
     return not cluster.settings.options.keys().isdisjoint((_MIN, _MAX, _SUITES))
 
 
 def are_narrowed(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """Whether a handshake that the installed configuration accepts may fail with the new one."""
+    """Return whether a handshake that members accept now may fail with the new options."""
     new = cluster.settings.options
     if not are_set(cluster):
         return False

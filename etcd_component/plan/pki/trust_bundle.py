@@ -73,7 +73,10 @@ def _bundle(pems: Mapping[Authority, str]) -> str | None:
 
 
 def _is_for_logins(pki: PkiRecord, settings: Settings, authority: Authority) -> bool:
-    """Only a new CA follows `etcd_cert_logins`. An existing one stays as it was made."""
+    """Return whether a CA is made for logins by certificate.
+
+    Only a new CA follows `etcd_cert_logins`. An existing CA stays as it was made.
+    """
     pem = declared_pem(pki, settings, authority)
     return are_for_logins(pem) if pem or authority == EXTERNAL else bool(settings.cert_logins)
 

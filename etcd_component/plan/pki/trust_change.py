@@ -1,6 +1,6 @@
-"""The voters that may fail a client's handshake after the update, but not before.
+"""The voters at which a client's TLS handshake may fail after the update, but not before.
 
-It compares with what each member has, so the answer holds for a half-done update too.
+The comparison is with what each member has installed, so it holds for a half-done update too.
 """
 
 from collections.abc import Sequence
@@ -15,14 +15,18 @@ from etcd_component.shared.pki import certificates
 
 
 def planned(plan: ClusterPlan) -> TrustChange:
-    """Return those voters. A recovery or a revert has none, because nothing may stop it."""
+    """Return the voters whose TLS becomes stricter, and at which step.
+
+    A recovery lists none, and a revert lists none for its restarts, because nothing may stop
+    either.
+    """
     is_recovery = (
         plan.restore or plan.abandoned_restore or plan.unfinished_destroy or plan.pki.expired_ca
     )
     if plan.mode is not Mode.UPDATE or is_recovery:
         return TrustChange()
     voters = [each for each in plan.members_to(MemberAction.KEEP) if not each.instance.learner]
-    # The others may need their certificates before they can serve any client.
+    # A voter that rejoins or moves may need its certificate before it can serve any client.
     serving = [each for each in voters if not (each.rejoins or each.is_moving)]
     restarting = [each for each in serving if each.restarts]
     reverts = any(each.repeats_rollout and not each.restarts for each in voters)
@@ -35,7 +39,7 @@ def planned(plan: ClusterPlan) -> TrustChange:
 
 
 def depends_only_on_files(plan: ClusterPlan) -> bool:
-    """Tell whether a client outlasts the change if it has the right certificate and CAs."""
+    """Return whether the right certificate and CAs are all that a client needs for the change."""
     voters = [each for each in plan.staying if each.name in plan.trust_change.voters]
     return not (_may_narrow_options(plan, voters) or any(_loses_names(plan, v) for v in voters))
 
@@ -47,7 +51,10 @@ def _may_narrow_options(plan: ClusterPlan, voters: Sequence[MemberPlan]) -> bool
 
 
 def _revoked_of_patroni(plan: ClusterPlan) -> set[str]:
-    """Return the revocations that may concern Patroni. No other is worth disturbing it for."""
+    """Return the revocation entries that may concern Patroni.
+
+    No other entry justifies resetting Patroni's connections.
+    """
     kinds = plan.previous.declared.get("clients", {})
     has_own_client = PATRONI in kinds.values()
     others = {name for name, kind in kinds.items() if has_own_client and kind != PATRONI}
@@ -56,7 +63,10 @@ def _revoked_of_patroni(plan: ClusterPlan) -> set[str]:
 
 
 def _gets_stricter_files(plan: ClusterPlan, member: MemberPlan) -> bool:
-    """Tell whether its list revokes more, or its certificate has another CA or loses a name."""
+    """Return whether the new files of a member may fail a client that succeeds now.
+
+    They may if its revocation list grows, or if its certificate gets another CA or loses a name.
+    """
     applied = plan.previous.of(member.name)
     if applied.revoked is not None and _revoked_of_patroni(plan) - {*applied.revoked}:
         return True

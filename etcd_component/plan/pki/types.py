@@ -10,16 +10,16 @@ from etcd_component.state.records.former_files import FormerFiles
 
 @dataclass(frozen=True, slots=True)
 class Validity:
-    """The provider issues a certificate again whenever its validity changes."""
+    """How long a certificate is valid. The provider reissues it whenever this value changes."""
 
     hours: int
     hours_to_reissue: int
-    """A validity that has the same days, and differs from the one in the state."""
+    """The hours that force a reissue: the same whole days, but another value than in the state."""
 
 
 @dataclass(frozen=True, slots=True)
 class GeneratedCa:
-    """The update creates, keeps or renews a CA of the stack."""
+    """A CA of the stack that the update creates, keeps or renews."""
 
     number: int
     validity: Validity
@@ -29,42 +29,42 @@ class GeneratedCa:
 
 @dataclass(frozen=True, slots=True)
 class TrustPlan:
-    """Members and clients trust these CAs after the update."""
+    """The CAs that members and clients trust after the update."""
 
     pems: Mapping[Authority, str]
-    """Each declared CA has its certificate here. It is empty if the update creates or renews it."""
+    """The certificate of each declared CA; empty if the update creates or renews that CA."""
     bundle: str | None
-    """The members get this PEM of all CAs. It is None while one of `pems` is empty."""
+    """The PEM of all CAs, which the members get. None while one of `pems` is empty."""
     generated: tuple[GeneratedCa, ...]
-    """The update registers these CAs. They include an expired one that it only unprotects."""
+    """The CAs that the update registers, including an expired one that it only unprotects."""
     for_logins: frozenset[Authority]
     """The CAs that give a common name only to certificates that are logins."""
     renewed: tuple[Authority, ...]
     added: tuple[Authority, ...]
     removed: tuple[Authority, ...]
-    """An external CA that another one replaces is both added and removed."""
+    """The removed CAs. If one external CA replaces another, it is both here and in `added`."""
     changes_bundle: bool
     changes_signer: bool
     """Another CA signs from now on. A renewed CA counts as the same."""
 
     @property
     def ordinary(self) -> tuple[Authority, ...]:
-        """Return the declared CAs that are not for logins."""
+        """The declared CAs that are not for logins."""
         return tuple(each for each in self.pems if each not in self.for_logins)
 
 
 @dataclass(frozen=True, slots=True)
 class ExpiredCa:
-    """The CA in use has expired, so members accept no new connection."""
+    """A CA in use that has expired, so that members accept no new connection."""
 
     is_postdated: bool
-    """Whether it is not valid yet instead, which has the same effect and the same cure."""
+    """Whether the CA is not valid yet instead, which has the same effect and the same fix."""
     is_replaced: bool
     """The update renews or replaces it."""
 
     @property
     def fault(self) -> str:
-        """Say which of the two it is, for the summary and for refusals."""
+        """A clause that says whether the CA has expired or is not valid yet."""
         if self.is_postdated:
             return "its CA is not valid yet by this machine's clock"
         return "its CA has expired"
@@ -72,36 +72,42 @@ class ExpiredCa:
 
 @dataclass(frozen=True, slots=True)
 class RotationPlan:
-    """The update records which steps of a CA rotation are complete. CAs appear as their labels."""
+    """The steps of a CA rotation that the update records as complete. CAs appear as labels."""
 
     takes_step: bool
     """A running cluster trusts other CAs afterwards, or has another signer."""
     is_certified: bool
     """All members run with certificates afterwards."""
     signer: str
-    """The CA that has then issued every certificate in use. Empty if no single CA has."""
+    """The CA that has issued every certificate in use afterwards. Empty if no single CA has."""
     trusted: tuple[str, ...]
-    """Every member then trusts these CAs. Empty if there is only one, or a member may not."""
+    """The CAs that every member trusts afterwards.
+
+    Empty if there is only one, or if an absent member may not trust them.
+    """
 
 
 @dataclass(frozen=True, slots=True)
 class TrustChange:
-    """Handshakes that succeed before the update may fail with some of the `voters` after it."""
+    """The voters at which handshakes may fail after the update, although they succeed before it."""
 
     voters: tuple[str, ...] = ()
     at_install: tuple[str, ...] = ()
-    """Voters that change with their certificate or revocation list; etcd reads those per client."""
+    """The voters that get stricter with their certificate or revocation list.
+
+    etcd reads those files for each new connection.
+    """
     at_restart: tuple[str, ...] = ()
-    """Voters that change with their CAs or TLS options, which etcd reads only when it starts."""
+    """The voters that get stricter with their CAs or TLS options, which etcd reads at its start."""
 
     @property
     def tries_new_files(self) -> bool:
-        """Whether the update makes Patroni connect anew. An open connection proves nothing."""
+        """Whether the update makes Patroni reconnect. An open connection tests no new file."""
         return bool(self.voters[1:] and self.at_install)
 
 
 class Reissue(Enum):
-    """An existing certificate is issued again for the first of these reasons that applies."""
+    """The reasons to issue an existing certificate again. The first that applies counts."""
 
     NAMES = auto()
     LOGIN = auto()
@@ -114,13 +120,13 @@ class Reissue(Enum):
 
 @dataclass(frozen=True, slots=True)
 class CertificatePlan:
-    """The update issues or keeps one certificate."""
+    """A certificate that the update issues or keeps."""
 
     name: str
     holder: Instance | Client | None
-    """The certificates of the administrator and of monitoring have none."""
+    """The member or client; None for the certificates of the administrator and of monitoring."""
     key_name: str
-    """Another name gives it a new private key."""
+    """The resource name of the private key. A new name creates a new key."""
     subject: str
     has_common_name: bool
     """If false, the subject is the organizational unit, which etcd never takes for a login."""
@@ -131,22 +137,25 @@ class CertificatePlan:
     added_names: tuple[str, ...]
     removed_names: tuple[str, ...]
     other_generations: tuple[int, ...]
-    """The state keeps the serial numbers of these generations of a client, to revoke them."""
+    """The other generations of a client, whose serial numbers the state keeps for a revocation."""
 
 
 @dataclass(frozen=True, slots=True)
 class Certificates:
-    """A cluster has these certificates. Members and clients appear under their names."""
+    """The certificates of a cluster. Those of members and clients are keyed by name."""
 
     members: Mapping[str, CertificatePlan]
     admin: CertificatePlan
     monitoring: CertificatePlan
     clients: Mapping[str, CertificatePlan]
     adopted: tuple[str, ...]
-    """Before the update, these members still use the certificates from before their adoption."""
+    """The members that, before the update, still use certificates from before their adoption."""
 
     def by_holder(self, members: Iterable[str]) -> dict[str, CertificatePlan]:
-        """Return the existing ones of these members and of all clients, by a name for people."""
+        """Return the existing certificates, by a readable name of their holder.
+
+        Of the members' certificates, only those of `members` are included.
+        """
         named = {
             **{name: self.members[name] for name in members},
             "etcd-cluster etcdctl": self.admin,
@@ -158,31 +167,31 @@ class Certificates:
 
 @dataclass(frozen=True, slots=True)
 class RevocationPlan:
-    """The members refuse these certificates of clients after the update."""
+    """The client certificates that the members refuse after the update."""
 
     ended: Mapping[str, list[str]]
-    """The removal of a client, or a change of its login, revokes these serial numbers for good."""
+    """The serial numbers that a client's removal or change of login revokes for good, by client."""
     ended_labels: Mapping[str, str]
-    """One entry of the revocation list stands for all ended certificates of a client."""
+    """The one entry of the revocation list that stands for all ended certificates, by client."""
     labels: tuple[str, ...]
-    """The revocation list of every member gets these entries."""
+    """The entries that the revocation list of every member gets."""
     ending: tuple[str, ...]
-    """Some member does not refuse the ended certificates of these clients yet."""
+    """The clients whose ended certificates some member does not refuse yet."""
     added: tuple[str, ...]
-    """Some member does not have these other entries yet."""
+    """The declared entries that some member does not have yet."""
     lifted: tuple[str, ...]
-    """The members accept the certificates of these entries again."""
+    """The entries whose certificates the members accept again."""
     locked_out: tuple[str, ...]
-    """The update revokes the current certificate of these declared clients."""
+    """The declared clients whose current certificate the update revokes."""
     incomplete_cas: tuple[int, ...]
     """The generated CAs that may have signed client certificates that the state has forgotten."""
     may_miss_certificates: bool
-    """Members trust such a CA, or an external one."""
+    """The members trust one of `incomplete_cas`, or an external CA."""
 
 
 @dataclass(frozen=True, slots=True)
 class TokenKeyPlan:
-    """The members sign auth tokens with this key. Its texts are empty if tokens are not signed."""
+    """The key that signs auth tokens. Its strings are empty if tokens are not signed."""
 
     name: str
     public_key: str | None
@@ -200,7 +209,7 @@ class FormerFilesPlan:
 
 @dataclass(frozen=True, slots=True)
 class PkiPlan:
-    """The update does this to the CAs, certificates and keys of a cluster."""
+    """What the update does to the CAs, certificates and keys of a cluster."""
 
     trust: TrustPlan
     expired_ca: ExpiredCa | None
@@ -212,5 +221,5 @@ class PkiPlan:
 
     @property
     def replaces_expired_ca(self) -> bool:
-        """Tell whether the update renews or replaces a CA that has expired while in use."""
+        """Whether the update renews or replaces a CA that has expired while in use."""
         return self.expired_ca is not None and self.expired_ca.is_replaced

@@ -10,10 +10,11 @@ HOURS_PER_DAY: Final = 24
 
 
 def planned(before: CertificateRecord, days: int, now: float) -> Validity:
-    """Return these days, with one more hour after every other forced reissue.
+    """Return a validity of `days`, in hours. Each forced reissue adds or removes one extra hour.
 
-    The provider renews an expired certificate, but not one from a clock that was ahead, which nodes
-    and clients reject until its time has come. Another validity makes it issue that one again.
+    The provider renews an expired certificate, but not one that was issued by a clock that was
+    ahead. Nodes and clients reject such a certificate until its start time. A changed validity
+    makes the provider issue it again.
     """
     hours = days * HOURS_PER_DAY
     if before.hours // HOURS_PER_DAY != days:

@@ -1,4 +1,4 @@
-"""The refusal to cure a CA that is out of date only by this machine's clock."""
+"""The refusal to replace a CA that is out of date only by this machine's clock."""
 
 from collections.abc import Iterator
 
@@ -11,7 +11,10 @@ from etcd_component.shared.values.times import utc
 
 
 def valid_on_nodes(stack: StackPlan) -> Iterator[Problem]:
-    """Refuse if most nodes accept the CA: its cure would restart them without Patroni's guards."""
+    """Refuse to replace a CA that is valid by the clocks of most nodes.
+
+    The replacement would restart the members without the guards that protect Patroni.
+    """
     for plan in stack.clusters:
         pki, settings = plan.previous.pki, plan.cluster.settings
         times = [time for name, time in stack.observed.clocks.items() if name in plan.members]

@@ -40,7 +40,7 @@ def weakened_fence(plan: ClusterPlan) -> Iterator[Problem]:
 
 
 def of_destroy(previous: ClusterRecord) -> Iterator[str]:
-    """Warn that a destroy ends the fence, in a sentence without its full stop."""
+    """Yield the warning that a destroy ends the fence, as a sentence without its full stop."""
     if machines := previous.left_behind:
         yield (
             f"cluster {previous.name} was restored without {_named(machines)}, and after the"

@@ -34,13 +34,14 @@ def _left_behind(previous: ClusterRecord, cluster: Cluster, last: int) -> list[L
     ]
     if previous.restored and not (found or previous.tracks_left_behind):
         found.append(UNRECORDED)
-    # The first record wins: the URLs of a lost instance follow later edits, but not its machine.
+    # The earlier record wins. The recorded URLs of a lost instance follow later edits, but its
+    # machine keeps the former ones.
     known = {each.address: each for each in (*found, *previous.left_behind)}
     return sorted(each for each in known.values() if not _is_taken_back(previous, cluster, each))
 
 
 def _is_taken_back(previous: ClusterRecord, cluster: Cluster, machine: LeftBehind) -> bool:
-    """Tell whether the machine has a member again.
+    """Return whether the machine has a member again.
 
     A member that moved to its address does not count.
     """

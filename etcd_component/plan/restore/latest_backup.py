@@ -11,13 +11,13 @@ from etcd_component.shared.values.times import how_old, is_ahead, utc
 _YOUNG = 86400
 """Seconds for which a new cluster may be a replacement that still waits for its data."""
 _RESTORED = 1_000_000_000
-"""Every restored cluster has a higher revision."""
+"""A revision that every restored cluster exceeds."""
 _LISTED = 3
 
 
 @dataclass(frozen=True)
 class Candidate:
-    """A backup in any target of any node, except those that a restore took."""
+    """A backup in any target of any node, other than one that a restore took."""
 
     name: BackupName
     found_by: str
@@ -32,10 +32,12 @@ def choose(
     *,
     is_formed: bool,
 ) -> BackupName:
-    """The newest backup of this stack; for a new cluster, that of the only stack there is.
+    """Return this stack's newest backup, or for a new cluster that of the only stack found.
 
-    There is at least one candidate. `unreadable` says why nodes or targets could not be searched.
-    `stack` is the ID of the stack that restores, `is_formed` whether it has a cluster already.
+    There must be at least one candidate. `unreadable` says why nodes or targets could not be
+    searched. `stack` is the ID of the stack that restores, and `is_formed` says whether it already
+    has a cluster.
+
     Raises InvalidValue if a person must choose.
     """
     by_stack: dict[str, list[Candidate]] = {}
@@ -108,7 +110,7 @@ def _doubtful_stack(
 
 
 def _shortlist(history: Sequence[Candidate]) -> list[Candidate]:
-    """The newest few, and the one with the highest revision."""
+    """Return the newest few backups, and the one with the highest revision."""
     highest = max(history, key=lambda candidate: candidate.name.revision)
     return list(dict.fromkeys([*history[:_LISTED], highest]))
 

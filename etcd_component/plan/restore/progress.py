@@ -37,9 +37,9 @@ def last_number(
 ) -> int:
     """Return the number of the last restore that was wanted, begun or done, or 0 without one.
 
-    All commands have it as an option, so a restore runs them again, and deleting `etcd_restore`
-    afterwards does not. An abandoned restore counts as done once all members run with their former
-    data.
+    All commands have this number as an option. A restore therefore runs them again, but deleting
+    `etcd_restore` afterwards does not. An abandoned restore counts as done once all members run
+    with their former data.
     """
     wanted = cluster.settings.restore
     begun = (previous.of(each.name).restore.begun for each in cluster.instances)
@@ -49,7 +49,7 @@ def last_number(
 
 
 def deletes_former_data(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """Tell whether `rm_former_data` is set, and a member has yet to delete that data."""
+    """Return whether `rm_former_data` is set, and a member has yet to delete that data."""
     wanted = cluster.settings.restore
     if not (wanted and wanted.rm_former_data):
         return False

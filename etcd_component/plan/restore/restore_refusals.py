@@ -49,7 +49,7 @@ def _of_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[Problem]:
         edit=Edit("etcd_restore.number", number + 1),
         number=number + 1,
     )
-    # The data may be on a lost machine only.
+    # The restored data may exist only on a lost machine.
     for instance in plan.cluster.instances:
         if instance.lost and plan.previous.of(instance.name).restore.prepared == number:
             yield Problem(
@@ -62,7 +62,7 @@ def _of_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[Problem]:
                 ),
                 anew,
             )
-    # The first seed may have switched, and would go on serving.
+    # The first seed may have switched to the restored data, and would go on serving it.
     if (seed := restore.begun_at) and wanted.survivor not in {"", seed}:
         yield Problem(
             plan.place,

@@ -23,9 +23,9 @@ def planned(previous: ClusterRecord, cluster: Cluster, bootstrap: BootstrapPlan)
 
 
 def further_voters(cluster: Cluster) -> tuple[Instance, ...]:
-    """Return the voters after the first, if a target may be on the first one's own disk.
+    """Return the voters after the first, if a backup target may be on a node's own disk.
 
-    All of them try, because it is not known beforehand which of them can take a backup.
+    All of them try a backup, because it is not known beforehand which of them can take one.
     """
     backup = cluster.settings.backup
     return cluster.voters[1:] if backup and backup.has_directory else ()

@@ -43,7 +43,7 @@ def planned(previous: ClusterRecord, cluster: Cluster) -> SettingsPlan:
 def _has_other_checksum(binary: Binary | None, settings: Settings) -> bool:
     if binary is None or (binary.method, binary.version) != (settings.install, settings.version):
         return False
-    # An adopted member may have been installed without any.
+    # An adopted member may have been installed without any checksum.
     return bool(binary.checksums) and binary.checksums != settings.archive_sha256
 
 

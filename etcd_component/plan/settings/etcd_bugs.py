@@ -145,7 +145,7 @@ def _reading_too_much(cluster: Cluster) -> Iterator[str]:
 
 
 def _reads_up_to_a_limit(cluster: Cluster, user: User) -> bool:
-    """Tell whether the user may read a key, and has no permission for all keys from there on."""
+    """Return whether the user may read some key, but not all keys from that one onwards."""
     roles = (role for role in cluster.all_roles if role.name in user.roles)
     spans = [each.span for role in roles for each in role.permissions if each.access != "write"]
     return ROOT not in user.roles and bool(spans) and (min(spans)[0], NO_END) not in spans

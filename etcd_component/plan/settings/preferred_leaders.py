@@ -1,7 +1,7 @@
 """The voters that the nodes prefer in leader transfers, and the nodes that must learn that.
 
 The leader's zone is often changed because a zone is down. An outdated preference harms no data, so
-a machine that is down keeps it until an update reaches it.
+a machine that is down keeps its preference until an update reaches it.
 """
 
 from collections.abc import Iterator

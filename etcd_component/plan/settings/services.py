@@ -24,5 +24,5 @@ def _switch(
         return Switch.between(before is not None, is_due)
     given = module.step_input(cluster, instance)
     if given.stdin is None or given.needs:
-        return None  # A plan knows no secret input.
+        return None  # A plan cannot compare an input that depends on secrets.
     return None if before == sections(given.stdin()) else Switch.RECONFIGURE

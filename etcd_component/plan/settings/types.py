@@ -1,4 +1,4 @@
-"""Values for what an update does to settings, zones and timers, and if it backs up first."""
+"""Values for what an update does to settings, zones and timers, and whether it backs up first."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -6,7 +6,7 @@ from enum import Enum, auto
 
 
 class Switch(Enum):
-    """An update does one of these to an optional feature. None stands for no change."""
+    """What an update does to an optional feature. None stands for no change."""
 
     ON = auto()
     OFF = auto()
@@ -24,7 +24,7 @@ class Switch(Enum):
 
 @dataclass(frozen=True, slots=True)
 class ProxyPlan:
-    """The update changes the proxy's URL, or else what goes with the same URL."""
+    """The change of the proxy's URL, or else of the exemptions and login for the same URL."""
 
     url: Switch | None
     changes_exemptions: bool = False
@@ -33,14 +33,17 @@ class ProxyPlan:
 
 @dataclass(frozen=True, slots=True)
 class SettingsPlan:
-    """The update changes these settings. The cluster's model has their new values."""
+    """The settings that the update changes. The cluster's model has their new values."""
 
     lifts_safeguard: bool
     changes_rm_data: bool
     changes_rm_pkg: bool
     changes_final_snapshot: bool
     changes_checksum: bool
-    """An installed binary is not downloaded again, so only new members and repairs notice it."""
+    """The archive's checksum changes.
+
+    An installed binary is not downloaded again, so only new members and repairs notice that.
+    """
     changes_token_kind: bool
     narrows_tls: bool
     """A handshake that the members accept now may fail afterwards."""
@@ -54,20 +57,23 @@ class SettingsPlan:
 
 @dataclass(frozen=True, slots=True)
 class ZonesPlan:
-    """The update assigns zones, and tells the nodes which voters to prefer as leader."""
+    """The changes of zones, and of the voters that the nodes prefer as leader."""
 
     reassigned: tuple[str, ...]
     """The instances that get another zone."""
     changes_leader_zone: bool
     preferred_leaders: tuple[str, ...]
-    """Lost voters stay in this list, so that marking one changes nothing on the other nodes."""
+    """The voters to prefer as leader.
+
+    Lost voters stay in this list, so that marking one as lost changes nothing on the other nodes.
+    """
     outdated_nodes: frozenset[str]
-    """The update writes or removes that list on the nodes of these instances."""
+    """The instances on whose nodes the update writes or removes `preferred_leaders`."""
 
 
 @dataclass(frozen=True, slots=True)
 class TimerChange:
-    """The update turns a timer on or off, or gives it other settings."""
+    """How the update changes a timer: on, off, or with other settings."""
 
     switch: Switch | None
     settings: tuple[str, ...]
@@ -76,22 +82,25 @@ class TimerChange:
 
 @dataclass(frozen=True, slots=True)
 class TimersPlan:
-    """The update does this to the timers for backups and defragmentation."""
+    """What the update does to the timers for backups and defragmentation."""
 
     backup: TimerChange
     defrag: TimerChange
     ends_encryption: bool
     unavailable_backups: tuple[str, ...]
-    """The voters that are lost or removed, and with them the backups on their disks."""
+    """The voters that are lost or removed, so the backups on their disks are unavailable."""
 
 
 @dataclass(frozen=True, slots=True)
 class BackupFirstPlan:
-    """Voters take a backup before an edit that is hard to undo."""
+    """The backup that voters take before an edit that is hard to undo."""
 
     is_due: bool
     """The update has such an edit, and a voter has yet to take its backup."""
     further_voters: frozenset[str]
-    """After the first voter has stored it in all targets, these keep one on their own disks."""
+    """The voters that also keep a backup on their own disks.
+
+    They do so after the first voter has stored the backup in all targets.
+    """
     deferred: frozenset[str]
-    """If the step of such an instance is new, it need not run in this update."""
+    """The instances whose backup step need not run in this update if that step is new."""

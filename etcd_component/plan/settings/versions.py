@@ -1,4 +1,4 @@
-"""etcd supports only some changes of its minor version."""
+"""The refusal of changes of the minor version that etcd does not support."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""Some layouts of zones cost the quorum when one zone is lost, or have no effect."""
+"""Warnings of zone layouts that lose the quorum with one zone, or that have no effect."""
 
 from collections.abc import Iterable, Iterator
 from itertools import combinations, product
