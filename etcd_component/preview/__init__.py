@@ -1,1 +1,1 @@
-"""What an update will do, in words: its summary, and what the nodes would refuse. Pure."""
+"""Pure functions that describe an update: its summary, and what the nodes would refuse."""

@@ -1,4 +1,4 @@
-"""The changes that the state shows as pending, although the nodes have made them. Pure.
+"""The changes that the state shows as pending, although the nodes have made them.
 
 The state is behind after an older one was imported, or after an update was killed.
 """
@@ -30,7 +30,7 @@ def up_to_date(plan: ClusterPlan, report: Report) -> list[str]:
 
 
 def remaining(plan: ClusterPlan, report: Report) -> ClusterPlan:
-    """Return the plan without the restarts that are over, which no gate can refuse."""
+    """Return the plan without the restarts that are already done, which no gate can refuse."""
     over = {name: replace(plan.members[name], restarts=False) for name in up_to_date(plan, report)}
     return replace(plan, members={**plan.members, **over})
 

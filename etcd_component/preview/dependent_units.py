@@ -1,4 +1,4 @@
-"""The warnings about units that depend on etcd's. Pure."""
+"""The warnings about systemd units that depend on etcd's unit."""
 
 from collections import defaultdict
 from collections.abc import Iterable
@@ -8,7 +8,7 @@ from etcd_component.shared.protocol.facts import Facts
 
 
 def warnings(members: Iterable[tuple[str, Facts | Found | None]]) -> list[str]:
-    """One for each dependency, with the names of all members that have it."""
+    """Return a warning for each dependency, with the names of all members that have it."""
     places: dict[str, list[str]] = defaultdict(list)
     for name, observed in members:
         for dependent in observed.dependents if observed else ():

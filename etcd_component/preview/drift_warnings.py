@@ -1,4 +1,4 @@
-"""The warnings of a preview about drift, and about an update that the nodes would refuse. Pure."""
+"""The warnings of a preview about drift, and about an update that the nodes would refuse."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -20,20 +20,20 @@ _MAX_FINDINGS = 12
 
 
 def warnings(report: Report, plan: ClusterPlan) -> Iterator[Message]:
-    """One warning with all drift, if there is any, and one for each reason of a refusal.
+    """Yield one warning with all drift, and one for each reason why the nodes would refuse.
 
     If no member is reachable from here, as behind a bastion, only findings about nodes count.
     """
     reached = any(row.observed.reached for row in report.rows)
     findings = [finding for finding in report.findings if _is_drift(finding, reached=reached)]
     if plan.restore:
-        # The restore is the cure. Other advice would compete with it, or start a lost machine.
+        # The restore is the fix. Other advice would compete with it, or start a lost machine.
         findings = [
             replace(each, remedy=NO_REMEDY, alternative=NO_REMEDY)
             for each in findings
             if each.type is not NOT_HEALTHY
         ]
-    # A restore ends either trouble, and has its own warnings.
+    # A restore ends both a split brain and a lost quorum, and has its own warnings.
     is_failing = (report.sides or (reached and not report.has_quorum)) and not plan.restore
     rank = Rank.URGENT if is_failing else Rank.WARNING
     if findings:

@@ -1,7 +1,7 @@
-"""Whether the nodes would refuse an update, from the observed health of their cluster. Pure.
+"""Whether the nodes would refuse an update, from the observed health of their cluster.
 
-It applies the planned steps to the observed members, in their order, and asks the rules that the
-nodes ask again during the update.
+The prediction applies the planned steps to the observed members, in their order. It uses the same
+rules that the nodes apply during the update.
 """
 
 from collections.abc import Collection, Iterator, Sequence
@@ -63,7 +63,7 @@ def refusals(report: Report, plan: ClusterPlan) -> Iterator[str]:
 
 
 def _started(rows: Sequence[Row], plan: ClusterPlan) -> set[str]:
-    """The stopped members that the update starts before it needs the cluster."""
+    """Return the stopped members that the update starts before it needs the cluster."""
     stopped = {row.name for row in rows if _is_stopped(row)}
     # A member's own restart starts it too, but comes after all joins and earlier restarts.
     first = () if plan.joining else takewhile(stopped.__contains__, names_of(plan.restarting))
@@ -72,7 +72,7 @@ def _started(rows: Sequence[Row], plan: ClusterPlan) -> set[str]:
 
 
 def _with_healthy(rows: list[Row], names: Collection[str]) -> list[Row]:
-    """The rows as they will be once these members are back."""
+    """Return the rows as they will be once these members are back."""
     if not names:
         return rows
     voters = {row.name for row in rows if row.observed.is_voter}
@@ -99,7 +99,10 @@ def _with_healthy(rows: list[Row], names: Collection[str]) -> list[Row]:
 
 
 def _without_cured_alarms(report: Report, rejoins: Collection[str]) -> Report:
-    """A rejoin disarms CORRUPT, unless the alarm names a member that keeps its data."""
+    """Return the report without the CORRUPT alarms that the rejoins disarm.
+
+    An alarm stays if it names a member that keeps its data.
+    """
     if not rejoins:
         return report
     others = {
@@ -112,7 +115,10 @@ def _without_cured_alarms(report: Report, rejoins: Collection[str]) -> Report:
 
 
 def _hand_back(report: Report, plan: ClusterPlan) -> str:
-    """The table's decision beside the one operation that leaves no trace in the state."""
+    """Return why a hand-back that is under way blocks the update; empty if none does.
+
+    A hand-back is the only operation that leaves no trace in the state.
+    """
     seen, only = report.situation, {Operation.HAND_BACK}
     situation = Situation(seen.under_way & only, irreversible=seen.irreversible & only)
     decisions = (table.decide(situation, each.operation) for each in plan.operations)
@@ -121,7 +127,7 @@ def _hand_back(report: Report, plan: ClusterPlan) -> str:
 
 
 def _missing_disk(report: Report, plan: ClusterPlan) -> str:
-    """Why a member that the update would start cannot run; empty if all have their disks."""
+    """Return why a member that the update would start cannot run; empty if all have disks."""
     early = (each for each in plan.present if each.starts_early)
     started = names_of([*early, *plan.rejoining, *plan.restarting, *plan.joining])
     gone = names_of([*plan.lost, *plan.leaving])
@@ -133,7 +139,7 @@ def _missing_disk(report: Report, plan: ClusterPlan) -> str:
 
 
 def _restore(report: Report, plan: ClusterPlan) -> str:
-    """Why no running member could be the one that restores; empty if one could."""
+    """Return why no running member could restore the data; empty if one could."""
     reasons = [
         decide.restore_objection(row.name, row.observed.version, plan.cluster.settings.version)
         for row in report.rows
@@ -142,7 +148,7 @@ def _restore(report: Report, plan: ClusterPlan) -> str:
 
 
 def _lower_quota(rows: Sequence[Row], plan: ClusterPlan) -> str:
-    """Why the new quota is too low, for the largest database; empty if it is not."""
+    """Return why the new quota is too low for the largest database; empty if it is not."""
     wanted = plan.cluster.settings.quota_bytes
     reasons = (
         quota.lowering_objection(row.name, row.observed.size, row.observed.quota, wanted)
@@ -153,7 +159,7 @@ def _lower_quota(rows: Sequence[Row], plan: ClusterPlan) -> str:
 
 
 def _version(report: Report, rows: Sequence[Row], plan: ClusterPlan) -> str:
-    """Why no member can change its minor version; empty if it can, or if none is to."""
+    """Return why no member can change its minor version; empty if one can, or none has to."""
     wanted = plan.cluster.settings.version
     running = [row for row in rows if row.declared is not None and row.observed.version]
     changing = [row for row in running if decide.is_change(row.observed.version, wanted)]
@@ -197,7 +203,10 @@ def _restarting(report: Report, rows: Sequence[Row], plan: ClusterPlan) -> Itera
 
 
 def _no_next_start(row: Row, plan: ClusterPlan) -> str:
-    """Why its data would not outlast the restart. The update may cure the other obstacles first."""
+    """Return why a member's data would not survive its restart; empty if it would.
+
+    Other obstacles to its start are ignored, because the update may fix them first.
+    """
     if row.facts is None or row.name in names_of(plan.rejoining):
         return ""
     of_data = [each for each in row.facts.start_obstacles if each.is_of_data]
@@ -205,7 +214,7 @@ def _no_next_start(row: Row, plan: ClusterPlan) -> str:
 
 
 def _cannot_reconnect(row: Row, report: Report, view: gate.View) -> str:
-    """Why the member could not connect to the other voters again; empty if it could."""
+    """Return why the member could not connect to the other voters again; empty if it could."""
     voters = {each.name for each in view.members if each.is_voter}
     # A link to a member that the update has yet to start or to move shows nothing.
     serving = voters & {each.name for each in report.rows if not each.observed.error}
@@ -215,7 +224,7 @@ def _cannot_reconnect(row: Row, report: Report, view: gate.View) -> str:
 
 
 def _is_stopped(row: Row) -> bool:
-    """Whether its etcd does not run, and nothing shows that it could not."""
+    """Return whether the member's etcd is not running, with no sign that it cannot start."""
     facts = row.facts
     can_start = facts is not None and facts.data == "whole" and facts.crash_kind in {"", "unknown"}
     return can_start and not _is_active(row)
@@ -226,7 +235,7 @@ def _is_active(row: Row) -> bool:
 
 
 def _view(own: Row, rows: Sequence[Row], alarms: tuple[Alarm, ...], new_quota: int) -> gate.View:
-    """The cluster from the point of view of one member."""
+    """Return the cluster from the point of view of one member."""
     others = _members([row for row in rows if row is not own])
     # A node asks its own member, unless that accepts no login.
     answering = (each for each in (own.observed, *others) if each.is_voter and not each.error)

@@ -1,4 +1,4 @@
-"""The former place of `observe.pulumi_arguments`, from which the program of 0.2 imports."""
+"""The former location of `observe.pulumi_arguments`, which the program of release 0.2 imports."""
 
 from etcd_component.observe.pulumi_arguments import config_file, pulumi_arguments, to_replace
 

@@ -1,4 +1,4 @@
-"""Members and clusters that an update removes, in words. Pure.
+"""Sentences on the members and clusters that an update removes.
 
 Pulumi shows that `etcd-3-member` is deleted, but not that this deletes the data in /data/etcd.
 """
@@ -25,9 +25,9 @@ def leaving(
     handed_back: Mapping[str, bool] = MappingProxyType({}),
     occupants: Occupants = MappingProxyType({}),
 ) -> Iterator[str]:
-    """The removed members, and whether their data is deleted: a sentence for each cluster.
+    """Yield sentences on each cluster's removed members, and whether their data is deleted.
 
-    Without `plans`, it describes `pulumi destroy`. The state does not show a hand-back, so
+    Without `plans`, they describe `pulumi destroy`. The state does not show a hand-back, so
     `handed_back` has the answer for the instances whose nodes were asked.
     """
     clusters = [plan.cluster for plan in plans]
@@ -78,7 +78,7 @@ def leaving(
 
 
 def replaced(instances: Iterable[InstanceRecord], occupants: Occupants) -> Iterator[str]:
-    """A sentence for each of these instances whose machine was seen to hold another one."""
+    """Yield a sentence for each instance whose machine was seen to hold another instance."""
     for instance in instances:
         if other := successor(instance, occupants):
             yield (
@@ -88,7 +88,7 @@ def replaced(instances: Iterable[InstanceRecord], occupants: Occupants) -> Itera
 
 
 def _removal(cluster: str, removed: Sequence[InstanceRecord], *, whole: bool) -> Iterator[str]:
-    """The clauses of a sentence: who is removed, and what happens to the data."""
+    """Yield the clauses of a sentence on who is removed, and what happens to the data."""
     if whole:
         yield f"cluster {cluster} is destroyed: {sentence(_named(removed), 'stop<s|>')}"
     else:
@@ -118,7 +118,7 @@ def _data(instances: Sequence[InstanceRecord]) -> str:
 
 
 def safeguards(previous: StackRecord, clusters: Sequence[Cluster]) -> Iterator[str]:
-    """A sentence for each cluster that `etcd_safeguard` begins to protect."""
+    """Yield a sentence for each cluster that `etcd_safeguard` begins to protect."""
     for cluster in clusters:
         if cluster.settings.safeguard and not previous.cluster(cluster.name).protected:
             yield Text(

@@ -1,4 +1,4 @@
-"""What Pulumi's options `retain_on_delete` and `deleted_with` leave on the machines. Pure.
+"""What Pulumi's options `retain_on_delete` and `deleted_with` leave on the machines.
 
 With them Pulumi shows a resource as deleted, but does not run its deletion.
 """
@@ -14,7 +14,7 @@ from etcd_component.state.records.instance import InstanceRecord
 
 
 def of_members(plan: ClusterPlan, kept: Sequence[InstanceRecord]) -> str:
-    """The sentences about members that are no longer declared, and do not leave."""
+    """Describe the retained members, which are no longer declared but do not leave."""
     effect = f"STAY<S|> IN cluster {plan.cluster.name}, and keep<s|> running with <its|their> data"
     if plan.restore:
         effect = "<is|are> NOT STOPPED for the restore, and keep<s|> the former data"
@@ -34,7 +34,7 @@ def of_members(plan: ClusterPlan, kept: Sequence[InstanceRecord]) -> str:
 
 
 def of_cluster(name: str, kept: Sequence[InstanceRecord]) -> str:
-    """The same for the instances of a cluster that is destroyed."""
+    """Describe the retained instances of a cluster that is destroyed."""
     what = sentence(
         [each.located for each in kept],
         f"of cluster {name} <is|are> {STATE_ONLY}: <it keeps|they keep> running with <its|their>"
@@ -45,7 +45,10 @@ def of_cluster(name: str, kept: Sequence[InstanceRecord]) -> str:
 
 
 def if_deleted_with(resources: Iterable[str]) -> Iterator[str]:
-    """A clause if the uninstall depends on a resource of the program, whose fate is unknown."""
+    """Yield a caveat if the uninstall is skipped when Pulumi deletes another resource.
+
+    It is not known here whether Pulumi deletes that resource.
+    """
     if others := sorted({*resources} - {""}):
         yield (
             f"but if Pulumi deletes {' or '.join(others)} too, as a destroy does, nothing is"

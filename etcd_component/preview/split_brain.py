@@ -1,4 +1,4 @@
-"""What an update does to a cluster with a split brain. Pure."""
+"""What an update does to a cluster with a split brain."""
 
 from collections.abc import Iterator, Sequence
 
@@ -10,7 +10,7 @@ from etcd_component.shared.members.sides import Side
 
 
 def losses(found: Sequence[Side], plan: ClusterPlan) -> Iterator[str]:
-    """A warning for each side that the update gives up."""
+    """Yield a warning for each side that the update gives up."""
     gone = _losing_data(plan)
     for side in found:
         if gone.issuperset(side.names):
@@ -21,7 +21,10 @@ def losses(found: Sequence[Side], plan: ClusterPlan) -> Iterator[str]:
 
 
 def refusal(found: Sequence[Side], plan: ClusterPlan, *, raises_quota: bool) -> str:
-    """Why the nodes would refuse the update; empty if it ends the split or changes no member."""
+    """Return why the nodes would refuse the update.
+
+    The text is empty if the update ends the split or changes no member.
+    """
     remaining = [
         side
         for side in found

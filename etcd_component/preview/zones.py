@@ -1,4 +1,4 @@
-"""A preview says which zones change, and whether the leader hands over."""
+"""Sentences on the zones that change, and on a transfer of the leadership."""
 
 from collections.abc import Iterator
 
@@ -27,7 +27,7 @@ def _described(zone: str | None) -> str:
 
 
 def leader_transfer(cluster: Cluster, leader: str, *, only_with_changes: bool = False) -> str:
-    """A sentence if the update will take the leadership from today's `leader`; else empty."""
+    """Return a sentence if the update will take the leadership from `leader`; else empty."""
     preferred = Zones.of(cluster).preferred(each.name for each in cluster.voters)
     if not leader or not preferred or leader in preferred:
         return ""

@@ -44,7 +44,10 @@ def changes(plan: ClusterPlan, pending: AdoptionPlan) -> Iterator[str]:
 
 
 def changed_settings(cluster: Cluster, waiting: Mapping[str, Found]) -> str:
-    """Each setting that changes on a line; `waiting` are the running members by instance."""
+    """Describe each setting that the adoption changes, one to a line.
+
+    `waiting` has the running members that are not adopted yet, by instance.
+    """
     names: dict[tuple[str, str], list[str]] = defaultdict(list)
     for instance in cluster.present:
         if found := waiting.get(instance.name):
@@ -60,7 +63,10 @@ def changed_settings(cluster: Cluster, waiting: Mapping[str, Found]) -> str:
 
 
 def former_stack(cluster: Cluster, waiting: Mapping[str, Found]) -> Iterator[str]:
-    """Lines about another stack's cluster; `waiting` are the running members by instance."""
+    """Yield lines on what the adoption means for a cluster that another stack manages.
+
+    `waiting` has the running members that are not adopted yet, by instance.
+    """
     name = cluster.voters[0].name
     first = waiting.get(name)
     if first is None or first.installed is None:

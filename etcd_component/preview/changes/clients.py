@@ -20,12 +20,12 @@ from etcd_component.shared.patroni.compatibility import survives_a_stalled_leade
 
 @dataclass(frozen=True, slots=True)
 class Notice:
-    """A notice words one row of `advice.clients` for a cluster."""
+    """The message for one row of `advice.clients` in one cluster."""
 
     need: table.Need
     text: str
     afterwards: str
-    """The text without the steps before the update; empty if it has no others."""
+    """The text without the steps to take before the update; empty if there are no later steps."""
 
 
 def notices(
@@ -37,17 +37,19 @@ def notices(
     seen: PatroniView | None = None,
     commands: ClientCommands | None = None,
 ) -> Iterator[Notice]:
-    """Word each need of the plan. With `is_judged`, the checks have spoken for Patroni instead.
+    """Yield a notice for each need of the plan.
 
-    An update omits the steps to take before it, unless a primary may depend on them. A later step
-    that several needs share is named once, and in a warning if one of them is a warning.
+    With `is_judged`, the checks have already covered Patroni, so its steps against a demotion are
+    left out. An update omits the steps to take before it, unless a primary may depend on them. A
+    later step that several needs share is named once, and in a warning if one of those needs is a
+    warning.
     """
     found: dict[int, Notice] = {}
     said: set[object] = set()
     for place, each in sorted(enumerate(plan.client_needs), key=lambda e: not e[1].need.interrupts):
         need = each.need
         if is_preview and plan.restore and need is table.SOME_ENDPOINTS:
-            continue  # That can wait until the outage is over, and the update says it.
+            continue  # That can wait until the outage is over, so only the update says it.
         if need is table.LOST_ACCESS and ends_only_passwords(plan):
             found[place] = Notice(need, f"Cluster {plan.cluster.name}: {table.AFTER_LEAK}.", "")
             continue
@@ -64,7 +66,8 @@ def notices(
         steps += ((step, ()) for step in _restarts(plan, each))
         after = [step for step, clients in steps if (step, clients) not in said]
         said.update(steps)
-        # A notice that the update begins with must be the preview's, to count as a repeat.
+        # The notice at the start of an update must equal the preview's, so that it is recognised as
+        # a repeat.
         if update_follows and _can_wait(plan, each) and not (is_fallback and before):
             after = []
         if before or after:
@@ -75,9 +78,9 @@ def notices(
 
 
 def _can_wait(plan: ClusterPlan, asked: ClientNeed) -> bool:
-    """Tell whether the later steps hold no danger to weigh, so that only the update names them."""
+    """Return whether a preview may omit the later steps, because they carry no risk to weigh."""
     if asked.need is table.RESTORE:
-        return True  # Its summary has the danger, and the resume must not scroll away.
+        return True  # The restore's summary names the danger, and the resume must not scroll away.
     is_harmless = not asked.need.interrupts and asked.need is not table.UNKNOWN_CERTIFICATES
     return is_harmless and not any(_restarts(plan, asked))
 
@@ -111,7 +114,7 @@ def _notice(
 
 
 def _runs_fixed_patroni(plan: ClusterPlan, need: ClientNeed, seen: PatroniView | None) -> bool:
-    """Tell whether the need asks only for a release that all its Patronis were seen to have."""
+    """Return whether the need only asks for a Patroni release that all its servers already run."""
     if need.need is not table.NEW_CLIENT or not seen or seen.reading.doubt:
         return False
     for client in plan.cluster.settings.clients:
@@ -146,7 +149,7 @@ def connection_resets(
 def _feasible(
     steps: Sequence[table.ClientStep], plan: ClusterPlan, seen: PatroniView | None
 ) -> Sequence[table.ClientStep]:
-    """Leave out a pause that is in force already, or that etcd cannot store."""
+    """Return the steps without a pause that is already in force, or that etcd cannot store."""
     others = [each for each in steps if not each.pauses]
     # A half-done restore may have stopped the members.
     is_restoring = plan.restore and plan.restore.begun_at and not (seen and seen.live)
@@ -161,7 +164,7 @@ def _feasible(
 def _file_commands(
     plan: ClusterPlan, names: Collection[str], commands: ClientCommands
 ) -> Iterator[str]:
-    """Give the command for the first client of each kind."""
+    """Yield the command that writes the files, for the first client of each kind."""
     yield "  To write the files, with `--at` for their directory on the client's machines:"
     for kind in dict.fromkeys(c.kind for c in plan.cluster.settings.clients if c.name in names):
         first, *others = (each for each in clients_of_kind(plan, kind) if each in names)
@@ -172,14 +175,17 @@ def _file_commands(
 def _own(
     steps: Sequence[table.ClientStep], need: ClientNeed, kinds: Collection[str]
 ) -> list[table.ClientStep]:
-    """Return the steps for these kinds, without those that the update takes for all of them."""
+    """Return the steps for these kinds of client, except those that the delivery makes needless."""
     by_hand = {table.ALL, *need.by_hand} if need.by_hand else set()
     fitting = (step for step in steps if step.who in {table.ALL, *kinds})
     return [step for step in fitting if not step.is_by_hand or step.who in by_hand]
 
 
 def _restarts(plan: ClusterPlan, need: ClientNeed) -> Iterator[table.ClientStep]:
-    """Ask for the restarts that a delivery leaves out. An API server rereads its certificate."""
+    """Yield a step for each restart that the delivery does not do itself.
+
+    Patroni needs none, and a Kubernetes API server rereads a new certificate by itself.
+    """
     rereading = {table.PATRONI, *([table.KUBERNETES] if need.need is table.CERTIFICATES else [])}
     for client in need.delivered if need.need.changes_files else ():
         if client.kind in rereading or (client.delivery and client.delivery.restart):

@@ -23,7 +23,10 @@ _PENDING = "which also applies any pending settings of PostgreSQL"
 
 
 def changes(plan: ClusterPlan, *, names_cluster: bool = False) -> Iterator[str]:
-    """Say in a line for each client what follows from the edit, without a look at the servers."""
+    """Return a line for each client on what the edit means for its servers.
+
+    The lines follow from the plan alone, without inspecting the servers.
+    """
     clauses: dict[str, list[str]] = defaultdict(list)
     for client in plan.delivery.clients:
         if servers := _receiving(plan, client):
@@ -58,7 +61,7 @@ def login_corrections(stack: StackPlan) -> Iterator[str]:
 
 
 def catching_up(plan: ClusterPlan, seen: Mapping[str, Reports]) -> str:
-    """Name the servers that are behind, or were changed by somebody else; empty if none are."""
+    """Name the servers that are outdated, or were changed outside Pulumi; empty if none are."""
     clauses = [
         clause
         for client in plan.delivery.clients

@@ -18,11 +18,11 @@ from etcd_component.shared.machine.node_services import SERVICES
 
 
 class _Change(NamedTuple):
-    """A predicate for one instance or for several."""
+    """The predicate of a sentence about one instance or several."""
 
     template: str
     detail: str = ""
-    """Appended unchanged: it may quote the inventory."""
+    """Text that is appended unchanged, because it may quote the inventory."""
 
 
 def joining(plan: ClusterPlan) -> Iterator[str]:
@@ -138,7 +138,7 @@ def _services(switches: Mapping[str, Switch]) -> Iterator[_Change]:
 def _restart(plan: ClusterPlan, member: MemberPlan, *, has_begun: bool) -> Iterator[_Change]:
     """Say whether the member restarts, and why.
 
-    `has_begun`: whether a member runs the declared minor version, so that no snapshot is taken.
+    `has_begun` says that a member already runs the declared minor version, so no snapshot is taken.
     """
     previous, cluster, instance, files = plan.previous, plan.cluster, member.instance, member.files
     applied, desired_version = previous.of(instance.name), cluster.settings.version

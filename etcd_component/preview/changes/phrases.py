@@ -6,5 +6,5 @@ from etcd_component.model import Instance
 
 
 def located(instances: Iterable[Instance]) -> list[str]:
-    """Each instance as a subject: `etcd-1 (10.0.0.1)`."""
+    """Return the name of each instance with its address, such as `etcd-1 (10.0.0.1)`."""
     return [f"{instance.name} ({instance.node.address})" for instance in instances]

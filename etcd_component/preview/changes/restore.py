@@ -70,7 +70,8 @@ def _has_data(plan: ClusterPlan) -> bool:
 
 
 def _scopes(cluster: Cluster, wanted: Restore) -> list[str]:
-    # The nodes may be new or not asked, and the source may be too large to look into.
+    # Add the declared prefixes, because the found scopes may be incomplete. The nodes may be new or
+    # were not asked, and the source may be too large to inspect.
     declared = {each.permission.key for each in cluster.settings.clients if each.kind == PATRONI}
     unseen = (key for key in declared if not any(each.startswith(key) for each in wanted.scopes))
     return sorted([*wanted.scopes, *unseen])

@@ -19,13 +19,13 @@ _ADDRESSES = frozenset(
 )
 _EXPERIMENTAL = "experimental-"
 _MAX_VALUE = 60
-"""Characters of a value; longer ones are not shown."""
+"""The most characters of a value that is shown. Longer values are omitted."""
 
 
 def differences(before: str, after: str, instance: Instance, *, same_minor: bool) -> list[str]:
-    """The differences of an instance's configuration files, as `snapshot-count 10000 -> 20000`.
+    """Return the differences of two configuration files, such as `snapshot-count 10000 -> 20000`.
 
-    Unless both are of the `same_minor` version, renamed options are ignored.
+    Unless both are for the `same_minor` version, options that were only renamed are ignored.
     """
     old, new = _options(before), _options(after)
     names = [
@@ -41,7 +41,7 @@ def differences(before: str, after: str, instance: Instance, *, same_minor: bool
 
 
 def _listeners(old: Mapping[str, Any], new: Mapping[str, Any]) -> Iterator[str]:
-    """The addresses that serve clients, if they change."""
+    """Yield the change of the addresses that serve clients, if there is one."""
     before, after = (
         [urlsplit(url).hostname or "" for url in str(each.get("listen-client-urls", "")).split(",")]
         for each in (old, new)
@@ -51,7 +51,7 @@ def _listeners(old: Mapping[str, Any], new: Mapping[str, Any]) -> Iterator[str]:
 
 
 def _ports(old: Mapping[str, Any], instance: Instance) -> Iterator[str]:
-    """The changed ports of an instance, as `etcd_port 2379 -> 3379`."""
+    """Yield the changed ports of an instance, such as `etcd_port 2379 -> 3379`."""
     for name, key, port in (
         ("etcd_port", "advertise-client-urls", instance.client_port),
         ("etcd_peer_port", "initial-advertise-peer-urls", instance.peer_port),
@@ -64,7 +64,7 @@ def _options(text: str) -> Mapping[str, Any]:
     options = yaml_text.load(text)
     if not isinstance(options, dict):
         return {}
-    # The only setting of that section that can change.
+    # `client-cert-auth` is the only setting of that section that can change.
     client_port = options.pop("client-transport-security", None) or {}
     return {**options, "client-cert-auth": client_port.get("client-cert-auth", False)}
 
@@ -89,7 +89,7 @@ def _difference(name: str, old: Mapping[str, Any], new: Mapping[str, Any]) -> st
 
 
 def _short(value: Any) -> str:
-    """A value as text; empty if it is too long or has several parts."""
+    """Return a value as text; empty if it is too long, unprintable or a mapping."""
     if isinstance(value, bool):
         return "true" if value else "false"
     if isinstance(value, list):

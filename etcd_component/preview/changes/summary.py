@@ -1,6 +1,6 @@
-"""The summary of a preview words the plan in a paragraph, with a line below for each client.
+"""The summary of a preview: a paragraph on the plan, with a line below it for each client.
 
-Of secrets, only the passwords of users are compared.
+The passwords of users are the only secrets that it compares.
 """
 
 from collections.abc import Collection, Iterator, Sequence

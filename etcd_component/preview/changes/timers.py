@@ -14,7 +14,7 @@ def backup_first(plan: ClusterPlan) -> Iterator[str]:
 
 
 def lost_backups(plan: ClusterPlan) -> Iterator[str]:
-    """Yield a whole sentence on the backups that go with their voters."""
+    """Yield a whole sentence on the backups that are lost with their voters."""
     if voters := plan.timers.unavailable_backups:
         yield f"Backups on the disks of {join_words(voters)} are no longer available for a restore."
 
