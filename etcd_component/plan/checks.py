@@ -59,7 +59,7 @@ class CheckStage(Enum):
     ABSENT = auto()
     """An urgent update has left out the machines that are down."""
     UNDO_DESTROY = auto()
-    """The logins of the members that leave after an unfinished destroy were tried."""
+    """The SSH logins of the members that leave after an unfinished destroy were tried."""
     CONNECTIONS = auto()
     """SSH ports and uploads were tried."""
     OBSERVED = auto()
@@ -70,22 +70,28 @@ class CheckStage(Enum):
     An update skips this stage and lets the nodes decide, because they may know more than the state.
     """
     STORED_LOGINS = auto()
-    """The Patronis in `hosts` have tried their logins and the voters, if their tokens will end."""
+    """The Patroni servers in `hosts` have tried their stored logins and probed the voters.
+
+    They do so only if the update may end Patroni's auth tokens.
+    """
     CORRECTED_LOGINS = auto()
     """An update has corrected those logins. That changes servers, so other refusals come first."""
     ADVICE = auto()
     """The summary was shown. Most warnings belong here."""
     UNDECLARED = auto()
-    """The program has ended without some clusters. It may yet declare them, so this only warns."""
+    """The program has ended without declaring some recorded clusters.
+
+    An `apply` may still declare them, so this stage only warns.
+    """
     DROPPED = auto()
-    """The keys of the undeclared clusters were read.
+    """Patroni's keys in the undeclared clusters were read.
 
     A preview warns, and an update refuses just before it deletes those clusters.
     """
     DELETIONS = auto()
     """All resources are registered, so it is known which ones Pulumi deletes."""
     LOGINS = auto()
-    """A preview has tried the logins of the steps that will run."""
+    """A preview has tried the SSH logins of the steps that will run."""
 
 
 BEFORE_CORRECTION: Final = tuple(

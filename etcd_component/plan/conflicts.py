@@ -36,8 +36,8 @@ def must_wait(plan: ClusterPlan) -> Iterator[Problem]:
     if found := [*_refused(plan, situation, asked)]:
         yield from found
     else:
-        # A join that is under way waits for nothing. The join of a further member must still wait
-        # for the other operations.
+        # The table lets a join that is under way continue. Decide again without that join, because
+        # a further new member must still wait for the other operations.
         others = replace(situation, under_way=situation.under_way - {Operation.GROW})
         yield from _refused(plan, others, operations.further(plan))
 

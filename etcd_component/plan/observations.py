@@ -17,7 +17,7 @@ from etcd_component.ssh.diagnosis.failures import Failure
 Occupants = Mapping[tuple[str, str], str]
 """The instance of the stack that each machine was seen to hold, by cluster and address."""
 CLOUD_INIT, NO_CLAIM, NO_DATA = "cloud-init-runs", "no-claim-here", "no-data-here"
-"""Words that a machine's answer contains if they apply to it."""
+"""The markers that a probe prints if cloud-init runs, or the claim or the data is missing."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,7 +80,7 @@ class UploadTrial:
     greeting_source: str = ""
     sftp_fault: str = ""
     is_roots_home: bool = False
-    """The faulty home is root's whatever the user, so another login would not help."""
+    """The unusable home directory is root's for any SSH user, so another login would not help."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,7 +143,7 @@ class LoginsView:
     down: frozenset[str] = frozenset()
     """The voters that do not serve."""
     is_cure: bool = False
-    """Whether etcd is not seen to take writes, and the update may change that."""
+    """Whether an alarm may be stopping etcd's writes, and the update may clear that alarm."""
     bundles: Mapping[str, ClientBundle] = field(default_factory=dict, repr=False)
     """The recorded files of each client with `hosts`."""
     deliverable: frozenset[str] = frozenset()
@@ -160,7 +160,7 @@ class LoginsView:
 class Observations:
     """The observations of a review.
 
-    Each field is empty until it is observed, and stays so in a preview that does not connect.
+    Each field is empty until it is observed. A review that does not connect fills only `snapshots`.
     """
 
     occupants: Occupants = field(default_factory=dict)
@@ -173,11 +173,18 @@ class Observations:
     logins: Mapping[str, LoginsView] = field(default_factory=dict)
     """Patroni's logins, by cluster, if the update may make a Patroni in `hosts` log in again."""
     restart_pending: Collection[str] = ()
-    """The members that a rollout restarts for other files, although the state does not show it."""
+    """The members that the update restarts, although the state shows no reason.
+
+    Their files were edited by hand, or an interrupted update has joined them without recording
+    that.
+    """
     before_replacement: Mapping[str, Sequence[ObservedMember]] = field(default_factory=dict)
-    """The members that etcd lists, for each cluster in which `--replace` names one."""
+    """The members that etcd lists, for each cluster in which Pulumi replaces a member."""
     endpoints: Mapping[str, Mapping[str, Endpoint]] = field(default_factory=dict)
-    """A preview's answers from members that Patroni may have to rely on, by cluster and name."""
+    """The answers of the members that Patroni must know when others stop, by cluster and name.
+
+    Only a preview fills this field.
+    """
     clocks: Mapping[str, int] = field(default_factory=dict)
     """The time on each node whose CA seems to be outside its validity, by instance."""
     machines: Mapping[HostingMachine, Answer] = field(default_factory=dict)
@@ -200,6 +207,6 @@ class Observations:
     sound_data: Collection[str] = ()
     """The members that leave with complete data; queried only if all voters are damaged."""
     refused_logins: Mapping[str, Failure] = field(default_factory=dict)
-    """The failure of each machine that answers but would run no step, by instance or monitor."""
+    """Why an SSH login fails on a machine that is up, by the name of its instance or monitor."""
     unanswered_logins: Mapping[str, str] = field(default_factory=dict)
-    """The error of each machine that may be down, by instance or monitor."""
+    """The SSH error of each machine that may be down, by the name of its instance or monitor."""

@@ -54,7 +54,10 @@ def only_removes_clients(plan: ClusterPlan) -> bool:
 
 
 def reverted(plan: ClusterPlan) -> Iterator[OperationRequest]:
-    """Yield the unfinished operations whose edit is undone, if others have to wait for them."""
+    """Yield a request for each unfinished operation whose edit the inventory has undone.
+
+    Only operations that can block others are considered.
+    """
     previous, settings = plan.previous, plan.cluster.settings
     adopted = previous.adoption.found
     denial: str

@@ -71,11 +71,17 @@ class NodePlan:
     is_reinstalled: bool
     """The update uploads all files, because the machine may lack any of them."""
     is_half_removed: bool
-    """An undone removal may have deleted the agent or left services, so the claim runs again."""
+    """A removal was begun and then undone.
+
+    It may have deleted the agent or left services behind, so the claim runs again.
+    """
     prunes: tuple[str, ...]
     """The services that the claim removes, because they are neither declared nor in the state."""
     needs_guard_first: bool
-    """The machine may hold a member without a guard, so it is guarded before it is claimed."""
+    """The machine may hold a member whose guard step, which blocks an uninstall, is missing.
+
+    The update then blocks the uninstall before it claims the machine.
+    """
     needs_age: bool
     """The machine encrypts or decrypts backups."""
     first_address: str
@@ -89,7 +95,10 @@ class NodePlan:
     changes_resource_ids: bool
     """The machine comes from other Pulumi resources than in the last update."""
     data_notices: tuple[str, ...]
-    """The lines of Pulumi's tree that say what happens to the data, which the update renames."""
+    """The recorded names of the resources that show in a preview what happens to the data.
+
+    The update renames those resources, so that Pulumi does not show them as deleted.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,9 +118,9 @@ class MemberPlan:
     was_hidden: bool
     """Before the update, it is a declared learner that hides its client URL from Patroni."""
     changes_only_scheme: bool
-    """Its files differ from those of its last rollout only in whether they hide its client URL."""
+    """The learner's files differ from its last rollout only in hiding or showing its client URL."""
     starts_early: bool
-    """If its etcd is stopped, it starts before any member joins, restarts or leaves."""
+    """If the member's etcd is stopped, the update starts it before any join, restart or removal."""
     restarts: bool
     """Whether a restart is expected, for checks and messages. The agent makes the decision."""
     raises_quota: bool
@@ -164,7 +173,7 @@ class UndeclaredMember:
 
 @dataclass(frozen=True, slots=True)
 class Removal:
-    """The removal of a member that cannot leave by itself, done by the instance `through`."""
+    """The removal of a member that cannot leave by itself. The instance `through` removes it."""
 
     name: str
     peer_url: str
@@ -243,7 +252,7 @@ class AdoptionPlan:
     enables_auth: bool
     """The cluster came without authentication, and has it after the update."""
     orders_guards: bool
-    """The guards keep the order that the adoption gave them."""
+    """The members' guard steps still wait for each other, as they did during the adoption."""
     notified: frozenset[str]
     """The instances whose nodes already know that the adoption is finished."""
 
@@ -262,7 +271,7 @@ class Mode(Enum):
 
 @dataclass(frozen=True, slots=True)
 class OperationRequest:
-    """An operation of the table that an update begins, continues or reverts."""
+    """An operation that an update begins, continues or reverts, for the table of operations."""
 
     operation: Operation
     denial: str
@@ -311,9 +320,9 @@ class ClusterPlan:
     backup_first: BackupFirstPlan
     delivery: DeliveryPlan
     operations: tuple[OperationRequest, ...] = ()
-    """The operations to check against the table.
+    """The operations to check against the table of operations.
 
-    Like the fields below, they are derived from the fields above.
+    This field and those below it, except `deferral`, are derived from the fields above.
     """
     client_needs: tuple[ClientNeed, ...] = ()
     trust_change: TrustChange = field(default_factory=TrustChange)

@@ -139,7 +139,10 @@ def _missing_disk(report: Report, plan: ClusterPlan) -> str:
 
 
 def _restore(report: Report, plan: ClusterPlan) -> str:
-    """Return why no running member could restore the data; empty if one could."""
+    """Return why no running member could restore the data.
+
+    The text is empty if a member could, or if the cluster has only one member.
+    """
     reasons = [
         decide.restore_objection(row.name, row.observed.version, plan.cluster.settings.version)
         for row in report.rows
@@ -216,7 +219,8 @@ def _no_next_start(row: Row, plan: ClusterPlan) -> str:
 def _cannot_reconnect(row: Row, report: Report, view: gate.View) -> str:
     """Return why the member could not connect to the other voters again; empty if it could."""
     voters = {each.name for each in view.members if each.is_voter}
-    # A link to a member that the update has yet to start or to move shows nothing.
+    # Ignore the links to members that do not answer now. The update may yet start or move them, so
+    # a failed link proves nothing.
     serving = voters & {each.name for each in report.rows if not each.observed.error}
     links = row.facts.readings.network.links if row.facts else ()
     found = [each for each in links if each.is_peer_port and each.name in serving]

@@ -1,8 +1,10 @@
 """The rules for when a cluster can allow logins by certificate.
 
-With that setting, etcd takes the common name of every trusted certificate for a user name. An
-ordinary CA has put a common name into all its certificates, former generations included. So no
-member may ever have the setting and trust such a CA at once, wherever an update is interrupted.
+With `etcd_cert_logins`, etcd takes the common name of every trusted certificate for a user name. An
+*ordinary* CA is one that was not made for such logins. It has put a common name into all its
+certificates, former generations included, and each of them would log in without a password. So no
+member may ever allow these logins and trust an ordinary CA at the same time, wherever an update is
+interrupted.
 """
 
 from collections.abc import Iterable, Iterator
@@ -28,7 +30,7 @@ _RISK: Final = "every certificate with a name would log in without a password"
 
 
 def planned(previous: ClusterRecord, cluster: Cluster, trust: TrustPlan) -> CertLoginsPlan:
-    """Compare the setting with that of the members, and the clients with the recorded users."""
+    """Compare `etcd_cert_logins` with the members' setting, and clients with recorded users."""
     is_wanted = cluster.settings.allows_cert_logins
     is_applied = any(each.allows_cert_logins for each in previous.installed)
     users = {*previous.declared.get("users", ())}

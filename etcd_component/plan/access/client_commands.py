@@ -24,7 +24,7 @@ _REDELIVER = Text(
 
 @dataclass(frozen=True, slots=True)
 class ClientCommands:
-    """The names with which the command `client` reaches one cluster."""
+    """The stack and cluster that advice passes to commands such as `etcd-cluster client`."""
 
     stack: str = ""
     """The stack's name. If it is empty, the command uses the selected stack."""

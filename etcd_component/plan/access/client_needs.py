@@ -1,4 +1,4 @@
-"""The rows of `advice.clients` that apply to an update."""
+"""What an update asks of clients, as rows of the table in `advice.clients`."""
 
 from collections.abc import Iterator, Sequence
 

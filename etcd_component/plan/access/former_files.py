@@ -107,7 +107,8 @@ def about_to_fail(stack: StackPlan) -> Iterator[Problem]:
 def _dangers(plan: ClusterPlan, files: FormerFiles) -> Iterator[tuple[str, bool]]:
     """Yield a description of each danger, and whether an earlier update caused it."""
     pki, trust = plan.previous.pki, plan.pki.trust
-    # A renewed CA has no certificate yet, but keeps its name and key.
+    # The new certificate of a renewed CA does not exist yet. Use the recorded one, which has the
+    # same subject and key.
     renewed = (pki.ca(each.number).pem for each in trust.generated if each.is_renewed)
     bundle = "\n".join([*trust.pems.values(), *renewed])
     after = _compared(files, plan.cluster.endpoints, bundle, _revoked(pki, plan.pki.revocations))
@@ -148,7 +149,8 @@ def _compared(
     files: FormerFiles, endpoints: Collection[str], bundle: str, revoked: Collection[str]
 ) -> OutdatedFiles:
     others = [each for each in files.endpoints if {*each} != {*endpoints}]
-    # Among equals the newest counts, so that each list warns when it loses its last endpoint.
+    # Of the lists with equally few current endpoints, take the newest. Otherwise an old list that
+    # has none left would hide the list that this update makes useless.
     worst = min(reversed(others), key=lambda each: len({*each} & {*endpoints}), default=())
     trusted = {"", *map(_digest, certificates.parse(bundle))}
     accepted = [

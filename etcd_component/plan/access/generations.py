@@ -1,4 +1,4 @@
-"""The warning about a generation that falls, as it does with an outdated stack file."""
+"""The warning about a generation counter that decreases, as with an outdated stack file."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -47,7 +47,8 @@ def _counters(plan: ClusterPlan) -> Iterator[tuple[str, int, int]]:
         yield Text("{etcd_auth_token_generation}"), settings.auth_token_generation, highest
     _, highest = resource_names.key_generations(resource_names.admin_certificate(cluster), keys)
     yield Text("{etcd_cert_generation}"), settings.cert_generation, highest
-    # The name of a client's key also shows its kind of login, which the edit may change too.
+    # The name of a client's key includes its kind of login. Strip that part, because the same edit
+    # may change the login.
     of_any_login = [key.replace(CERT_SUFFIX, "") for key in keys]
     for client in settings.clients:
         certificate = resource_names.client(cluster, client.name)

@@ -77,7 +77,8 @@ def unknown_former(cluster: Cluster) -> Problem:
 def unchanged(cluster: Cluster, *, is_recorded: bool) -> Problem:
     """Return the warning that a generation has the same password as the previous one.
 
-    A generation that `is_recorded` keeps its password, so only the next one can change it.
+    If the state has the generation already (`is_recorded`), its password is fixed, so the advice is
+    to raise the generation again.
     """
     number = cluster.settings.root_password_generation
     fix = Text("change {etcd_root_password}, or delete it to have one generated")

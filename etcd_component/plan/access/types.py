@@ -23,7 +23,7 @@ class RootPasswordPlan:
 
     changes: bool
     is_first: bool
-    """The stack has no ID yet, so no generation comes before this one."""
+    """The stack has no ID yet, so this is the cluster's first generation, whatever its number."""
     is_recorded: bool
     """The state already has a password of this generation."""
     is_corrected: bool
@@ -73,14 +73,14 @@ class AccessPlan:
     restricts_roles: bool
     """A role loses a permission or is removed. Unmanaged users may have it too."""
     switches_pruning: bool
-    """`etcd_unmanaged_access` changes."""
+    """`etcd_unmanaged_access` changes, which turns the removal of unmanaged users on or off."""
     has_changes: bool
     """A user, a role, the generation of a password or the pruning changes."""
 
 
 @dataclass(frozen=True, slots=True)
 class ClientNeed:
-    """A row of `advice.clients` that applies to the update."""
+    """What the update asks of some clients: a row of the table in `advice.clients`."""
 
     need: Need
     users: tuple[str, ...]

@@ -59,7 +59,10 @@ def planned(
 
 
 def is_half_applied(previous: ClusterRecord) -> bool:
-    """Return whether a change of access has begun, so that reverting it may change etcd too."""
+    """Return whether an unfinished update may have changed users, roles or passwords in etcd.
+
+    Reverting its edit then changes etcd too.
+    """
     access, users = previous.access, previous.declared.get("users", {})
     roles = {
         name: [[*permission_words(Permission(*each))] for each in permissions]
@@ -168,7 +171,7 @@ def _permissions(document: _Document, names: Iterable[str]) -> Iterator[Permissi
 
 def _includes(outer: Permission, inner: Permission) -> bool:
     (first, end), (inner_first, inner_end) = outer.span, inner.span
-    # A single key has no end.
+    # A permission for a single key has no range end, so give it the end of a one-key range.
     end, inner_end = end or first + b"\0", inner_end or inner_first + b"\0"
     ends_later = end == NO_END or NO_END != inner_end <= end
     return outer.access == inner.access and first <= inner_first and ends_later

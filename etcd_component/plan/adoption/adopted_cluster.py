@@ -37,8 +37,9 @@ def planned(
         has_begun=recorded.has_begun,
         is_corrected=recorded.found is not None and not recorded.has_begun,
         enables_auth=settings.requires_login and not found.auth,
-        # A dead machine must not keep the others protected, or from getting the guards whose
-        # deletion lets the next destroy go on.
+        # Do not make the guard steps wait for each other if the update lifts the safeguard or takes
+        # back a destroy. One dead machine would otherwise keep the other nodes protected, or keep
+        # them from getting the guard steps that the next destroy has to delete.
         orders_guards=not (lifts_safeguard or destroy),
         notified=frozenset(notified),
     )
@@ -105,7 +106,8 @@ def _backup_stack(members: Sequence[Found]) -> str:
 def with_version(cluster: Cluster, running: str, checksums: releases.Checksums) -> Cluster:
     """Return the cluster with the running version, unless its inventory names one.
 
-    Raises InvalidValue if the inventory was validated in a way that depends on the default.
+    Raises InvalidValue if the uploaded archive or `etcd_options`, which were validated for the
+    default version, may not suit the running one.
     """
     settings = cluster.settings
     if not settings.version_is_default or running == settings.version:
@@ -134,8 +136,8 @@ def is_changing_version(members: Collection[Found]) -> bool:
 def ending_version_change(cluster: Cluster, members: Collection[Found]) -> Cluster:
     """Return the cluster for an adoption that brings all members to the declared version.
 
-    Raises InvalidValue unless the cluster as a whole has that minor version. Any other change needs
-    root's login before the adoption has reset it.
+    Raises InvalidValue unless etcd's cluster version is the declared minor version. A change to
+    another minor version needs root's login, and the adoption has not reset root's password yet.
     """
     settings, oldest = cluster.settings, oldest_version(members)
     known = [*filter(None, (found.cluster_version for found in members)), oldest]

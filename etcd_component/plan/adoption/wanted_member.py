@@ -76,6 +76,7 @@ def _found(permission: Permission) -> permissions.RangePermission:
 def _users(cluster: Cluster) -> tuple[User, ...]:
     """Return the declared users and those of the clients.
 
-    The user for backups is left out, because all nodes get its new password.
+    The users of the backup and defragmentation timers are left out, because all nodes get their new
+    passwords.
     """
     return (*cluster.settings.users, *(client.user for client in cluster.settings.clients))

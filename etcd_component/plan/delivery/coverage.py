@@ -1,4 +1,7 @@
-"""Which scopes get their files from an update, and which of their logins a rotation protects."""
+"""Which Patroni scopes get their files from an update, and which certificates stay valid.
+
+A credential rotation keeps a client's former certificates valid until its servers use new ones.
+"""
 
 from etcd_component.advice.clients import PATRONI
 from etcd_component.model import Client

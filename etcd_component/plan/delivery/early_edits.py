@@ -37,7 +37,8 @@ _END_LOGINS = _HELD | {table.ROOT_PASSWORD, table.LOST_PERMISSIONS, table.PRUNIN
 def needs_look(plan: ClusterPlan) -> bool:
     """Return whether the review must inspect the servers of clients.
 
-    That is so if the edit ends something that they may use, and does not wait for them.
+    It must if the edit ends a login, a certificate or a CA that they may use, and no credential
+    rotation is sure to wait for them.
     """
     has_patroni = any(each.kind == table.PATRONI for each in plan.delivery.clients)
     ends_login = any(
@@ -117,7 +118,7 @@ class Evidence:
         return [*found.values()]
 
     def proven_scopes(self) -> frozenset[str]:
-        """Return the prefixes of the scopes that are verified to survive the change of TLS."""
+        """Return the prefixes of the scopes verified to keep working after a change of TLS."""
         if not self.invalidations or not trust_change.depends_only_on_files(self._plan):
             return frozenset()
         clients = self._plan.delivery.clients

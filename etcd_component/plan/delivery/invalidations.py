@@ -1,4 +1,7 @@
-"""The edits that end a CA or a certificate at once, because no hold can keep it valid."""
+"""The edits that end a CA or a certificate at once, without waiting for clients' servers.
+
+A credential rotation cannot hold these valid, so the servers must be ready before the edit.
+"""
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -21,8 +24,9 @@ class Invalidation:
     event: str
     """What happens, as a clause."""
     successor: Successor
+    """The new credentials that the servers must have before the edit."""
     spares: Callable[[FoundSettings], bool]
-    """Whether a server's files still work afterwards. They need not be the newest for that."""
+    """A test of whether a server's files still work after the edit, even if they are outdated."""
     suspects: tuple[Client, ...]
     """The clients that must be verified.
 
@@ -31,7 +35,7 @@ class Invalidation:
     has_begun: bool
     """Whether a member has the edit already, so that a refusal would leave it half done."""
     first_step: str = ""
-    """What creates the successor, if there is none yet."""
+    """The edit that creates the new credentials, as advice; empty if they exist."""
 
 
 def may_wait(plan: ClusterPlan) -> bool:
@@ -55,7 +59,11 @@ def planned(plan: ClusterPlan) -> list[Invalidation]:
 
 
 def pause_suffices(plan: ClusterPlan, prefix: str) -> bool:
-    """Return whether a pause lets a change of TLS cut off a scope, as it does without `hosts`."""
+    """Return whether pausing Patroni is enough to allow a TLS change that cuts off a scope.
+
+    It is not if the update changes the signer, removes a CA or revokes a certificate at once, and
+    the scope's client has `hosts` before or after the edit.
+    """
     had_hosts = any(
         each.kind == PATRONI and prefix.startswith(each.permission.key) and not each.delivery
         for each in plan.cluster.settings.clients

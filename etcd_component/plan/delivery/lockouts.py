@@ -1,4 +1,7 @@
-"""The servers that a rotation locks out, because `etcd_accept_demotion` lets it end regardless."""
+"""The warning about servers that the end of a credential rotation locks out.
+
+A rotation normally waits for all servers. With `etcd_accept_demotion` it ends without them.
+"""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
@@ -69,7 +72,8 @@ def _warning(
         harm = "Patroni then demotes its primary, or risks two primaries when a pause ends"
     way = Text("{harm}. To wait for them instead, delete {etcd_accept_demotion}.", harm=harm)
     lines = by_hand(Action.DECIDE, join(".\n  ", [*(each.text for each in found), way]))
-    # The delivery's closing lines say who was in fact locked out.
+    # Drop this warning after the update (`afterwards`), because the delivery then reports which
+    # servers were in fact locked out.
     return Problem(
         plan.place, text, lines, is_warning=True, rank=Rank.URGENT, separator=":\n  ", afterwards=""
     )
@@ -122,7 +126,7 @@ def _delivered(plan: ClusterPlan, client: Client, report: DeliveryReport) -> Del
 
 
 def _new_parts(plan: ClusterPlan, client: Client) -> set[str]:
-    """Return the credentials that the client gets from this update, and not from the last one."""
+    """Return the credentials that this update changes for a client: certificate, password."""
     access, name = plan.previous.access, client.name
     parts = {CERTIFICATE} if plan.pki.certificates.clients[name].reissue else set()
     wanted = client.password or access.generated_passwords.get((name, client.password_generation))

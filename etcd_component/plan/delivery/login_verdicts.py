@@ -190,6 +190,7 @@ def _verdict(trial: Trial | None, seen: LoginsView) -> Verdict:
     if login.is_loaded and not login.is_rejected:
         return Verdict.UNKNOWN if login.error else Verdict.SAFE
     if trial.client not in seen.deliverable:
-        # Without working files, no update can watch a reload, so a refusal would have no way out.
+        # The state has no working files to deliver, so no update can reload Patroni and verify its
+        # login. A refusal could never be lifted, so refuse only a login that etcd rejects.
         return Verdict.UNSAFE if login.is_rejected else Verdict.UNKNOWN
     return Verdict.TO_CORRECT if trial.takes_delivery and not seen.is_corrected else Verdict.UNSAFE

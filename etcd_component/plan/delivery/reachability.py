@@ -53,9 +53,10 @@ def endpoints_of_new_voters(plan: ClusterPlan) -> dict[str, str]:
 
 
 def assume_primaries(reading: ScopesReading, earlier: ScopesReading) -> ScopesReading:
-    """Give each scope a leading member, also if the keys of its primary are absent for a moment.
+    """Give each scope a leading member, even if its primary's keys are briefly missing.
 
-    Both keys expire with one lease, and a primary in a pause or in the failsafe mode outlasts them.
+    The leader key and the member key expire with one lease, but a primary keeps running in a pause
+    or in the failsafe mode. If the scope shows no primary, take the one from the `earlier` reading.
     """
     scopes = (_assume_primary(each, earlier.scope(each.prefix)) for each in reading.scopes)
     return replace(reading, scopes=tuple(scopes))
@@ -89,7 +90,8 @@ def judge(
         if probe is None:
             if is_primary:
                 unchecked.append(scope)
-        # Which members stand behind a proxy cannot be seen from the server.
+        # Skip a Patroni that reaches an endpoint other than a voter's. That is a proxy, and the
+        # server cannot see which members are behind it.
         elif {*probe.reached} <= {*voters.values()}:
             failed = {each.endpoint: each for each in probe.failures}
             reached = tuple(name for name, each in voters.items() if each in probe.reached)

@@ -74,8 +74,8 @@ def warn_before_removal(
         )
         yield Problem(plan.place, text, _advise_all(replicas), is_warning=True)
     for reach in _primaries(check.seen.reaches):
-        # The primary may still hold its key over a connection that is older than the firewall's
-        # rule.
+        # Warn even if this primary still renews its key. It may do so over a connection that was
+        # opened before a firewall began to block new ones.
         if reach.failures and not reach.reached:
             text = Coded(
                 "primary-reaches-no-voter",

@@ -22,7 +22,10 @@ class Reach:
     """The voters that a Patroni with `use_proxies` lacks in its settings, and never learns of."""
 
     def depends_on(self, voters: Collection[str]) -> bool:
-        """Return whether Patroni reaches some of these voters, and is known to miss all others."""
+        """Return whether Patroni reaches only some of these voters, and cannot use another one.
+
+        At least one other voter must have failed its probe, or be missing from Patroni's settings.
+        """
         misses_others = any(name not in voters for name in (*self.failures, *self.unlisted))
         return bool(self.reached) and {*self.reached} <= {*voters} and misses_others
 

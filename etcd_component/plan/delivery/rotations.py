@@ -17,7 +17,7 @@ from etcd_component.state.records.cluster import ClusterRecord
 def planned(previous: ClusterRecord, cluster: Cluster, revocations: RevocationPlan) -> DeliveryPlan:
     """Return the delivery plan, with this edit's rotations added to the recorded ones.
 
-    A recorded rotation ends only when it is released.
+    No edit ends a recorded rotation. Only the delivery does, when it releases the held credentials.
     """
     clients = tuple(each for each in cluster.settings.clients if each.delivery)
     recorded = previous.access.rotations
@@ -28,7 +28,8 @@ def planned(previous: ClusterRecord, cluster: Cluster, revocations: RevocationPl
         name = former.client
         successors = tuple(each.name for each in _successors(previous, cluster, former))
         # Without a successor, start no rotation. But keep holding a client that is part of an
-        # unfinished one: its servers may have either login, so no guard can judge them.
+        # unfinished rotation: its servers may have the former or the new login, so no check could
+        # tell whether they are cut off.
         if not (successors or recorded.of(name) or recorded.to(name)):
             continue
         serials = Hold(serials=tuple(previous.pki.issued(name).serials & newly_revoked))
@@ -106,7 +107,9 @@ def _successors(
     covering = [each for each in alike if former.keys.startswith(each.permission.key)]
     related = [each for each in alike if _overlaps(each, former.keys)]
     new = [each for each in related if each.name not in established]
-    # Clients of one scope are alternatives, but other programs may merely share their keys.
+    # For Patroni and vip-manager, any client with overlapping keys can take over, but a new one
+    # that covers all keys is preferred. For other kinds only new clients count, because an existing
+    # client may be another program that merely shares the keys.
     if former.kind not in {PATRONI, VIP_MANAGER} or any(each in covering for each in new):
         yield from new
     else:

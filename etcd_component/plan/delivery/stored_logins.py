@@ -62,7 +62,8 @@ def deferral(stack: StackPlan, plan: ClusterPlan) -> Deferral | None:
         work=join_words(f"{what} {join_words(names)}" for what, names in work.items() if names),
         scopes=_scopes(blocking),
     )
-    # Only the engine knows which deletions `--target` and `--exclude` admit.
+    # With `--target` or `--exclude`, remove no member here, because only the engine knows which
+    # deletions those options allow.
     leaving = [e.name for e in plan.leaving if e.name in repairs and not stack.run.is_limited]
     problem = Problem(plan.place, text, _ways_out(stack, plan, seen))
     return Deferral(tokens.serving(stack, plan, seen.down), tuple(leaving), problem)
@@ -224,6 +225,7 @@ def _why_unknown(plan: ClusterPlan, seen: LoginsView, unknown: list[Patroni]) ->
 def _failed_visits(seen: LoginsView, client: str) -> Iterator[str]:
     for address, report in seen.reports.get(client, {}).items():
         unread = (each.problem for each in report.programs if not each.name)
-        # The warning about the server has the cause and the fix.
+        # Give no details for a server that did not answer. A separate warning has the cause and the
+        # fix.
         error = report.error if report.has_answered else "it could not be inspected"
         yield from (f"{address}: " + each for each in (error, *unread) if each)

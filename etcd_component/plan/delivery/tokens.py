@@ -75,7 +75,10 @@ def recovers_cluster(plan: ClusterPlan) -> bool:
 def is_cure(
     plan: ClusterPlan, alarms: Collection[str] | None, members: Sequence[ObservedMember]
 ) -> bool:
-    """Return whether the update may end an alarm that stops writes. None means unknown alarms."""
+    """Return whether the update may clear an alarm that stops writes.
+
+    `alarms` is None if they are unknown, and then any alarm is assumed.
+    """
     cures = {NOSPACE: may_raise_quota(plan, members), CORRUPT: bool(plan.rejoining)}
     return any(cures.get(kind) for kind in (cures if alarms is None else alarms))
 

@@ -15,9 +15,15 @@ class Deferral:
     """An update that must end no token, but has urgent work. It does that work, and then fails."""
 
     serving: frozenset[str]
-    """The voters that only get their files. Their other steps, users and roles stay pending."""
+    """The serving voters, which only get their files.
+
+    Their other steps stay pending, as do the changes of users and roles.
+    """
     leaving: tuple[str, ...]
-    """The members that serve no client, and leave although a failed update deletes nothing."""
+    """The members that serve no client, and that the update removes before it fails.
+
+    Pulumi itself would not remove them, because a failed update deletes nothing.
+    """
     problem: Problem
     """The error with which the update ends."""
 
@@ -31,7 +37,10 @@ class DeliveryPlan:
     rotations: CredentialRotations = field(default_factory=CredentialRotations)
     """The rotations that this update begins, and those that earlier updates left unfinished."""
     revoked: frozenset[str] = frozenset()
-    """The held serial numbers that a release revokes. Other held ones come from a reverted edit."""
+    """The held serial numbers that are revoked when their rotation ends.
+
+    Any other held serial number comes from an edit that was reverted, and stays valid.
+    """
 
     @property
     def hold(self) -> Hold:

@@ -157,8 +157,8 @@ def needed_by(plan: DeliveryPlan, *rotations: CredentialRotation) -> Successor:
 def with_recorded_servers(client: Client) -> Client:
     """Return the client with its list of servers marked as complete.
 
-    The recorded servers then stand in for those of unresolved Outputs. Patroni's keys reveal any
-    further server.
+    If `hosts` has unresolved Outputs, the servers in the state then stand in for them. A further
+    server is still noticed, because it has a member key in Patroni's scope.
     """
     return replace(client, delivery=client.delivery and replace(client.delivery, is_complete=True))
 
@@ -268,7 +268,8 @@ def _of_program(
         reason = Reason.OVERRIDDEN if program.overrides else Reason.UNDELIVERABLE
         return reason, who + f" {lacks}: " + problem, ""
     if program.is_running and program.needs_restart and program.problem:
-        # The program would not start with its present settings, so those come first.
+        # The program would not start with its present settings, so report that problem before
+        # asking for a restart.
         return Reason.UNDELIVERABLE, who + " needs a restart, but first: " + program.problem, ""
     if has_other_paths:
         text = who + " was started with other paths of its certificates"

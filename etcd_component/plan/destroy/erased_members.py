@@ -76,7 +76,10 @@ def remains(record: ClusterRecord) -> Remains | None:
 
 
 def _kept(record: ClusterRecord) -> Kept:
-    """Infer what the erased members have kept from the others, which have the same settings."""
+    """Infer how much data the erased members have kept.
+
+    Their records are gone, so use those of the remaining members, which have the same settings.
+    """
     if not record.installed:
         return Kept.UNKNOWN
     if not any(each.removes_data for each in record.installed):

@@ -1,6 +1,7 @@
 """The refusal of removals in the first update after a migration from release 0.1.
 
-Pulumi deletes with the scripts in the state, and a converted state has none yet.
+Pulumi deletes a resource by running the script that the state has for it. A converted state has no
+such scripts until its first update has finished.
 """
 
 from collections.abc import Iterator

@@ -1,7 +1,8 @@
-"""The refusal of a saved plan if an output has changed whose last value the plan assumed.
+"""The refusal of `pulumi up --plan` if a value has changed that the saved plan relies on.
 
-A plan cannot leave these values open. The engine would stop at the first resource that differs,
-when it has already changed others.
+A saved plan cannot leave values such as a machine's address unknown, so it assumes those of the
+last update. If one has changed, the engine would stop at the first resource that differs, when it
+has already changed others.
 """
 
 from collections.abc import Iterator
@@ -52,7 +53,8 @@ def _of_cluster(
     for instance in (each for each in cluster.present if not each.is_absent):
         name, recorded = instance.name, previous.of(instance.name)
         moves = recorded.address not in {"", instance.node.address}
-        # An interrupted update may have registered the new address already.
+        # An interrupted update may have recorded the new address already. The saved plan then has
+        # that address too, so it is no change.
         is_new = recorded.declared_peer_url != instance.peer_url
         if moves and is_new and not plan.may_change(resource_types.INSTANCE, name, "peer_url"):
             yield name, "address"

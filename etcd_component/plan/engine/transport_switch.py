@@ -31,9 +31,9 @@ def unconverted(plan: StackPlan) -> Iterator[Problem]:
 
 
 def of_component(previous: StackRecord, model: Cluster | Monitor, stack: str) -> Problem | None:
-    """Return the refusal for a cluster or the monitor; None if its steps keep their types.
+    """Return the refusal for a cluster or the monitor; None if its transport is unchanged.
 
-    A lost machine asks for no transport: its steps keep that of their component.
+    Lost machines are ignored, because their steps keep the transport of their component.
     """
     if isinstance(model, Cluster):
         place, name, nodes = f"cluster {model.name}", model.name, [e.node for e in model.present]
@@ -59,7 +59,8 @@ def of_component(previous: StackRecord, model: Cluster | Monitor, stack: str) ->
         wanted=wanted.value,
     )
     flags = ["--to", wanted.value, "--cluster", name] if model.terms is Terms.ARGUMENTS else []
-    # The command cannot read a program, and the state of the built-in transport has no path.
+    # Pass the key file explicitly. `switch-transport` cannot read a program's arguments, and the
+    # state of the built-in transport does not have the key's path.
     key_file, *others = {node.login.key_file for node in nodes}
     if flags and key_file and not others:
         flags += ["--ssh-key", shlex.quote(key_file)]

@@ -40,7 +40,10 @@ def planned(
 
 
 def is_correctable(previous: ClusterRecord, instance: Instance) -> bool:
-    """Return whether an update has tried the instance, but it is not bound to its data yet."""
+    """Return whether an instance's address, directory and role may still be corrected.
+
+    They may if an update has tried to install the instance, and it has not joined yet.
+    """
     was_tried = instance.name in previous.instances
     return was_tried and not (instance.lost or previous.is_permanent(instance.name))
 
@@ -53,10 +56,12 @@ def begins_repair(applied: InstanceRecord, instance: Instance) -> bool:
 def _is_half_removed(
     previous: ClusterRecord, applied: InstanceRecord, destroy: UnfinishedDestroy | None
 ) -> bool:
-    # Once an update has declared the instance again, its removal looks like a join.
+    # The node has no recorded configuration. If an update has declared the instance again since its
+    # removal began, the state shows a join instead of a removal, so count both.
     if applied.config is None:
         return bool(destroy or previous.under_way & {Operation.SHRINK, Operation.GROW})
-    # A removal that cannot reach the machine still drops the rollout and the services.
+    # A removal that cannot reach the machine still deletes the rollout and the services from the
+    # state. So a member without a rollout is half removed, unless it has never had one.
     is_first = previous.is_migrating or previous.under_way & {Operation.CREATE, Operation.ADOPTION}
     return applied.is_present and applied.rollout is None and not is_first
 

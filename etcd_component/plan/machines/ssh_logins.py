@@ -17,7 +17,10 @@ _RECOVERIES = frozenset(
     {Operation.RESTORE, Operation.REMOVE_LOST, Operation.REJOIN, Operation.RAISE_QUOTA}
 )
 _CERTAIN = frozenset({Kind.HOST_KEY, Kind.SUDO})
-"""The failures that Pulumi's plugin has too. Others may affect only the system's `ssh`."""
+"""The kinds of failure at which Pulumi's plugin is certain to fail too.
+
+The review tries logins with the system's `ssh`, so other failures may not affect the plugin.
+"""
 _CERTAIN_WITH_OPENSSH = _CERTAIN | {Kind.DENIED}
 
 

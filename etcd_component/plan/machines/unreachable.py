@@ -48,13 +48,14 @@ def left_out(
     silent: Collection[str],
     members: Sequence[ObservedMember],
 ) -> Cluster:
-    """Return the cluster with the instances marked as absent that a higher quota cannot wait for.
+    """Return the cluster with its silent instances marked as absent, if the quota rises.
 
     `silent` names the instances that accept no SSH login or lack a disk. `members` is the cluster
     as another instance sees it.
     """
     cluster = plan.cluster
-    # A member that runs on with its former quota would raise NOSPACE again at once.
+    # Never leave out a member that is still running: with its former quota it would raise NOSPACE
+    # again at once.
     running = {each.name for each in members if not each.error}
     absent = [each for each in cluster.present if each.name in set(silent) - running]
     is_raised = defrag.raises_quota(members, cluster.settings.quota_bytes)

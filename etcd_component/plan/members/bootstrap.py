@@ -22,13 +22,15 @@ def planned(
     destroy: UnfinishedDestroy | None,
 ) -> BootstrapPlan:
     """Decide whether the instances may form a cluster, and whether they have tried before."""
-    # A node with a member refuses a new ID of the stack, unless it is adopted. After a failed first
-    # update the ID exists, and members may run that the state does not show.
+    # The stack's ID (`owner`) shows whether members may run. Without an ID none does, except in an
+    # adoption, because a node that has a member refuses a new ID. After a failed first update the
+    # ID exists, and members may run that the state does not show.
     may_run = previous.instances or previous.owner or (adoption and adoption.is_pending)
     has_other_founders = bool(previous.founders) and previous.founders != cluster.founders
     return BootstrapPlan(
-        # An adopted cluster has no founders. Beside the survivors of a destroy, the founders would
-        # form an empty cluster with the same ID.
+        # An adopted cluster exists already, so it is never bootstrapped. Nor is one that has
+        # members left after a destroy: the founders would form a second, empty cluster with the
+        # same ID.
         is_allowed=not (adoption or (destroy and destroy.survivors)),
         is_first_attempt=previous.available and not (may_run or restore_number),
         is_corrected=has_other_founders and not previous.is_formed,

@@ -1,5 +1,7 @@
 """When an update restarts a declared learner that hides from Patroni.
 
+A hidden learner advertises a client URL with a scheme that Patroni skips.
+
 Such a learner normally restarts first, so that it is hidden before any voter stops. But its restart
 fails under an alarm, or if the learner is broken, and no recovery may depend on that. In a recovery
 the learner therefore restarts last, and not at all if only its client URL would change.
@@ -23,7 +25,8 @@ _RECOVERIES = frozenset(
 def may_go_first(plan: ClusterPlan) -> bool:
     """Return whether the voters' restarts may wait for those of the hidden learners.
 
-    The state does not show what an interrupted rolling restart was for. It may raise the quota.
+    They may not in a recovery, or while an operation is unfinished. The state does not show why an
+    interrupted rolling restart began, so it may be a recovery that raises the quota.
     """
     return not (_is_recovery(plan) or plan.previous.under_way)
 

@@ -11,7 +11,10 @@ from etcd_component.plan.types import ClusterPlan
 
 
 def origin(instance: Instance) -> list[str]:
-    """Return the value of the Stash that remembers the origin of an instance."""
+    """Return an instance's origin: the address, data directory and role with which it joins.
+
+    A Pulumi Stash keeps this value in the state.
+    """
     return [instance.node.address, instance.data_dir, "learner" if instance.learner else "voter"]
 
 

@@ -111,9 +111,9 @@ def _renumbered(plans: Iterable[ClusterPlan], occupants: Occupants) -> Iterable[
 def _may_be_another_machine(
     previous: ClusterRecord, holder: InstanceRecord, instance: Instance
 ) -> bool:
-    """Return whether the host key leaves open which machine has the address.
+    """Return whether the host key fails to prove that `holder` still has this address.
 
-    In that case, the data on the machine decides.
+    The check of the data on the machine then decides instead.
     """
     former, own = holder.claimed_with, previous.of(instance.name).claimed_with
     if former is None:

@@ -97,7 +97,8 @@ def _of_endpoints(
         )
     elif replaces_installed or replaces_published:
         wanted = {previous.of(each.name).declared_client_url for each in cluster.voters}
-        # The failsafe mode is no way out: Patroni must restart, and cannot be paused by then.
+        # Do not offer the failsafe mode as a way out. Patroni must restart to get the new
+        # endpoints, and cannot be paused once it has lost etcd.
         yield Certain(
             Coded("all-endpoints-replaced", "none of the endpoints stays"),
             Text(
@@ -151,7 +152,7 @@ def _closes_listeners(plan: ClusterPlan) -> bool:
 
 
 def _ca_name(plan: ClusterPlan, authority: Authority) -> str:
-    # The import takes a tenth of a second.
+    # Import only here, because the import takes a tenth of a second.
     from cryptography import x509
 
     try:

@@ -27,9 +27,10 @@ def planned(plan: ClusterPlan) -> Iterator[Departure]:
         others = {name: node for name, node in voters.items() if name not in going}
         if going and others:
             is_urgent = _delays_recovery(plan, change)
-            # Patroni is normally sure to know the founders. After an adoption it knows one of them,
-            # but the others may have joined just before. After a restore, a member with a founder's
-            # name may be the successor of a lost one.
+            # Patroni normally knows the endpoints of all founders. When a founder goes, do not rely
+            # on that in two cases. In an adopted cluster, Patroni is sure to know only one of them,
+            # because the others may have joined just before the adoption. After a restore, a member
+            # with a founder's name may have replaced a lost one.
             is_unsure = (plan.adoption or plan.restore_number) and not founders.isdisjoint(going)
             known = frozenset() if is_unsure else founders
             yield Departure(change, tuple(going), others, known, arriving, is_urgent)
@@ -89,5 +90,6 @@ def _delays_recovery(plan: ClusterPlan, change: DepartureKind) -> bool:
         return True
     if change is DepartureKind.RESTART:
         return any(each.raises_quota for each in plan.staying)
-    # Lost members are removed, and damaged ones rejoin, after the moves and before the restarts.
+    # Lost members are removed, and damaged ones rejoin, after the moves and before the restarts. A
+    # wait before a new endpoint or a loss would hold back those steps.
     return bool(_lost(plan) or plan.rejoining)

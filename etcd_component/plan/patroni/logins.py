@@ -74,9 +74,10 @@ def finishes_edit(plan: ClusterPlan) -> bool:
 
 
 def _has_early_records(plan: ClusterPlan) -> bool:
-    """Return whether the state has the records that release 0.5 writes early for this edit.
+    """Return whether the state has this edit's passwords and revocations already.
 
-    That release writes them before the update reaches a node.
+    Release 0.5 records them before the update reaches a node, so they show a half-done edit of that
+    release.
     """
     previous, revocations = plan.previous, plan.pki.revocations
     generated = (u for u in plan.cluster.all_users if u.has_password and u.password is None)
@@ -317,7 +318,8 @@ class Logins:
 
     def _of_last_logins(self, scope: Scope, lost: Mapping[str, _Loss]) -> Certain:
         pki = self._plan.previous.pki
-        # Reverting a half-done removal does not bring the client's certificate back.
+        # A half-done removal counts as begun once it has revoked the client's certificate, because
+        # reverting the edit does not bring that certificate back.
         has_begun = self._has_begun or any(
             name in self._pending or pki.issued(name).current in pki.revocations.ended.get(name, ())
             for name in lost
@@ -445,7 +447,7 @@ class Logins:
         """
         clients = self._plan.previous.pki.clients
         may_borrow = not writers or not {*writers} <= clients.keys()
-        # openssl prints whole bytes.
+        # Pad each serial number to whole bytes, as openssl prints it.
         serials = [
             serial.upper().zfill(len(serial) + len(serial) % 2)
             for serial, holder in self._revoked.items()
@@ -527,7 +529,7 @@ def _rights(users: Mapping[str, Collection[str]], roles: _Rights) -> _Rights:
         # Patroni uses etcd's gateway, which takes no login by certificate.
         if name not in {ROOT, backup.USER, defrag.USER}
         and not name.endswith(CERT_SUFFIX)
-        # An interim user shares the fate of the one that it stands in for.
+        # Skip interim users, because each has the rights of the user that it stands in for.
         and name == lasting_user(name)
     }
 

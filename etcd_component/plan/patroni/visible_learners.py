@@ -62,7 +62,7 @@ def _build_warning(plan: ClusterPlan, learner: ObservedMember, voters: list[str]
 
 
 def _find_stopping_voters(stack: StackPlan, plan: ClusterPlan) -> list[str]:
-    """Return the voters that stop while Patroni runs, which it does not in a restore."""
+    """Return the serving voters that the update stops; none if it recovers the whole cluster."""
     return [] if tokens.recovers_cluster(plan) else tokens.stopping(stack, plan, down=())
 
 

@@ -121,7 +121,11 @@ def _early_signer(plan: ClusterPlan) -> Coded | None:
 
 
 def _early_removal(plan: ClusterPlan) -> Coded | None:
-    """Say why a CA cannot be removed although the recorded signer is another; None if it can."""
+    """Say why a CA cannot be removed yet; None if it can.
+
+    After an unfinished update, certificates of that CA may be in use although the state records
+    another signer.
+    """
     if not plan.previous.pki.trusted:
         return None
     declared = plan.cluster.settings.authorities

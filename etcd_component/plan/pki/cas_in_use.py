@@ -1,7 +1,7 @@
-"""The CAs that a cluster relies on, wherever a rotation has stopped.
+"""The CAs that a cluster relies on, even in the middle of an interrupted rotation.
 
-The records of completed steps do not show that, because they stay unchanged until a later step is
-complete.
+The state's record of the rotation changes only when a step is complete, so it misses what an
+interrupted step has issued or installed. The functions here read the certificates themselves.
 """
 
 from etcd_component.model import EXTERNAL, Authority
@@ -33,7 +33,8 @@ def in_use(plan: ClusterPlan) -> list[Authority]:
             return False
         return any(map(ca.is_same_ca, signers)) or any(map(ca.may_have_signed, installed))
 
-    # No CA signs before a completed step has recorded it.
+    # Only the recorded CAs are candidates, because a CA signs only after a completed step has
+    # recorded it.
     recorded = map(of_label, sorted(pki.signing.union(*pki.trusted)))
     pems = {each: pki.external_ca if each == EXTERNAL else pki.ca(each).pem for each in recorded}
     return [authority for authority, pem in pems.items() if has_signed(pem or "")]

@@ -115,9 +115,11 @@ def _incomplete_cas(previous: ClusterRecord, cluster: Cluster) -> list[int]:
     recorded = previous.pki.revocations
     known = {*recorded.ended, *previous.pki.clients}
     existing = sorted(previous.pki.generated_cas)
-    # `pulumi destroy --target` deletes the resources of a client without running the program.
+    # `pulumi destroy --target` deletes the resources of a client without running the program, so
+    # its serial numbers are lost. Any existing CA may have signed those certificates.
     if {*previous.declared.get("clients", ())} - known:
         return existing
-    # A new CA may have the number of a deleted one.
+    # Drop the number of a CA that the update creates. It may reuse the number of a deleted CA, but
+    # has signed nothing yet.
     new = {*cluster.settings.authorities} - {*existing}
     return [number for number in recorded.incomplete_cas if number not in new]

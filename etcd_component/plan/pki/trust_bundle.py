@@ -21,7 +21,8 @@ def planned(previous: ClusterRecord, settings: Settings, now: float) -> TrustPla
     }
     bundle = _bundle(pems)
     renewed, added, removed = _changes(pki, settings, pems)
-    # The file of an external CA may have a new certificate after the first.
+    # Compare the whole text too, because the file of an external CA may gain a certificate after
+    # its first one.
     has_other_text = pki.bundle and bundle not in {None, pki.bundle}
     signing = pems[settings.signer], pems[settings.issuer]
     return TrustPlan(

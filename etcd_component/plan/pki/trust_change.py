@@ -17,8 +17,9 @@ from etcd_component.shared.pki import certificates
 def planned(plan: ClusterPlan) -> TrustChange:
     """Return the voters whose TLS becomes stricter, and at which step.
 
-    A recovery lists none, and a revert lists none for its restarts, because nothing may stop
-    either.
+    The update checks Patroni at these voters, and stops if Patroni fails. A recovery must not be
+    stopped, so it lists no voter. For the same reason, an update that reverts a half-done one lists
+    none for its restarts.
     """
     is_recovery = (
         plan.restore or plan.abandoned_restore or plan.unfinished_destroy or plan.pki.expired_ca
@@ -26,7 +27,8 @@ def planned(plan: ClusterPlan) -> TrustChange:
     if plan.mode is not Mode.UPDATE or is_recovery:
         return TrustChange()
     voters = [each for each in plan.members_to(MemberAction.KEEP) if not each.instance.learner]
-    # A voter that rejoins or moves may need its certificate before it can serve any client.
+    # Skip the voters that rejoin or move, because they may need their new certificate before they
+    # can serve any client.
     serving = [each for each in voters if not (each.rejoins or each.is_moving)]
     restarting = [each for each in serving if each.restarts]
     reverts = any(each.repeats_rollout and not each.restarts for each in voters)
@@ -76,7 +78,9 @@ def _gets_stricter_files(plan: ClusterPlan, member: MemberPlan) -> bool:
         return False
     ca = certificates.first(plan.pki.trust.pems[plan.cluster.settings.signer])
     if ca and not ca.may_have_signed(installed):
-        # The former signer stays on record until all members have changed.
+        # The member gets a certificate of another CA. That is not stricter if the state still
+        # records the declared CA as a signer: the edit then reverts a half-done change, and clients
+        # already trust the declared CA.
         return signer not in plan.previous.pki.signing
     return _loses_names(plan, member)
 

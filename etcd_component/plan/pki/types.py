@@ -14,7 +14,10 @@ class Validity:
 
     hours: int
     hours_to_reissue: int
-    """The hours that force a reissue: the same whole days, but another value than in the state."""
+    """A validity that differs from the state by an hour, and so forces a reissue.
+
+    It equals `hours` if the number of days changes anyway.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,7 +105,10 @@ class TrustChange:
 
     @property
     def tries_new_files(self) -> bool:
-        """Whether the update makes Patroni reconnect. An open connection tests no new file."""
+        """Whether the update resets Patroni's connections to test the members' new files.
+
+        Only a new connection shows whether a new certificate or revocation list cuts Patroni off.
+        """
         return bool(self.voters[1:] and self.at_install)
 
 

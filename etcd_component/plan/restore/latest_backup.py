@@ -17,7 +17,7 @@ _LISTED = 3
 
 @dataclass(frozen=True)
 class Candidate:
-    """A backup in any target of any node, other than one that a restore took."""
+    """A backup in any target of any node, except those taken automatically before a restore."""
 
     name: BackupName
     found_by: str

@@ -43,7 +43,8 @@ def last_number(
     """
     wanted = cluster.settings.restore
     begun = (previous.of(each.name).restore.begun for each in cluster.instances)
-    # A destroy deletes the steps of a restore long before the claims, which have its number too.
+    # A destroy deletes the steps of a restore long before it deletes the claims. The claims record
+    # the restore's number too, so read it from them.
     claimed = previous.restoring if destroy else 0
     return max(wanted.number if wanted else 0, *begun, claimed, previous.restored)
 

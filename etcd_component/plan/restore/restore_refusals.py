@@ -49,7 +49,8 @@ def _of_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[Problem]:
         edit=Edit("etcd_restore.number", number + 1),
         number=number + 1,
     )
-    # The restored data may exist only on a lost machine.
+    # Refuse to continue if the seed is lost, because the restored data may exist only on its
+    # machine.
     for instance in plan.cluster.instances:
         if instance.lost and plan.previous.of(instance.name).restore.prepared == number:
             yield Problem(
@@ -164,7 +165,8 @@ def done_on_other_nodes(stack: StackPlan) -> Iterator[Problem]:
         if not (plan.restore and plan.restore.wanted.done_on):
             continue
         wanted, seed = plan.restore.wanted, plan.restore.seed
-        # The steps of a node that does not answer fail before any member stops.
+        # A seed that did not answer needs no refusal, because its steps fail before any member
+        # stops.
         if seed in stack.observed.not_restored:
             text = Coded(
                 "restore-done-on-other-nodes",

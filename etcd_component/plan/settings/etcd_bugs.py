@@ -108,7 +108,7 @@ def known_bugs(plan: ClusterPlan) -> Iterator[Problem]:
 
 
 def default_release(stack: StackPlan) -> Iterator[Problem]:
-    """Recommend a release for new clusters that name none, unless `known_bugs` does."""
+    """Recommend a release for new clusters without `etcd_version`, unless `known_bugs` warns."""
     clusters = [
         plan.cluster
         for plan in stack.clusters

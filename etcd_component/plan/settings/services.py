@@ -9,7 +9,10 @@ from etcd_component.state.records.instance import InstanceRecord
 
 
 def planned(applied: InstanceRecord, cluster: Cluster, instance: Instance) -> dict[str, Switch]:
-    """Return the changes to the services that have an announcement, by name."""
+    """Return the changes to a node's services, by name.
+
+    Only services with an `announcement`, which is their wording in the preview, are included.
+    """
     announced = (each for each in SERVICES if each.announcement)
     switches = {each.name: _switch(each, applied, cluster, instance) for each in announced}
     return {name: switch for name, switch in switches.items() if switch}

@@ -50,7 +50,7 @@ class SettingsPlan:
     pigsty_paths: Switch | None
     proxy: ProxyPlan
     services: Mapping[str, Mapping[str, Switch]]
-    """For each instance that is not lost, the changes to services that have an announcement."""
+    """The changes of services that the preview announces, for each instance that is not lost."""
     with_other_source: frozenset[str]
     """The members that keep their version, and check their binary against another source."""
 
@@ -103,4 +103,4 @@ class BackupFirstPlan:
     They do so after the first voter has stored the backup in all targets.
     """
     deferred: frozenset[str]
-    """The instances whose backup step need not run in this update if that step is new."""
+    """The instances for which a new backup step is only recorded, and runs at a later change."""

@@ -88,7 +88,8 @@ def _of_names(plan: ClusterPlan, zones: Zones, others: Iterable[Cluster]) -> Ite
         each for other in others if other.name != plan.cluster.name for each in other.present
     ]
     for own, other in product(plan.cluster.present, neighbours):
-        # Machines of two private networks may have the same address.
+        # Compare the bastions too, because machines in two private networks may have the same
+        # address.
         is_same_network = own.node.login.bastion == other.node.login.bastion
         differ = own.zone and other.zone and own.zone != other.zone
         if differ and is_same_network and own.node.machine_keys == other.node.machine_keys:

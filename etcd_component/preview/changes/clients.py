@@ -40,9 +40,10 @@ def notices(
     """Yield a notice for each need of the plan.
 
     With `is_judged`, the checks have already covered Patroni, so its steps against a demotion are
-    left out. An update omits the steps to take before it, unless a primary may depend on them. A
-    later step that several needs share is named once, and in a warning if one of those needs is a
-    warning.
+    left out. An update omits the steps to take before it, unless a primary may depend on them.
+
+    If several needs share a step after the update, only one notice names it. A need that interrupts
+    clients has precedence.
     """
     found: dict[int, Notice] = {}
     said: set[object] = set()
@@ -61,7 +62,8 @@ def notices(
         if need is table.RESTORE and plan.restore and plan.restore.wanted.survivor:
             before = ()  # Such a cluster has no quorum, so it cannot store a pause.
         before = tuple(_feasible(_own(before, each, kinds), plan, seen))
-        # A step of the table names no client, so it is the same step only for the same clients.
+        # A step of the table names no client, so treat it as a repeat only if it is for the same
+        # clients.
         steps = [(step, each.clients) for step in _own(need.afterwards, each, kinds)]
         steps += ((step, ()) for step in _restarts(plan, each))
         after = [step for step, clients in steps if (step, clients) not in said]
@@ -72,7 +74,8 @@ def notices(
             after = []
         if before or after:
             found[place] = _notice(plan, each, before, after, commands or ClientCommands())
-    # The screen of a restore ends with the resume, without which Patroni never fails over.
+    # Put the restore's notice last, so that the output ends with the advice to resume Patroni. A
+    # paused Patroni never fails over.
     order = sorted(found, key=lambda place: (found[place].need is table.RESTORE, place))
     return (found[place] for place in order)
 
@@ -130,7 +133,10 @@ def _runs_fixed_patroni(plan: ClusterPlan, need: ClientNeed, seen: PatroniView |
 def connection_resets(
     plan: ClusterPlan, seen: PatroniView | None, proven: Collection[str] = ()
 ) -> str:
-    """Announce the check during a change of TLS; empty if it cannot disturb a database server."""
+    """Announce that the update resets Patroni's connections to test a change of TLS.
+
+    Return an empty text if that test cannot disturb a database server.
+    """
     change = plan.trust_change
     is_watched = change.voters[1:] and (change.at_install or change.at_restart)
     is_settled = seen and not seen.reading.doubt and all(s.prefix in proven for s in seen.live)

@@ -72,13 +72,14 @@ def catching_up(plan: ClusterPlan, seen: Mapping[str, Reports]) -> str:
 
 
 def unreached(plan: ClusterPlan, seen: Mapping[str, Reports]) -> Iterator[str]:
-    """Warn of the servers that could not be inspected, with the lines that the update has too."""
+    """Warn of the servers that could not be inspected, in the same words as the update."""
     causes = {
         server.address: str(of_failed_visit(server.address, report.error))
         for client in plan.delivery.clients
         for server in (client.delivery.servers if client.delivery else ())
         if (report := seen.get(client.name, {}).get(server.address)) and not report.has_answered
-        # The inventory warns of such a login, and the update itself pins a key on first use.
+        # Skip a login that is known to be unusable here. Either the inventory warns of it, or it
+        # lacks a host key that the update pins on first use.
         if not server.login.obstacle
     }
     if causes:

@@ -24,7 +24,8 @@ def changes(plan: ClusterPlan) -> Iterator[str]:
         yield from _done_on_nodes(plan.cluster, restore.wanted)
         yield from fence_warnings(restore)
     elif not restore and (number := plan.abandoned_restore):
-        # The state lacks a switch that was interrupted, but the nodes know of it.
+        # If an update was interrupted while a member switched to the restored data, the state does
+        # not show that. The nodes know it, so the sentence mentions their refusal.
         yield (
             f"restore {number} is given up, and the members run with their former data; the nodes"
             " refuse that if one serves the restored data already"

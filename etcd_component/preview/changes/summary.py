@@ -1,6 +1,7 @@
 """The summary of a preview: a paragraph on the plan, with a line below it for each client.
 
-The passwords of users are the only secrets that it compares.
+It reports changes of only two kinds of configured secret: passwords of etcd's users, and the login
+for the proxy.
 """
 
 from collections.abc import Collection, Iterator, Sequence
