@@ -55,9 +55,10 @@ def analyze(observation: Observation) -> Report:
 
 
 def _rows(observation: Observation, sides: tuple[Side, ...]) -> tuple[Row, ...]:
-    # The cluster's member list; without a login, the one from the peer port of a node.
+    # Prefer the list that was read as root. Without a login, use the list that a node read from its
+    # peer port.
     lists = (observation.status.members, *(each.members for each in observation.inspected.values()))
-    # In a split brain, no list and no leader is that of all members.
+    # In a split brain, each side has its own member list and its own leader.
     listed = None if sides else next(filter(None, lists), None)
     leader = max(
         (status.index for status in observation.members.values() if status.is_leader), default=None
@@ -92,7 +93,7 @@ def _rows(observation: Observation, sides: tuple[Side, ...]) -> tuple[Row, ...]:
     rows = []
     for member in observation.cluster.members:
         if successor(observation, member):
-            continue  # What answers there gets a row under its own name.
+            continue  # Another member answers at this address, and gets a row under its own name.
         entry = _entry_of(member, observation.members.get(member.client_url), unmatched)
         if entry:
             unmatched.remove(entry)
@@ -108,7 +109,10 @@ def _rows(observation: Observation, sides: tuple[Side, ...]) -> tuple[Row, ...]:
 
 
 def _url_of(member: DesiredMember, entry: ListedMember | None, observation: Observation) -> str:
-    """Return where a member answers. Until its rollout, it may have another port than declared."""
+    """Return the URL at which a member answers.
+
+    Until its rollout, the member may use another port than the declared one.
+    """
     is_pending = member.files is not None and not member.files.rolled_out
     urls = member.client_url, member.former_url, entry.client_url if entry and is_pending else ""
     reached = (url for url in urls if observation.members.get(url, ObservedMember()).reached)

@@ -1,4 +1,7 @@
-"""The report on the files that clients have. It reaches no preview, and not `Report.exit`."""
+"""The report on the files that clients have.
+
+Its findings do not appear in a preview, and do not affect `Report.exit`.
+"""
 
 from dataclasses import replace
 
@@ -10,7 +13,7 @@ from etcd_component.status.results import ClientsReport, Observation, Report
 
 
 def with_clients(report: Report, seen: Observation, reading: ScopesReading, stack: str) -> Report:
-    """Add the clients to a report, if there is anything to say about them."""
+    """Return the report with a section on the clients, if there is anything to report."""
     members = (row.observed for row in report.rows)
     serving = {each.address: each.name for each in members if each.is_voter and each.healthy}
     view, rows = ClientsView(seen, reading, report.has_quorum, stack, serving), []

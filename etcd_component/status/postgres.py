@@ -1,6 +1,6 @@
-"""The report on PostgreSQL, made from Patroni's keys by its stages of `FINDERS`.
+"""The report on PostgreSQL, built from Patroni's keys by the PostgreSQL stages of `FINDERS`.
 
-It has no input or output. Only `etcd-cluster status` uses it, so its findings reach no
+No input or output. Only `etcd-cluster status` uses this report, so its findings appear in no
 preview and no update.
 """
 
@@ -20,7 +20,8 @@ def with_postgres(
     etcd: Report, observation: Observation, reading: ScopesReading, stack: str
 ) -> Report:
     """Add PostgreSQL to the report on etcd, unless nothing suggests that Patroni uses it."""
-    # An undeclared scope may be among unreadable keys, so "healthy" must not be the last word.
+    # Unreadable keys may hide an undeclared scope, so a healthy etcd must not be all that is
+    # reported.
     may_hide_scopes = reading.doubt and not etcd.exit
     if not (reading.scopes or etcd.cluster.patroni_clients or may_hide_scopes):
         return etcd
@@ -36,7 +37,10 @@ def with_postgres(
 
 
 def _rank(row: ScopeRow) -> tuple[bool, ...]:
-    """Put trouble first. Declared scopes precede the others, which may be retired."""
+    """Return a sort key that puts troubled scopes first.
+
+    Declared scopes precede undeclared ones, which may be retired.
+    """
     has_problem = any(not each.note for each in row.findings)
     return bool(row.has_primary), not has_problem, not row.findings, not row.clients
 
@@ -54,7 +58,8 @@ def _with_current_keys(row: ScopeRow, view: PostgresView) -> ScopeRow:
     outage = next((each for each in found if Trait.OUTAGE in each.type.traits), None)
     causes = [each for each in found if each.type.urgency is Urgency.CAUSE]
     is_explained = view.is_full or any(not each.note for each in causes)
-    # Without a client, the advice on the prefix must stay beside that on deleting the keys.
+    # If no client may write the scope, keep the advice on the prefix next to the advice on deleting
+    # the keys.
     needs_prefix = leaders.is_cut_off(scope, view) and leaders.has_no_client(scope, view)
     if outage and is_explained and not needs_prefix:
         # A scope that still has a login is cut off rather than retired, so its keys must stay.

@@ -1,7 +1,7 @@
-"""The action `status`: compares the clusters of a stack with what the stack declares.
+"""The action `status`, which compares the clusters of a stack with what the stack declares.
 
-It changes nothing. The stack's state says what is desired; all members are queried over TLS and all
-nodes are inspected over SSH, in parallel and with short limits.
+It changes nothing. The desired state comes from the stack's Pulumi state. All members are queried
+over TLS and all nodes are inspected over SSH, in parallel and with short timeouts.
 """
 
 import ssl
@@ -45,9 +45,10 @@ _MAX_PARALLEL = 16
 
 
 def status(stack: str, *, over_ssh: bool = True) -> list[Report]:
-    """A report for each cluster of a stack. Raises ReportedError if its state cannot be read.
+    """Return a report for each cluster of a stack.
 
-    `pulumi` must be on PATH, and the current directory the project's.
+    Raises ReportedError if the state cannot be read. `pulumi` must be on PATH, and the current
+    directory must be the project's.
     """
     clusters = desired.read(backend.export_state(stack)["deployment"], stack)
     # Private keys are written here; only the owner can read the directory.
@@ -89,12 +90,14 @@ def _inspect_cluster(
         visited = visit_servers(cluster, statuses) if over_ssh else {}
     facts |= {name: inspection.result() for name, inspection in inspections.items()}
     if detours := _through_peers(cluster, statuses, facts, tunnels):
-        # Those that answer are asked again, so that the positions in their logs compare.
+        # Query the reachable members again too, so that all Raft indexes are from about the same
+        # moment.
         unreached = {url: each for url, each in statuses.items() if not each.reached}
         statuses, cluster_status = query_members(
             cluster, tls, tunnels | detours, known=unreached, read_scopes=read
         )
-    # Former members have no login, so they are reached through a node if the members were.
+    # Former members have no SSH login. If the current members were reached through a node, use that
+    # tunnel for them too.
     urls = [each.client_url for each in cluster.members if isinstance(facts.get(each.name), Facts)]
     dial = next((tunnels[url] for url in urls if statuses[url].via_node), members.dial_directly)
     former = query_former(cluster, facts.values(), tls, dial)
@@ -117,7 +120,10 @@ def _inspect_cluster(
 def visit_servers(
     cluster: DesiredCluster, statuses: Mapping[str, ObservedMember]
 ) -> servers.ServerReports:
-    """Inspect the servers of the clients, and let them try the voters. `statuses` are by URL."""
+    """Inspect the clients' servers, and have them test their connections to the voters.
+
+    `statuses` is keyed by client URL.
+    """
     if not any(each.healthy for each in statuses.values()):
         # Without etcd, a login would wait for each member in turn, and outlast the visit.
         return servers.look(cluster.hosted, tries_login=False)
@@ -152,7 +158,7 @@ def _scopes(seen: Observation, *, has_quorum: bool) -> ScopesReading:
 
 
 def ssh_ports(cluster: DesiredCluster, facts: Mapping[str, Facts | str]) -> dict[str, int]:
-    """Return this person's SSH port for each instance whose inspection has failed."""
+    """Return the effective SSH port of each instance whose inspection has failed."""
     failed = (each for each in cluster.members if isinstance(facts.get(each.name), str))
     return {each.name: route.effective(each.login).port for each in failed if each.login}
 
@@ -166,7 +172,7 @@ def _refusals(facts: Mapping[str, Facts | str]) -> dict[str, str]:
 
 
 def _of_unformed(cluster: DesiredCluster, silent: Mapping[str, str]) -> dict[str, Facts | str]:
-    """The facts of the claimed machines that accept a login, by instance."""
+    """Inspect the claimed machines that accept a login, and return their facts by instance."""
     claimed = {
         each.name: (each.data_dir, each.login)
         for each in cluster.members
@@ -177,7 +183,10 @@ def _of_unformed(cluster: DesiredCluster, silent: Mapping[str, str]) -> dict[str
 
 
 def _without_login(cluster: DesiredCluster) -> dict[str, str]:
-    """Why claimed machines accept no login, by instance. No update can form the cluster then."""
+    """Return why claimed machines accept no login, by instance.
+
+    No update can form the cluster while a login fails.
+    """
     claimed = {member.name: member.login for member in cluster.members if member.login}
     reasons = for_each(_login_failure, claimed.values())
     return {name: reason for name, reason in zip(claimed, reasons, strict=True) if reason}
@@ -199,11 +208,12 @@ def query_members(
     *,
     read_scopes: members.ReadScopes | None = None,
 ) -> tuple[dict[str, ObservedMember], ClusterStatus]:
-    """The status of each member, by client URL, and that of the cluster.
+    """Return the status of each member by client URL, and the status of the cluster.
 
-    A firewall may close the client ports to this machine. So a member that is unreachable from here
-    is queried through its node, if `tunnels` has its URL, and then through a node that has helped
-    with another member. `known` are direct answers, which are not asked for again.
+    A firewall may close the client ports to this machine. A member that is unreachable from here is
+    therefore queried through its own node, if `tunnels` has its URL, and then through a node whose
+    tunnel has worked for another member. `known` holds the results of direct queries, which are not
+    repeated.
     """
     used: dict[str, Dial] = {}
 
@@ -264,9 +274,10 @@ def query_members(
 
 
 def _may_be_foreign(cluster: DesiredCluster, direct: ObservedMember) -> bool:
-    """Return whether a direct failure may only show that this machine is in another network.
+    """Return whether a direct query may have failed because this machine is in another network.
 
-    There, a member's name is unknown, or its address is that of a machine with another certificate.
+    In such a network, a member's name does not resolve, or its address belongs to a machine with
+    another certificate.
     """
     is_untrusted = direct.reached and not (direct.certificate or direct.expired)
     logins = (each.login for each in cluster.members if each.login and each.login.uses_openssh)
@@ -276,10 +287,10 @@ def _may_be_foreign(cluster: DesiredCluster, direct: ObservedMember) -> bool:
 def query_former(
     cluster: DesiredCluster, facts: Iterable[Facts | str], tls: ssl.SSLContext, dial: Dial
 ) -> dict[FormerMember, ObservedMember]:
-    """The status of each member that a restore left behind, and whose machine has come back.
+    """Return the status of each member that a restore left behind, and that answers again.
 
-    Those are the ones marked lost, and those that nodes remember although their lines were deleted.
-    Another etcd on such an address does not count.
+    The candidates are the instances marked lost, and those that nodes remember although they were
+    deleted from the inventory. A different etcd at the same address does not count.
     """
     remembered = [old for node in facts if isinstance(node, Facts) for old in node.left_behind]
     former = {old.client_url: old for old in (*cluster.left_behind, *remembered) if old.client_url}

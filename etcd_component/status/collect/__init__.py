@@ -1,1 +1,1 @@
-"""The reading of what the stack declares, and the queries of its members and nodes."""
+"""Collection of the input for a status: the declared state, and what members and nodes report."""

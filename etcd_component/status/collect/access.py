@@ -12,7 +12,10 @@ from etcd_component.shared.access.names import Names
 from etcd_component.shared.access.permissions import RangePermission, covers, parse_permissions
 
 Call = Callable[[str, Mapping[str, Any]], Mapping[str, Any]]
-"""Calls a method of etcd's gateway as root: path and body, returns the answer."""
+"""A function that calls etcd's gateway as root.
+
+It takes a path and a body, and returns the answer.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,7 +38,10 @@ class UsersAndRoles:
 
 
 def declared(document: Mapping[str, Any]) -> UsersAndRoles | None:
-    """From the `desired` output of a cluster, see `render.desired_state`; None if it is empty."""
+    """Parse the users and roles in a cluster's `desired` output; None if the output is empty.
+
+    `render.desired_state` defines the format.
+    """
     if not document:
         return None
     return UsersAndRoles(
@@ -51,7 +57,7 @@ def declared(document: Mapping[str, Any]) -> UsersAndRoles | None:
 
 
 def fetch(call: Call) -> UsersAndRoles:
-    """The users and roles that etcd has. Raises what `call` raises."""
+    """Return the users and roles that etcd has. Raises what `call` raises."""
     users = call("auth/user/list", {}).get("users", [])
     roles = call("auth/role/list", {}).get("roles", [])
     return UsersAndRoles(
@@ -69,14 +75,17 @@ def fetch(call: Call) -> UsersAndRoles:
 
 
 def unmanaged(desired: UsersAndRoles, actual: UsersAndRoles, hold: Hold) -> str:
-    """Return what is neither declared nor held, such as `user a and role b, c`; empty if none."""
+    """Describe the users and roles that are neither declared nor kept by a credential rotation.
+
+    The text reads like `user a and role b, c`, and is empty if there are none.
+    """
     present = Names(tuple(sorted(actual.users)), tuple(sorted(actual.roles)))
     present = present.excluding(hold.among(present))
     return str(present.excluding(Names(tuple(desired.users), tuple(desired.roles))))
 
 
 def differences(desired: UsersAndRoles, actual: UsersAndRoles) -> Iterator[str]:
-    """A message for each declared role and user that is missing or differs."""
+    """Yield a message for each declared role and user that is missing or differs."""
     for role, grants in sorted(desired.roles.items()):
         if role not in actual.roles:
             yield f"role {role} is missing"

@@ -1,7 +1,7 @@
 """The desired clusters, members and files of a stack, read from its Pulumi state.
 
-Not from the inventory: an edit that was not applied yet is no drift, and a preview shows it. The
-expected files are the texts that were sent to the nodes.
+The inventory is not read, because an edit that was not applied yet is not drift, and a preview
+shows it. The expected files are the texts that were sent to the nodes.
 """
 
 from collections.abc import Iterator, Mapping
@@ -62,7 +62,7 @@ class Files:
     defrag: str = ""
     """The rule of `etcd_defrag` as JSON; empty without one."""
     missed_revocations: tuple[str, ...] = ()
-    """The entries that an update was to add to its revocation list, but did not reach it with."""
+    """The revocations that the stack has recorded, but no update has delivered to this node."""
     services: tuple[str, ...] = ()
     """The optional services for which the state has a step."""
     hold: Hold = field(default_factory=Hold)
@@ -86,12 +86,12 @@ class DesiredMember:
     is_installed: bool = True
     """Whether its node is claimed."""
     is_changing: bool = False
-    """Whether an unfinished update or destroy lets it join, rejoin, move or leave."""
+    """Whether an unfinished update or destroy makes the member join, rejoin, move or leave."""
     may_have_new_login: bool = False
-    """Whether it moves, and the state may still have the login for its former address."""
+    """Whether the member is moving, and the state may only have the login for its old address."""
     is_adopted: bool = False
     quota: int = 0
-    """What the last update wanted for its present data, in bytes; 0 if that is unknown."""
+    """The quota that the last update declared, in bytes; 0 if unknown or during a restore."""
     awaits_preflight: bool = False
     """Whether an update has reached its machine, but has not claimed it."""
     former_url: str = ""
@@ -108,11 +108,11 @@ class DesiredCluster:
     client_certificate: str
     client_key: str = field(repr=False)
     root_passwords: tuple[str, ...] = field(repr=False)
-    """The desired one, then the one before, which is valid until an update has changed it."""
+    """The desired password, then the previous one, which works until an update changes it."""
     access: UsersAndRoles | None = None
     """Users and roles; None until an update has created them."""
     terms: Terms = field(default=Terms.INVENTORY, kw_only=True)
-    """The words of messages about it."""
+    """The wording for messages about the cluster: inventory parameters or program arguments."""
     missing: tuple[tuple[str, str], ...] = ()
     """Member and message for each missing step; if there is any, the cluster is not formed."""
     restored: int = 0
@@ -128,20 +128,20 @@ class DesiredCluster:
     is_auth_off: bool = False
     """Whether it was adopted without authentication, which has not been turned on."""
     situation: Situation = Situation()  # noqa: RUF009 - it is frozen
-    """What the state shows to be under way."""
+    """The operations that are in progress according to the state."""
     shares_stack: bool = False
     """Whether the stack has other clusters."""
     serves_pigsty: bool = False
-    """Whether it was adopted from Pigsty, or provides its files."""
+    """Whether the cluster was adopted from Pigsty, or provides the files that Pigsty expects."""
     zones: Zones = field(default_factory=Zones)
     clients: Mapping[str, str] = field(default_factory=dict)
     """The kind of each declared client."""
     patroni_clients: Mapping[str, str] = field(default_factory=dict)
-    """Each declared client of the kind `patroni` has its prefix here."""
+    """The key prefix of each declared client of the kind `patroni`."""
     remains: Remains | None = None
     """None unless an unfinished destroy has uninstalled members."""
     outdated_files: Mapping[str, former_files.OutdatedFiles] = field(default_factory=dict)
-    """By client, what those without `hosts` may still have."""
+    """The outdated files that each client without `hosts` may still have, by client name."""
     hosted: tuple[HostedClient, ...] = field(default=(), repr=False)
     """The clients with `hosts`."""
     rotations: CredentialRotations = field(default_factory=CredentialRotations)
@@ -153,12 +153,12 @@ class DesiredCluster:
 
 
 def read(state: Mapping[str, Any], stack: str) -> tuple[DesiredCluster, ...]:
-    """The clusters of an exported deployment, whose secrets must be in plain text.
+    """Return the clusters of an exported deployment, whose secrets must be in plain text.
 
-    Raises ReportedError when there is none yet.
+    Raises ReportedError if there is no cluster yet.
 
-    Outputs of the stack are not used: Pulumi drops them when an update fails, which is when people
-    ask. Those of components stay.
+    The outputs of components are used, not those of the stack. Pulumi drops the stack's outputs
+    when an update fails, which is when users need the status most.
     """
     previous = from_export({"deployment": state}, resource_types.CLUSTER)
     running = {cluster.name: cluster for cluster in formed_clusters(previous)}
@@ -189,7 +189,7 @@ def _require_schema(name: str, schema: object) -> None:
 
 
 def _declared(instance: InstanceRecord) -> Declared:
-    """What the last update wanted for it. Raises ReportedError."""
+    """Return what the last update declared for the instance. Raises ReportedError."""
     if instance.declared is None:
         raise ReportedError(
             Text(
@@ -203,32 +203,37 @@ def _declared(instance: InstanceRecord) -> Declared:
 
 
 def _instances(record: ClusterRecord, *, lost: bool = False) -> list[InstanceRecord]:
-    """The instances of a cluster that are marked lost, or the others, ordered by number."""
+    """Return the declared instances that are (or are not) marked lost, ordered by number."""
     instances = record.instances.values()
     return [each for each in instances if each.is_removed_as_lost is lost and each.declared]
 
 
 def _situation(record: ClusterRecord) -> Situation:
-    """During an adoption or a migration, the advice for a half-done destroy does not apply."""
+    """Return the operations in progress, adjusted for the status report.
+
+    A destroy is left out during an adoption or a migration, because the advice for a half-done
+    destroy does not apply then.
+    """
     if record.adoption.is_pending or record.is_migrating:
         return replace(record.situation, under_way=record.under_way - {Operation.DESTROY})
     is_moving = any(each.is_moving for each in _instances(record))
     if is_moving and Operation.DESTROY not in record.under_way:
-        # For a plan, a move begins with the node's claim. The machine has moved before that.
+        # The plan counts a move from the node's claim onwards, but the machine has already moved by
+        # then.
         under_way = (record.under_way - {Operation.RESTART}) | {Operation.MOVE}
         return replace(record.situation, under_way=under_way)
     return record.situation
 
 
 def formed_clusters(previous: StackRecord) -> Iterator[DesiredCluster]:
-    """The clusters whose members can be queried. Raises ReportedError."""
+    """Yield the clusters whose members can be queried. Raises ReportedError."""
     for record in previous.clusters.values():
         if cluster := formed(record):
             yield cluster
 
 
 def formed(record: ClusterRecord) -> DesiredCluster | None:
-    """Return a cluster if its members can be queried. Raises ReportedError."""
+    """Return the desired cluster, or None if it cannot be queried. Raises ReportedError."""
     configured = [
         each
         for each in record.instances.values()
@@ -288,7 +293,7 @@ def formed(record: ClusterRecord) -> DesiredCluster | None:
 
 
 def _unformed(record: ClusterRecord) -> DesiredCluster:
-    """A cluster that no update has completed, with what is missing."""
+    """Describe a cluster that no update has completed, including what is missing."""
     instances = _instances(record)
     members = tuple(_member(record, each) for each in instances)
     missing = tuple((each.name, text) for each in instances if (text := _missing(each)))
@@ -308,7 +313,11 @@ def _unformed(record: ClusterRecord) -> DesiredCluster:
 
 
 def _partly_adopted(record: ClusterRecord) -> DesiredCluster | None:
-    """A cluster with members that may run as before, and reject this stack's certificates."""
+    """Describe a cluster whose adoption has not reached all members; None if there is none.
+
+    The remaining members may still run with their old configuration, and reject this stack's
+    certificates.
+    """
     waiting = sorted({*record.adoption.returning} - record.members)
     if not waiting:
         return None
@@ -317,7 +326,7 @@ def _partly_adopted(record: ClusterRecord) -> DesiredCluster | None:
 
 
 def _missing(applied: InstanceRecord) -> str:
-    """The first thing that an instance lacks, in the order of an update; empty if nothing."""
+    """Describe the first step of an update that the instance lacks; empty if it lacks none."""
     if applied.claim is None:
         return "its node is not claimed yet"
     if applied.revoked is None:
@@ -359,7 +368,7 @@ def _login(applied: InstanceRecord) -> Login | None:
 
 
 def _former_url(record: ClusterRecord, url: str) -> str:
-    """Return the URL that the last finished update had for the same host, if it is another one."""
+    """Return the same host's client URL from the last finished update; empty if unchanged."""
     host = url.rpartition(":")[0]
     former = (f"https://{each}" for each in record.endpoints)
     return next((each for each in former if each != url and each.startswith(f"{host}:")), "")

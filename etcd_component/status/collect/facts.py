@@ -55,7 +55,7 @@ def decode(document: dict[str, Any]) -> Facts:
 
 
 def _has_type(value: Any, type_: Any) -> bool:
-    """Whether a value of the document fits a field's type. It does not look into records."""
+    """Return whether a JSON value matches a field's type. Nested records are not checked."""
     if get_origin(type_) is tuple:
         item_type = get_args(type_)[0]
         return isinstance(value, list) and all(_has_type(item, item_type) for item in value)

@@ -1,4 +1,4 @@
-"""Follows the warnings that steps log on a node, which need not have the agent any more."""
+"""Streaming of the warnings that steps write to a node's journal. The agent is not needed."""
 
 import contextlib
 import socket
@@ -20,11 +20,14 @@ _READ: Final = f'journalctl -qa -o cat -t {JOURNAL_TAG} --since "@$start" _UID=0
 _SCRIPT: Final = (
     f"start=$(date +%s.%N); echo {_READY}; {_READ} -f & cat; kill $!; journalctl --sync; {_READ}"
 )
-"""A script that follows until its input ends. Then it reads all again, as `-f` may lag behind."""
+"""A script that follows the journal until its input ends.
+
+It then prints all entries again, because `journalctl -f` may lag behind.
+"""
 
 
 class Follower:
-    """Passes on each new line from a thread of its own, at least once, until it is closed."""
+    """A background thread that passes each new journal line to a callback, at least once."""
 
     def __init__(self, login: Login, keys: Path, take: Callable[[str], None]) -> None:
         """Log in, with temporary files in `keys`. Raises InspectionError and OSError.

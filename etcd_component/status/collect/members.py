@@ -46,19 +46,19 @@ from etcd_component.status.collect.access import UsersAndRoles
 from etcd_component.status.collect.desired import DesiredCluster
 
 SECONDS = 4
-"""Limit of one request, connecting included."""
+"""The timeout of one request, including the connect."""
 _LOGIN_SECONDS = 6
-"""Limit of the search for a member that accepts root's login."""
+"""The time limit of the search for a member that accepts root's login."""
 
 Dial = Callable[[str, int, float], socket.socket]
-"""Connects to a host and port within so many seconds; raises Unreachable or OSError."""
+"""A function that connects to a host and port, with a timeout. Raises Unreachable or OSError."""
 ReadScopes = Callable[[access.Call], ScopesReading]
-"""Reads Patroni's scopes with root's login, which then need not be repeated."""
+"""A function that reads Patroni's scopes in root's open session, which saves a second login."""
 
 
 @dataclass(frozen=True, slots=True)
 class ClusterStatus:
-    """What needs a login and a quorum."""
+    """The part of the status that needs root's login and a quorum."""
 
     members: tuple[Member, ...] | None = None
     """None if no member answered."""
@@ -72,16 +72,21 @@ class ClusterStatus:
     memberships: Mapping[str, Membership] = field(default_factory=dict)
     """The answer of each member that was asked for its list, by client URL."""
     readings: Mapping[str, ScopesReading] = field(default_factory=dict)
-    """Each member that was asked for Patroni's scopes has them here, under its client URL."""
+    """Patroni's scopes as each queried member returned them, by client URL."""
 
 
 _HEALTH = "/health?exclude=NOSPACE&exclude=CORRUPT"
-"""Tells whether a member can read through a quorum. Alarms are excluded, because they make all
-members unhealthy; they are listed separately."""
+"""The health check of whether a member can read through a quorum.
+
+Alarms are excluded, because they make all members unhealthy. They are listed separately.
+"""
 
 
 def client_context(cluster: DesiredCluster, directory: Path) -> ssl.SSLContext:
-    """The TLS context of a client; the key is in a file of `directory` until it is loaded."""
+    """Return a TLS context with the cluster's client certificate.
+
+    The private key is written to a file in `directory`, which is deleted once the key is loaded.
+    """
     ca, pair = (directory / f"{cluster.name}.{suffix}" for suffix in ("ca", "pem"))
     ca.write_text(cluster.ca, encoding="ascii")
     pair.touch(0o600)
@@ -113,7 +118,7 @@ def dial_directly(host: str, port: int, seconds: float) -> socket.socket:
 def query_member(
     url: str, tls: ssl.SSLContext, dial: Dial = dial_directly, seconds: float = SECONDS
 ) -> ObservedMember:
-    """The status of the member at a client URL; each request may take `seconds`."""
+    """Return the status of the member at a client URL. Each request may take `seconds`."""
     session = Connection(url, tls, dial)
     der, expires = b"", 0.0
     try:
@@ -157,7 +162,7 @@ def _object(session: Connection, path: str, seconds: float) -> Mapping[str, Any]
 
 
 def _reason(error: ApiError) -> str:
-    """Why a member did not answer, for a message."""
+    """Describe why a member did not answer, for use in a message."""
     if isinstance(error, AnswerTimeout | ConnectTimeout):
         return "no answer"
     if isinstance(error, CertificateRefused):

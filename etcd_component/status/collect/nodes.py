@@ -16,13 +16,16 @@ from etcd_component.ssh.sudo import sudoers
 from etcd_component.status.collect.facts import decode
 
 SECONDS = 9
-"""Limit of a login."""
+"""The timeout of an SSH login."""
 
 
 def inspect(
     cluster: str, data_dir: str, node: Login | SshClient, *, is_brief: bool = True
 ) -> Facts | str:
-    """The facts about an instance, whose node may be new; a text is why it was not inspected."""
+    """Return the facts about an instance, or the reason why the inspection failed.
+
+    The node may be a new machine.
+    """
     # The data directory is an argument, because a wiped node has no configuration that names it.
     options = ["--data", data_dir, *(["--brief"] if is_brief else [])]
     asked = time.time()
@@ -35,7 +38,7 @@ def inspect(
 
 
 def login_failure(login: Login, seconds: float = SECONDS) -> str:
-    """Why a login or its sudo fails; empty if they work. Raises InspectionError."""
+    """Return why a login or its sudo fails; empty if both work. Raises InspectionError."""
     command = command_line.with_sudo("sh -s", sudo=login.sudo)
     status, stdout, stderr = client.run_once(login, command, b"echo etcd-uid: $(id -u)\n", seconds)
     if status == client.UNREACHABLE:

@@ -1,4 +1,4 @@
-"""Which password etcd has for each user, which the state cannot tell during its rotation."""
+"""The password that etcd accepts for each user. During a rotation, the state cannot tell."""
 
 from etcd_component.debug_log.errors import ignoring
 from etcd_component.etcd_api.errors import ApiError
@@ -8,9 +8,10 @@ from etcd_component.status.collect import desired, scopes
 
 
 def accepted(record: ClusterRecord) -> dict[str, str]:
-    """Return the passwords by user; the last that were seen to work if etcd cannot be asked.
+    """Return the password that etcd accepts for each user.
 
-    It connects only while a change of password is unfinished.
+    etcd is only queried while a password change is unfinished. If the query fails, the last
+    password that was seen to work is returned.
     """
     passwords = record.access.working_passwords
     possible = {user: record.access.possible_passwords(user) for user in passwords}

@@ -8,9 +8,9 @@ from etcd_component.ssh.diagnosis.failures import Failure, Kind
 
 
 def with_silent_machines(facts: Mapping[str, Facts | str]) -> dict[str, Facts | str]:
-    """Return the facts with a plain text for each unclear failure that the other nodes explain.
+    """Return the facts, rewording each unclear SSH failure that the other nodes explain.
 
-    If they answer, and none gets as far as the machine either, the proxy is not at fault.
+    If the other nodes answer and cannot reach the machine either, the SSH proxy is not at fault.
     """
     inspected = (each for each in facts.values() if isinstance(each, Facts))
     links = [link for each in inspected for link in each.readings.network.links]

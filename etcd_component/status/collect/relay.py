@@ -19,19 +19,22 @@ from etcd_component.ssh.workstation import local_failures
 _LOGIN_SECONDS: Final = 7
 _MARK: Final = "etcd-relay:"
 _MAX_LINES, _MAX_LINE = 1000, 4096
-"""Limits of what the login's start files may print before the script runs."""
+"""Limits on what the login shell's startup files may print before the script runs."""
 
 
 class NoRelayError(Unreachable):
     """The node has not run the script, so nothing is known about the port."""
 
     def __init__(self) -> None:
-        """Set the one message."""
+        """Set the fixed message."""
         super().__init__("no connection through its node")
 
 
 def dial(node: SshClient, host: str, port: int, seconds: float) -> socket.socket:
-    """A TCP connection that the node opens within `seconds`. Raises Unreachable, OSError."""
+    """Return a TCP connection that the node opens within `seconds`.
+
+    Raises Unreachable and OSError.
+    """
     command, script = command_line.script("relay", [_MARK, host, str(port), str(seconds)])
     with local_failures.reported():
         local, remote = socket.socketpair()
@@ -55,7 +58,7 @@ def dial(node: SshClient, host: str, port: int, seconds: float) -> socket.socket
 
 
 def _await_connection(local: socket.socket) -> None:
-    # Without a buffer, which could swallow the first bytes of the connection.
+    # Read unbuffered, because a buffer could swallow the first bytes of the connection.
     with local.makefile("rb", buffering=0) as output:
         for _ in range(_MAX_LINES):
             line = output.readline(_MAX_LINE).decode(errors="replace")

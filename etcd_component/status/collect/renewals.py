@@ -1,6 +1,7 @@
-"""The reading of the scopes after an update, which waits until each leader has renewed its key.
+"""Waiting after an update until each Patroni leader has renewed its leader key.
 
-A key outlives a Patroni that was cut off by `ttl`, so an unchanged key alone is no good news.
+The key of a Patroni that was cut off from etcd remains for `ttl` seconds, so the key's presence
+alone proves nothing.
 """
 
 import time
@@ -12,15 +13,17 @@ from etcd_component.shared.patroni.scope import ScopesReading
 
 _PAUSE, _MOST_SECONDS = 1.0, 70.0
 _ELECTION_SECONDS = 5.0
-"""A reading that fails is repeated for so long, because a member may just have left."""
+"""How long a failed reading is retried. A member may just have left and caused an election."""
 
 
 def awaited(
     read: Callable[[], ScopesReading], before: ScopesReading
 ) -> tuple[ScopesReading, set[str]]:
-    """Return the last reading, and the prefixes of the scopes whose leader was not seen to renew.
+    """Poll the scopes until each leader has renewed its key, or the time is up.
 
-    Call it after the last change. It also waits for a leader that is gone, as it may come back.
+    Return the last reading, and the prefixes of the scopes whose leader was not seen to renew. Call
+    this after the last change. A leader that has disappeared is waited for too, because it may come
+    back.
     """
     first = base = last = confirmed(read)
     used = {each.prefix for each in before.scopes if each.servers}
@@ -45,7 +48,7 @@ def awaited(
 
 
 def confirmed(read: Callable[[], ScopesReading]) -> ScopesReading:
-    """Return the first reading that a quorum confirms, or the last one that has failed."""
+    """Retry until a quorum confirms a reading. On timeout, return the last failed reading."""
     end = time.monotonic() + _ELECTION_SECONDS
     while ((reading := read()).error or reading.is_stale) and time.monotonic() < end:
         time.sleep(_PAUSE)

@@ -29,17 +29,20 @@ from etcd_component.status.collect import access, members, relay
 from etcd_component.status.collect.desired import DesiredCluster
 
 _HEAD_START = 0.3
-"""A way to a member has so many seconds before the next one is tried beside it."""
+"""The seconds that a connection attempt gets before the next attempt starts in parallel."""
 
 
 def hints(cluster: DesiredCluster) -> set[str]:
-    """Return the prefixes that the cluster's declared roles may use."""
+    """Return the key prefixes that the cluster's declared roles may use."""
     roles = cluster.access.roles.values() if cluster.access else ()
     return {each.key for role in roles for each in role}
 
 
 def without_kubernetes(reading: ScopesReading, cluster: DesiredCluster) -> ScopesReading:
-    """Drop the skip of a declared Kubernetes' keys, unless anything points to a Patroni."""
+    """Stop listing Kubernetes' prefix as skipped if Kubernetes is a declared client.
+
+    The prefix stays listed if a Patroni client is declared or a scope was found.
+    """
     if "kubernetes" not in cluster.client_kinds or cluster.patroni_clients or reading.scopes:
         return reading
     others = tuple(each for each in reading.skipped if each != search.KUBERNETES)
@@ -47,10 +50,14 @@ def without_kubernetes(reading: ScopesReading, cluster: DesiredCluster) -> Scope
 
 
 class ScopeReader(contextlib.AbstractContextManager["ScopeReader"]):
-    """A reader logs in at any voter, and keeps that connection until a reading fails."""
+    """A reader that logs in at any voter, and keeps the connection until a reading fails."""
 
     def __init__(self, cluster: DesiredCluster, logins: Mapping[str, Login]) -> None:
-        """A closed client port is reached over SSH; `logins` replace those of the members."""
+        """Set up the reader without connecting.
+
+        A closed client port is reached over SSH. `logins` override the members' SSH logins, by
+        name.
+        """
         self._cluster, self._logins = cluster, logins
         self._session: Caller | None = None
 
@@ -74,7 +81,7 @@ class ScopeReader(contextlib.AbstractContextManager["ScopeReader"]):
         return access.fetch(self._session)
 
     def accepts(self, user: str, password: str) -> bool:
-        """Tell whether etcd accepts a login. Raises ApiError and ReportedError."""
+        """Return whether etcd accepts a user's password. Raises ApiError and ReportedError."""
         session = self._session or _log_in(self._cluster, self._logins)
         if isinstance(session, str):
             raise ReportedError(session)
@@ -87,7 +94,7 @@ class ScopeReader(contextlib.AbstractContextManager["ScopeReader"]):
         return True
 
     def can_log_in(self) -> bool:
-        """Tell whether a voter accepts root's login, for which it needs the quorum."""
+        """Return whether a voter accepts root's login, which requires a quorum."""
         session = self._session or _log_in(self._cluster, self._logins)
         self._session = None if isinstance(session, str) else session
         return self._session is not None
@@ -101,7 +108,7 @@ class ScopeReader(contextlib.AbstractContextManager["ScopeReader"]):
         return None
 
     def query_visible_learners(self) -> tuple[ObservedMember, ...]:
-        """Query the learners that are not hidden, after a reading; none if that has failed."""
+        """Query the learners that are not hidden. Return nothing unless a reading succeeded."""
         with ignoring(ApiError):
             if self._session:
                 listed = parse_members(self._session("cluster/member/list", {}))
@@ -140,7 +147,7 @@ def _log_in(cluster: DesiredCluster, logins: Mapping[str, Login]) -> Caller | st
         ):
             return _first(_attempts(cluster, logins, Path(keys)))
     except WorkstationError:
-        raise  # A guard must not conclude that etcd is down.
+        raise  # The fault is on this machine, so callers must not conclude that etcd is down.
     except (ReportedError, OSError) as error:
         return str(error)
 
@@ -174,7 +181,7 @@ def _attempt(
 
 
 def _first(attempts: Sequence[Callable[[], Caller]]) -> Caller | str:
-    """Return the first session that is established, or else the most telling reason."""
+    """Return the first session that is established, or else the most informative error."""
     results: queue.SimpleQueue[Caller | Exception] = queue.SimpleQueue()
     winner = threading.Lock()
 

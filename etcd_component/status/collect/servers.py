@@ -1,4 +1,7 @@
-"""What the servers of clients with `hosts` have, compared there with the state."""
+"""Inspection of the servers of clients with `hosts`.
+
+Each server compares its files with the state.
+"""
 
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
@@ -13,7 +16,7 @@ from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.collect.visit import visit
 
 ServerReports = Mapping[str, Mapping[str, DeliveryReport]]
-"""By client, and then by the address of the server."""
+"""The servers' reports, by client name and then by server address."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,7 +28,7 @@ class HostedClient:
 
 
 def hosted_clients(record: ClusterRecord) -> Iterator[HostedClient]:
-    """Yield those that the last update has given a user and a certificate."""
+    """Yield the clients with `hosts` whose user and certificate an update has created."""
     for client in clients(record, {}) if record.deliveries else ():
         if not (delivery := record.deliveries.get(client.name)):
             continue
@@ -49,9 +52,9 @@ def hosted_clients(record: ClusterRecord) -> Iterator[HostedClient]:
 def look(
     hosted: Iterable[HostedClient], *, tries_login: bool = True, voters: tuple[str, ...] = ()
 ) -> ServerReports:
-    """Ask all servers in parallel, with one login for all clients of a server.
+    """Inspect all servers in parallel, with one SSH login for all clients of a server.
 
-    Each server also tries whether it reaches `voters`, which are given as `host:port`.
+    Each server also tests whether it can reach `voters`, which are given as `host:port`.
     """
     asked: dict[tuple[str, Login], list[DeliveryRequest]] = {}
     found: dict[str, dict[str, DeliveryReport]] = {}

@@ -22,9 +22,10 @@ _LOGIN_SECONDS: Final = 2
 
 
 def of_machine(previous: StackRecord, host: str) -> str:
-    """Return what shows that the machine with this address or SSH host runs; empty if nothing.
+    """Return evidence that the machine with this address or SSH host runs; empty if none.
 
-    A refused connection shows nothing, because a firewall or a NAT on the way may have sent it.
+    A refused connection is no evidence, because a firewall or a NAT on the way may have sent the
+    refusal.
     """
     logins = {
         name: login
@@ -38,7 +39,8 @@ def of_machine(previous: StackRecord, host: str) -> str:
     for own in tenants:
         if not (port := urlsplit(own.client_url or own.declared_client_url).port):
             continue
-        # Outside of a proxy, a private address may be that of another machine.
+        # If SSH needs a proxy, the node's private address may belong to another machine when
+        # dialled from here.
         if not route.is_proxied(logins[own.name]) and _accepts(own.address, port):
             return f"its etcd accepts connections on port {port}"
         peers = (each.name for each in records if each.cluster == own.cluster and each is not own)
@@ -68,7 +70,10 @@ def _reaches(login: Login, address: str, port: int) -> bool:
 
 
 def obstacle(login: Login, address: str, port: int) -> str | None:
-    """Return why a node cannot connect to a port: empty if it can, None if it cannot be asked."""
+    """Return why a node cannot connect to a port.
+
+    The result is empty if the node can connect, and None if the node itself is unreachable.
+    """
     try:
         with client.prepared(login, dial_seconds=_LOGIN_SECONDS) as node:
             relay.dial(node, address, port, _SECONDS).close()

@@ -27,8 +27,12 @@ _WRITE_SECONDS = 60
 def visit(
     login: Login, requests: Sequence[DeliveryRequest], most_seconds: float = math.inf
 ) -> list[DeliveryReport]:
-    """Return a report for each request, in order. A failure is in the reports, and not raised."""
-    # `relogin` also replaces the host key of a new server, so no advice needs its known_hosts.
+    """Run the guest on a server, and return a report for each request, in order.
+
+    A failure is recorded in the reports, and not raised.
+    """
+    # `relogin` also replaces the host key of a new server, so the advice need not mention
+    # known_hosts files.
     login = replace(sudo_password.on_server(login), known_in=())
     seconds = sum(_SECONDS.get(request.mode, _WRITE_SECONDS) for request in requests)
     try:

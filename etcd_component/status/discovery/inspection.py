@@ -1,4 +1,4 @@
-"""Asks machines over SSH which etcds run there. It needs no state and installs nothing."""
+"""Discovery over SSH of the etcd processes on machines. It needs no state and installs nothing."""
 
 import json
 from collections.abc import Sequence
@@ -20,19 +20,19 @@ class Inspection:
     error: str = ""
     """Why the node was not inspected; empty if it was."""
     clusters: tuple[str, ...] | None = None
-    """Those of ours that are installed there, running or not; None if that is unknown."""
+    """The clusters that this project has installed there, running or not; None if unknown."""
     final_snapshots: tuple[str, ...] = ()
-    """Their file names."""
+    """The file names of the final snapshots on the node."""
 
 
 def inspect(
     nodes: Sequence[Node], request: InspectionRequest, seconds: float = 0
 ) -> list[Inspection]:
-    """Inspect all nodes at once; the results are in their order.
+    """Inspect all nodes in parallel, and return the results in the order of `nodes`.
 
-    The passwords of the request are tried at its `cluster_id`, or at any cluster if that is 0.
-    With `reveal`, `Found.access.root_password` has the one that Pigsty's file holds. `seconds`
-    replaces the usual timeout.
+    The request's passwords are tried on the cluster with its `cluster_id`, or on any cluster if
+    that is 0. With `reveal`, `Found.access.root_password` holds the password from Pigsty's file.
+    `seconds` overrides the default timeout.
     """
     stdin = json.dumps(asdict(request))
     return for_each(lambda node: _inspect(node, stdin, seconds), nodes)

@@ -1,4 +1,4 @@
-"""Whether all members of a scope of Patroni have moved from an old etcd to a new one. Pure."""
+"""Pure checks that all members of a Patroni scope have moved from an old etcd to a new one."""
 
 import shlex
 from collections.abc import Iterable, Iterator, Sequence
@@ -17,13 +17,13 @@ class ScopeMove:
     """What is known about one scope, or one group of Citus."""
 
     old: Sequence[Scope]
-    """At least one: its keys may exist in both APIs."""
+    """The scope in the old etcd. There is at least one, since its keys may exist in both APIs."""
     new: Scope
     """The scope in the new cluster; nothing but its prefix if that cluster lacks it."""
     expected: int | None = None
     """The number of its members, if the user has given it; 0 for a scope that is out of use."""
     missing_client: str = ""
-    """The prefix that it needs, if no declared user may write there."""
+    """The prefix that the scope needs, if no declared user may write there."""
     elsewhere: Sequence[str] = ()
     """Prefixes that only the new cluster has, with the same PostgreSQL."""
 
@@ -40,18 +40,18 @@ class ScopeMove:
 
     @property
     def absent(self) -> set[str]:
-        """The slot names of members that a leader has known, and that are in neither etcd."""
+        """The slot names of members that a leader has recorded, but that are in neither etcd."""
         known = {name for scope in (*self.old, self.new) for name in scope.known}
         return known - {*map(slot_name, self.arrived | self.left)}
 
     @property
     def is_unused(self) -> bool:
-        """Whether the user says that it has no member, and neither etcd contradicts."""
+        """Whether the user says that the scope has no members, and both etcds agree."""
         return self.expected == 0 and not (self.arrived or self.left)
 
 
 def obstacles(move: ScopeMove) -> list[MachineFinding]:
-    """Why Patroni must not be resumed, the most urgent first."""
+    """Return the reasons why Patroni must not be resumed, the most urgent first."""
     if move.is_unused:
         return []
     if len({scope.system_id for scope in move.old if scope.servers} - {""}) > 1:
@@ -66,7 +66,7 @@ def obstacles(move: ScopeMove) -> list[MachineFinding]:
 
 
 def summary(move: ScopeMove) -> str:
-    """The sentences for a scope without obstacles."""
+    """Return the summary text for a scope without obstacles."""
     if move.is_unused:
         return "it is out of use, and has no member in either etcd."
     leader = f", {move.new.leader} leads" if move.new.leader else ""

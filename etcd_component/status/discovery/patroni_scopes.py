@@ -1,4 +1,4 @@
-"""Asks machines over SSH for Patroni's scopes in their etcds. It installs nothing."""
+"""Discovery over SSH of Patroni's scopes in the machines' etcds. It installs nothing."""
 
 import json
 from collections.abc import Iterable, Sequence
@@ -24,7 +24,7 @@ class MachineAnswer:
 
 
 def read(nodes: Sequence[Node], query: Query) -> list[MachineAnswer]:
-    """Ask all nodes at once; the results are in their order."""
+    """Query all nodes in parallel, and return the answers in the order of `nodes`."""
     stdin = json.dumps(asdict(query))
 
     def ask(node: Node) -> MachineAnswer:
@@ -38,7 +38,7 @@ def read(nodes: Sequence[Node], query: Query) -> list[MachineAnswer]:
 
 
 def scopes_in(stores: Iterable[ClusterKeys]) -> list[Scope]:
-    """Each scope once for each cluster and API. Members may differ in the APIs that they serve."""
+    """Return each scope once per cluster and API. Members may serve different APIs."""
     found = {
         (scope.prefix, store.cluster_id, scope.api): scope
         for store in stores
@@ -48,7 +48,11 @@ def scopes_in(stores: Iterable[ClusterKeys]) -> list[Scope]:
 
 
 def unread(stores: Sequence[ClusterKeys]) -> list[MachineFinding]:
-    """Why there may be more scopes. One member that has read all keys speaks for its cluster."""
+    """Return a finding for each failed read that may hide further scopes.
+
+    An error is ignored if another member of the same cluster has read all keys, unless a login is
+    needed.
+    """
     complete = {store.cluster_id for store in stores if not store.error} - {0}
     findings = (
         MachineFinding(

@@ -1,6 +1,6 @@
-"""Members of ours that are no longer installed, as the machines show it without a state. Pure.
+"""Pure detection, without a state, of members that were uninstalled from their machines.
 
-They cannot be started, so this replaces the usual advice for a member that is down.
+Such members cannot be started, so this advice replaces the usual advice for a member that is down.
 """
 
 from collections.abc import Iterator, Sequence
@@ -23,14 +23,14 @@ class Uninstalled:
 
     cluster: str
     machines: tuple[Inspection, ...]
-    """Those that had these members."""
+    """The machines that had the uninstalled members."""
     running: tuple[Found, ...]
-    """The other members."""
+    """The members that still run."""
     finding: MachineFinding
 
 
 def find(answers: Sequence[Inspection]) -> Iterator[Uninstalled]:
-    """The clusters that have members on these machines which are no longer installed."""
+    """Yield the clusters that still list members which were uninstalled from these machines."""
     running = [found for answer in answers for found in answer.running]
     clusters = {each.cluster_id: each.installed.cluster for each in running if each.installed}
     for cluster_id, name in clusters.items():
@@ -54,14 +54,18 @@ def _has_lost(answer: Inspection, cluster: str, member: Member) -> bool:
 
 
 def _snapshot(answer: Inspection, member: Member) -> str:
-    """The newest final snapshot of a member, whose name ends with a time and a revision."""
+    """Return the name of a member's newest final snapshot; empty if there is none.
+
+    A snapshot's name ends with a time and a revision.
+    """
     own = (name for name in answer.final_snapshots if name.rsplit("-", 2)[0] == member.name)
     return max(own, default="")
 
 
 def _finding(gone: dict[Member, Inspection], running: Sequence[Found]) -> MachineFinding:
     names = tuple(sorted(member.name for member in gone))
-    # The recovery copies the data of the last one, so that must be one that was seen.
+    # The recovery advice copies the data of the last member in `left`, so put the members that were
+    # seen last.
     seen = {each.name: each.data_dir for each in running}
     others = (each.name for each in running[0].members if each.started)
     left = {name: "" for name in others if name not in {*names, *seen}} | seen

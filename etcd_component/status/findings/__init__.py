@@ -1,1 +1,1 @@
-"""The types of findings, and the pure functions that find them. `finders` has the list."""
+"""The types of findings, and the pure functions that report them. `finders` lists the functions."""

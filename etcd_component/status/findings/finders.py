@@ -1,4 +1,4 @@
-"""The list of all functions that find things. A test fails for one that is missing here."""
+"""The registry of all functions that produce findings. A test fails if one is missing here."""
 
 from collections.abc import Callable, Iterable, Mapping
 from enum import Enum, auto
@@ -42,7 +42,7 @@ from etcd_component.status.results import Finding
 
 
 class FinderStage(Enum):
-    """The stage decides when a function runs, what it gets, and which filters see its findings.
+    """The stage of a finder: when it runs, what it receives, and which filters apply.
 
     All functions of a stage have the same parameters.
     """
@@ -53,13 +53,14 @@ class FinderStage(Enum):
     UNFORMED = auto()
     """The stage that replaces HEALTH and RESTORE while the state has no complete cluster."""
     RESTORE = auto()
-    """The stage after a restore has hidden the findings that it explains."""
+    """The stage that runs after the findings that a restore explains were hidden."""
     UNFINISHED = auto()
-    """The stage after all hiding, because its advice depends on the remaining findings."""
+    """The stage that runs after all filters, as its advice depends on the remaining findings."""
     SPLIT_BRAIN = auto()
     """The last stage on etcd, so that no filter changes its advice."""
 
-    # The report on PostgreSQL. `status/postgres.py` passes a `PostgresView`, after any scope.
+    # The report on PostgreSQL. `status/postgres.py` passes the scope, if the stage has one, and
+    # then a `PostgresView`.
     POSTGRES = auto()
     """Once, for what concerns all scopes."""
     SCOPE = auto()
@@ -74,7 +75,7 @@ class FinderStage(Enum):
 
     # The report on clients. `status/clients.py` passes a `ClientsView` last, except to COPIES.
     COPIES = auto()
-    """Once, for the clients without `hosts`, of which only the state knows anything."""
+    """Once, for the clients without `hosts`, which are known only from the state."""
     SERVER = auto()
     """For each server of a client. A problem here makes that server unhealthy."""
     CLIENT = auto()
@@ -121,7 +122,7 @@ FINDERS: Mapping[FinderStage, tuple[Callable[..., Iterable[Finding]], ...]] = {
     FinderStage.CLIENT: (unlisted_findings,),
     FinderStage.CREDENTIAL_ROTATIONS: (rotation_findings,),
 }
-"""Within a stage, a report keeps this order, except that it puts causes or urgent ones first."""
+"""The finders of each stage. Reports keep this order, but move causes or urgent findings up."""
 
 
 def find(stage: FinderStage, *arguments: object) -> list[Finding]:

@@ -1,4 +1,4 @@
-"""The words of the report on clients."""
+"""Rendering of the report on clients, as text and JSON."""
 
 from collections.abc import Iterator
 from datetime import UTC, datetime
@@ -25,7 +25,7 @@ def verdict(report: ClientsReport) -> str:
 
 
 def lines(report: ClientsReport, layout: TextLayout) -> Iterator[str]:
-    """Return verdict, table and findings. Clients with the same problem share its words."""
+    """Yield the verdict, table and findings. Clients with the same problem share one entry."""
     yield f"Clients: {verdict(report)}"
     if report.rows:
         yield ""

@@ -13,7 +13,7 @@ from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.output.layout import TextLayout
 
 _Instruction = tuple[str, list[str]]
-"""A sentence without its last sign, and the lines to copy, which are never wrapped."""
+"""A sentence without its final punctuation, and the lines to copy, which are never wrapped."""
 _VERBS = {
     EditKind.SET: "set",
     EditKind.RAISE: "raise",
@@ -27,7 +27,7 @@ _MAX_INLINE = 40
 def lines(
     steps: Sequence[Step], cluster: DesiredCluster, layout: TextLayout, title: str = "Fix"
 ) -> Iterator[str]:
-    """One sentence, or a numbered list; nothing without steps."""
+    """Yield the steps as one sentence or a numbered list; nothing if there are no steps."""
     instructions = [
         _instruction(list(group), cluster, layout) for _, group in groupby(steps, _group)
     ]
@@ -50,7 +50,7 @@ def lines(
 
 
 def host_line(edit: Edit, cluster: DesiredCluster) -> str:
-    """The line of the inventory that sets a value on a host."""
+    """Return the inventory line that sets a value on a host."""
     seq, address = edit.instance.rpartition("-")[2], _address(edit.instance, cluster)
     host = f'"{address}"' if ":" in address else address
     number = "" if edit.parameter == "etcd_seq" else Terms.INVENTORY.setting("etcd_seq", seq) + ", "
@@ -66,7 +66,10 @@ def host_line(edit: Edit, cluster: DesiredCluster) -> str:
 
 
 def _group(step: Step) -> object:
-    """Neighbours with the same value are one instruction: edits, or one step on several nodes."""
+    """Return the key by which adjacent steps merge into one instruction.
+
+    Edits that set values merge, and so does the same step on several nodes.
+    """
     if isinstance(step, Edit) and not isinstance(step.value, EditKind):
         return Edit
     return replace(step, instance=""), bool(step.instance)

@@ -56,9 +56,9 @@ def as_text(
     all_scopes: bool = False,
     spell: Callable[[str], str] = str,
 ) -> str:
-    """One paragraph, table and list of findings for each cluster.
+    """Render a summary, a table and a list of findings for each cluster.
 
-    Only a terminal gets fewer columns, because a script may read them by position.
+    Columns are dropped only on a terminal, because a script may read them by position.
     """
     paragraphs = []
     for report in reports:
@@ -134,7 +134,7 @@ def _fix_lines(report: Report, layout: TextLayout) -> Iterator[str]:
 
 
 def verdict(report: Report) -> str:
-    """The first line about a cluster: its health, voters, and how many more may fail."""
+    """Return the first line about a cluster: its health, voters and fault tolerance."""
     if report.cluster.missing and Operation.DESTROY in report.situation.under_way:
         return "DESTROY UNFINISHED. The state no longer has a certificate to query its members"
     if report.cluster.missing and report.cluster.adopting:
@@ -209,14 +209,14 @@ def _fitting_table(rows: Sequence[Sequence[str]], width: int) -> list[str]:
 
 
 def edits(report: Report) -> Iterator[str]:
-    """The lines of the inventory, one for each host, that fix what a raised number fixes."""
+    """Yield an inventory line for each host on which a counter such as `etcd_repair` must rise."""
     return (fix_text.host_line(edit, report.cluster) for edit in fix.counters(report.findings))
 
 
 def as_json(stack: str, reports: Sequence[Report], **counted: bool) -> dict[str, Any]:
-    """The reports as JSON, with the keys that docs/reference/status.md lists.
+    """Return the reports as JSON, with the keys that docs/reference/status.md lists.
 
-    `counted` are the arguments of `Report.exit_status`.
+    `counted` holds the arguments for `Report.exit_status`.
     """
     exits = [int(report.exit_status(**counted)) for report in reports]
     clusters = [
@@ -339,7 +339,7 @@ def _defrag_json(report: Report) -> dict[str, Any] | None:
 
 
 def _iso(seconds: float) -> str | None:
-    """None for 0."""
+    """Format a Unix time as ISO 8601; None for 0."""
     return datetime.fromtimestamp(seconds, UTC).isoformat() if seconds else None
 
 

@@ -1,4 +1,4 @@
-"""The sentences of a report, in the reader's words and as wide as the terminal. Pure."""
+"""Pure formatting of a report's sentences, in the reader's terms and the terminal's width."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -15,12 +15,12 @@ class TextLayout:
     terms: Terms
     width: int
     spell: Callable[[str], str]
-    """Returns a command line as the reader has to type it."""
+    """A function that returns a command line as the reader has to type it."""
 
     def words(self, text: str) -> str:
         """Return a message with the reader's terms and commands."""
         return flatten(text, self.terms, self.spell)
 
     def wrapped(self, label: str, sentence: str) -> list[str]:
-        """Break a sentence into lines. A command stays on one, so that it can be copied."""
+        """Break a sentence into lines. A command is never broken, so that it can be copied."""
         return wrap(self.words(sentence), self.width, label=label, indent=len(label))

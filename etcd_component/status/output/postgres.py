@@ -1,4 +1,4 @@
-"""Pure wording of the report on PostgreSQL, which stays short with any number of scopes."""
+"""Pure rendering of the report on PostgreSQL, which stays short with any number of scopes."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -32,7 +32,7 @@ def verdict(report: PostgresReport) -> str:
 
 
 def lines(report: PostgresReport, layout: TextLayout, *, all_scopes: bool) -> Iterator[str]:
-    """Return the verdict, the table and the findings; without `all_scopes` the most urgent."""
+    """Yield the verdict, the table and the findings; only the most urgent unless `all_scopes`."""
     yield f"PostgreSQL: {verdict(report)}"
     rows = report.rows if all_scopes else report.rows[:_MAX_ROWS]
     if rows:
@@ -50,7 +50,7 @@ def lines(report: PostgresReport, layout: TextLayout, *, all_scopes: bool) -> It
     if groups:
         yield ""
     for first, *others in groups:
-        # The closing Fix has this remedy.
+        # Omit the first finding's remedy, because the closing "Fix" prints it.
         line = replace(first, remedy=NO_REMEDY).line if first is report.first else first.line
         yield from layout.wrapped("- " if first.note else "! ", line)
         if others:

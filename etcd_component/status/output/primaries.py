@@ -13,7 +13,7 @@ from etcd_component.shared.patroni.discovery import discovery_seconds
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
 
 _MOST = 8
-"""A message names so many scopes, and counts the others."""
+"""The number of scopes that a message names. Further scopes are only counted."""
 _ADVICE = Text("Run {etcd-cluster:status}.")
 _SAME, _SAME_PRIMARY = "the same primary and timeline as before", "the same primary as before"
 _BY_KEYS = "a primary, according to Patroni's keys"
@@ -22,10 +22,10 @@ _BY_KEYS = "a primary, according to Patroni's keys"
 def compared(
     cluster: str, before: ScopesReading, after: ScopesReading, stopped: Collection[str] | None
 ) -> tuple[str, bool]:
-    """Return the closing words of an update, and whether they are a warning.
+    """Compare the scopes before and after an update; return a text and whether it warns.
 
-    `stopped` are the prefixes of the scopes whose leader no longer renews its key. It is None if
-    the update has not waited for renewals, so that only the age of a lease can show that.
+    `stopped` holds the prefixes of the scopes whose leader has stopped renewing its key. It is None
+    if the update did not wait for renewals, and the age of the lease is then used instead.
     """
     if after.error or after.is_stale:
         return unproven(cluster, after.error or "etcd has no quorum"), True
@@ -47,7 +47,8 @@ def compared(
             same[_BY_KEYS] += 1
         else:
             same[_SAME if _timeline(old) and _timeline(new) else _SAME_PRIMARY] += 1
-    # The keys do not tell a switchover by hand from a failover that the update has caused.
+    # Warn about each change, because the keys do not distinguish a manual switchover from a
+    # failover that the update caused.
     troubles += changes
     lines = [*troubles, *news][:_MOST]
     if more := len(troubles) + len(news) - len(lines):
@@ -61,7 +62,7 @@ def compared(
 
 
 def unproven(cluster: str, reason: str) -> str:
-    """Return the closing words of an update that saw no renewal after its last change."""
+    """Return the closing message of an update that could not check PostgreSQL's primary."""
     return Text(
         "Cluster {cluster}: the update could not tell whether PostgreSQL has kept its primary:"
         " {reason}. {advice}",
@@ -72,9 +73,10 @@ def unproven(cluster: str, reason: str) -> str:
 
 
 def protection(plan: ClusterPlan, before: ScopesReading, joined: float, now: float) -> str:
-    """Say from when Patroni knows the new voters; empty without any, or if it does already.
+    """Return a warning to keep the other members up until Patroni knows the new voters.
 
-    They had joined at the time `joined`. Both times are of this machine, in seconds since 1970.
+    It is empty if no voter has joined, or if Patroni knows them by now. `joined` is when they had
+    joined. Both times are Unix times on this machine.
     """
     new = [each.name for each in plan.members_to(MemberAction.JOIN) if not each.instance.learner]
     seconds = max((discovery_seconds(each) for each in before.scopes if each.servers), default=0)
@@ -88,7 +90,7 @@ def protection(plan: ClusterPlan, before: ScopesReading, joined: float, now: flo
 
 
 def uncompared(plan: ClusterPlan, before: ScopesReading) -> str:
-    """Return the closing words of an update that saw no member of Patroni, but may concern one."""
+    """Return the closing message of an update that saw no Patroni member but may affect one."""
     is_declared = any(each.kind == PATRONI for each in plan.cluster.settings.clients)
     may_end_outage = plan.restore or (before.doubt and plan.previous.is_formed)
     if not (may_end_outage and (is_declared or before.scopes or before.skipped)):
@@ -98,14 +100,14 @@ def uncompared(plan: ClusterPlan, before: ScopesReading) -> str:
         " update has not checked that.",
         name=plan.cluster.name,
     )
-    # A restore does not wait until Patroni knows a member that stays.
+    # A restore does not wait until Patroni has discovered a surviving member.
     if plan.restore and plan.lost:
         words += f" {IF_CUT_OFF}: it may know only the lost members."
     return words
 
 
 def _has_primary(scope: Scope) -> bool:
-    """Tell whether the leader runs as the primary, or as the leader of a standby cluster."""
+    """Return whether the leader runs as the primary, or as the leader of a standby cluster."""
     leader = scope.leading
     if leader is None:
         return False
@@ -153,7 +155,7 @@ def _clusters_have(count: int) -> str:
 
 
 def destroyed(cluster: str, reading: ScopesReading) -> str:
-    """Say what the destroy of a cluster does to PostgreSQL; empty if no Patroni uses it."""
+    """Describe what destroying a cluster would do to PostgreSQL; empty if no Patroni uses it."""
     names = live_names(reading.scopes)
     if not names:
         return (
@@ -170,7 +172,7 @@ def destroyed(cluster: str, reading: ScopesReading) -> str:
 
 
 def after_destroy(cluster: str, reading: ScopesReading) -> str:
-    """Say what becomes of PostgreSQL now that a cluster is gone; empty if no Patroni used it."""
+    """Describe what becomes of PostgreSQL after a destroy; empty if no Patroni used the cluster."""
     live = [each for each in reading.scopes if each.is_live]
     fates: dict[str, list[str]] = {}
     for each in live:

@@ -1,4 +1,4 @@
-"""One line for the equal findings of several machines, and one for their equal steps."""
+"""Merging of the findings and steps that are the same on several machines."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -27,7 +27,7 @@ def without_repeats(findings: Sequence[Finding], listed: Sequence[Step] = ()) ->
 
 
 def steps_without_repeats(steps: Sequence[Step], report: Report) -> Iterator[Step]:
-    """Merge the steps that mend the same failed login on several machines."""
+    """Merge the steps that fix the same failed login on several machines."""
     hosts = {
         step: row.ssh_host
         for row in report.rows
@@ -45,5 +45,5 @@ def steps_without_repeats(steps: Sequence[Step], report: Report) -> Iterator[Ste
 
 
 def _only_step(remedy: Remedy) -> object:
-    """Return the step of a remedy that `by_hand` has made; None if words were added to it."""
+    """Return the step of a remedy that `by_hand` made; None if text was added to the remedy."""
     return remedy.values["step"] if remedy.template == "{step}" else None

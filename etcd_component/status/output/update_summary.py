@@ -9,7 +9,7 @@ from etcd_component.shared.protocol.result import Result
 from etcd_component.state import run_results
 
 _Results = Mapping[str, Result]
-"""Each instance has its result of one step here, under its name."""
+"""The results of one step, by instance name."""
 _NOSPACE_ENDED = "the alarm NOSPACE has ended, and the cluster accepts writes again"
 
 
@@ -21,12 +21,12 @@ def done(
     is_whole: bool = True,
     deletes: bool = True,
 ) -> str:
-    """Return one paragraph about a cluster; empty if no member changes and nothing is removed.
+    """Summarize an update of one cluster; empty if no member changes and nothing is removed.
 
-    `outputs` are those of its Commands after the update, by logical name. Pulumi deletes after
-    the program has ended, and `is_over` chooses the words for the time after that. An update that
-    is not whole, as with `--target`, may have skipped the certificates. `deletes` is false if a
-    guard has prevented the deletions.
+    `outputs` holds the outputs of the cluster's Commands after the update, by logical name. Pulumi
+    deletes resources after the program has ended, and `is_over` puts those deletions in the past
+    tense. `is_whole` is false for a partial update, as with `--target`, which may have skipped the
+    certificates. `deletes` is false if a guard has prevented the deletions.
     """
     previous, cluster = plan.previous, plan.cluster
     ran = run_results.read(previous, cluster, outputs)
@@ -53,7 +53,8 @@ def _lost(plan: ClusterPlan, outputs: Mapping[str, str | None]) -> Iterator[str]
 def _removals(plan: ClusterPlan, *, is_over: bool) -> Iterator[str]:
     previous, cluster = plan.previous, plan.cluster
     declared = {instance.name for instance in cluster.instances}
-    # A machine that has got another number was found not to hold the recorded member.
+    # If the address is declared under another number, the machine did not hold the recorded member,
+    # so nothing leaves.
     used = {instance.node.address for instance in cluster.instances}
     undeclared = [
         each
@@ -65,7 +66,8 @@ def _removals(plan: ClusterPlan, *, is_over: bool) -> Iterator[str]:
         yield f"{join_words(gone)} {'left' if is_over else later}"
     if kept := [each.name for each in undeclared if each.stays_member]:
         yield f"{join_words(kept)} did not leave (retain_on_delete)"
-    # The delivery says whether it has retired these.
+    # Skip the roles that a credential rotation holds. The delivery reports whether it has retired
+    # them.
     held = plan.delivery.hold.roles
     if logins := [str(e) for e in plan.access.removed if e.kind == "user" or e.name not in held]:
         was, will = ("were", "are") if logins[1:] else ("was", "is")
@@ -91,7 +93,7 @@ def _renewed(plan: ClusterPlan) -> Iterator[str]:
 
 
 def _restored(plan: ClusterPlan, switches: Iterable[tuple[str, Result]]) -> Iterator[str]:
-    """Say what the pending restore has done, in this update and in interrupted ones."""
+    """Describe what the pending restore has done, in this update and in interrupted ones."""
     if not plan.restore:
         return
     wanted = plan.restore.wanted
@@ -109,7 +111,7 @@ def _joined(plan: ClusterPlan, members: _Results, rollouts: _Results) -> Iterato
             yield f"{join_words(adopted)} {'were' if adopted[1:] else 'was'} taken over"
         return
     joined = [name for name, result in members.items() if result.member == "joined"]
-    # Only members are rolled out, so a founder that was waiting has joined by then.
+    # Only members are rolled out, so a waiting founder that has a rollout has joined since.
     founded = [
         name
         for name, result in members.items()

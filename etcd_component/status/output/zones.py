@@ -1,4 +1,4 @@
-"""The zones that may fail, by the voters that are healthy now. No input or output."""
+"""Which zones may fail, given the voters that are currently healthy. No input or output."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -14,7 +14,7 @@ class ZoneHealth:
     voters: int
     healthy_voters: int
     may_fail: bool
-    """The healthy voters outside the zone are a quorum."""
+    """Whether the healthy voters outside the zone are a quorum."""
 
 
 def health(report: Report) -> list[ZoneHealth]:

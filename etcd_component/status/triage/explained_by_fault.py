@@ -13,7 +13,7 @@ from etcd_component.status.results import ClusterView, Finding, RemedyKind, Row
 
 
 def hide_by_lost_writes(view: ClusterView) -> Iterator[Finding]:
-    """Omit the crashes that follow from a member with writes which the others lost."""
+    """Omit the crashes caused by a member that has writes which the others lost."""
     affected = {*members_ahead(view.rows), *crashed_leaders(view.rows)}
     for finding in view.findings:
         if not (finding.member in affected and Condition.LOST_WRITES in finding.type.hidden_by):

@@ -23,7 +23,7 @@ def hide_by_pending_restarts(view: ClusterView) -> Iterator[Finding]:
 
 
 def hide_by_restore(view: ClusterView) -> Iterator[Finding]:
-    """Omit what a restore causes or is about to fix, and the members that have missed one."""
+    """Omit what a restore causes or will fix, and the findings of members that missed one."""
     if view.cluster.restoring:
         yield from (
             finding
@@ -65,7 +65,8 @@ def _is_explained(
             or not row.declared.is_installed
         ):
             return True
-    # On a bare node, the steps that the state has as done would not run again.
+    # On a bare node, keep the findings: the update would not repeat the steps that the state
+    # records as done.
     return bool(recorded) and not row.is_bare and _is_of_update(finding, row, recorded)
 
 
@@ -75,7 +76,7 @@ def _is_of_update(finding: Finding, row: Row, recorded: frozenset[Operation]) ->
     if finding.type is UNIT_DOWN and row.facts and row.facts.crash and row.facts.data == "whole":
         return False
     if finding.type is DATA_LOST and finding.kind is RemedyKind.MANUAL and finding.steps:
-        return False  # No rejoin can cure it now.
+        return False  # No rejoin can fix the lost data now.
     if Condition.CHANGING_MEMBERSHIP in finding.type.hidden_by:
         # A destroy stops no member before it uninstalls it.
         return row.is_changing and (Operation.DESTROY not in recorded or row.is_unlisted)

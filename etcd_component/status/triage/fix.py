@@ -37,7 +37,8 @@ def steps_for(side: Side, report: Report) -> tuple[Step, ...]:
 def _urgency(finding: Finding, report: Report) -> Urgency:
     has_fix = bool(finding.steps)
     if finding.is_held_back:
-        # A repair would start a stopped member too, but its update may be refused after that.
+        # Rank a command on the node ahead of a repair. A repair would start the stopped member too,
+        # but its update may be refused after that.
         if report.has_quorum and all(map(_is_on_node, finding.own_steps)):
             return Urgency.UNFINISHED
         return Urgency.OBSTACLE if has_fix else Urgency.UNEXPLAINED
@@ -51,7 +52,7 @@ def _urgency(finding: Finding, report: Report) -> Urgency:
         and not finding.trouble
         and Operation.MOVE in report.situation.under_way
     ):
-        return Urgency.OUTAGE  # It has lost its address, and the move gives it the new one.
+        return Urgency.OUTAGE  # The member has lost its address, and the move gives it the new one.
     is_silent = finding.type is NO_ANSWER and has_fix and _is_silent(finding.member, report)
     present = sum(row.observed.is_voter and not _is_silent(row.name, report) for row in report.rows)
     applies = {
@@ -70,7 +71,7 @@ def _is_on_node(step: Step) -> bool:
 
 
 def _is_silent(member: str, report: Report) -> bool:
-    """Tell whether SSH has failed too, at an address that the machine is known to have."""
+    """Return whether SSH to a member has failed too, at an address known to be current."""
     has_failed = any(
         each.type is NOT_INSPECTED and each.member == member for each in report.findings
     )
@@ -88,7 +89,7 @@ def _beginning_with(first: Finding, problems: Sequence[Finding]) -> list[Step]:
         )
     if first.kind is RemedyKind.MANUAL:
         alike = [each for each in problems if _shape(each) == _shape(first)]
-        # Step by step, so that one update follows all edits.
+        # Interleave the findings' steps, so that a single update follows all edits.
         stages = zip(*(each.own_steps for each in alike), strict=True)
         return [step for stage in stages for step in _unique(stage)]
     by_update = [each for each in problems if each.kind is not RemedyKind.MANUAL]
@@ -144,7 +145,7 @@ def counters(findings: Iterable[Finding]) -> list[Edit]:
 
 
 def runnable(step: Step, cluster: DesiredCluster, stack: str) -> Step:
-    """Give a local command all that it needs to reach this cluster and no other."""
+    """Add the stack, cluster and login that a local command needs to reach this cluster."""
     if not isinstance(step, Command) or step.instance:
         return step
     program, command, *rest = step.line.split(" ")

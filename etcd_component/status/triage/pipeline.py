@@ -1,4 +1,4 @@
-"""The pure pipeline of the stages of `FINDERS` on etcd, and of the filters between them."""
+"""The pure pipeline that runs the etcd stages of `FINDERS`, and the filters between them."""
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
@@ -45,7 +45,7 @@ def findings_of(view: ClusterView) -> tuple[Finding, ...]:
 
 
 def _find(view: ClusterView, stage: FinderStage) -> ClusterView:
-    """Put the findings of a stage before those of the earlier stages, which they may explain."""
+    """Run a stage, and put its findings before the earlier ones, which they may explain."""
     return replace(view, findings=(*find(stage, view), *view.findings))
 
 

@@ -1,4 +1,4 @@
-"""The correction of advice after the nodes have refused an edit, as they would again."""
+"""Correction of the advice to repeat an update that the nodes would refuse again."""
 
 from dataclasses import replace
 
@@ -25,13 +25,13 @@ def refusal_first(view: ClusterView) -> list[Finding]:
 
 
 def _first_step(observation: Observation) -> Manual | None:
-    """Return the step before another update.
+    """Return the manual step to take before another update, or None.
 
-    The cause may be gone by now, so the reader decides.
+    The cause of the refusal may be gone by now, so the step leaves the decision to the user.
     """
     cluster = observation.cluster
     if Operation.DESTROY in cluster.situation.under_way:
-        return None  # Its update takes the destroy back, and repeats nothing.
+        return None  # The advised update undoes the destroy, and repeats no refused step.
     if observation.refusals:
         # The other nodes have usually refused the same.
         name, reason = min(observation.refusals.items())
@@ -41,7 +41,7 @@ def _first_step(observation: Observation) -> Manual | None:
             + '"'
         )
         return Manual(Action.DECIDE, words)
-    # A machine that fails its preflight is not changed, so it has no record.
+    # A machine that fails its preflight is not changed, so it has no record of the refusal.
     is_new = cluster.missing and not cluster.adopting
     if is_new and any(each.awaits_preflight for each in cluster.members):
         return Manual(

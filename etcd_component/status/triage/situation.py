@@ -1,4 +1,4 @@
-"""A cluster's situation, and the pure filter that keeps the advice that the table admits."""
+"""A cluster's situation, and the pure filter that applies the table of operations to advice."""
 
 from collections.abc import Callable, Iterator
 from dataclasses import replace
@@ -28,7 +28,7 @@ _FOR_CAUSES = frozenset({Action.OPEN_PORT, Action.MEND_NETWORK, Action.SPEED_UP_
 
 
 def situation_of(observation: Observation, rows: tuple[Row, ...]) -> Situation:
-    """Return what the state and the nodes show to be under way, and what ails the cluster."""
+    """Return the operations in progress and the troubles, from the state and the nodes."""
     recorded = observation.cluster.situation
     troubles = set(_of_quorum(rows, lambda row: row.is_up))
     causes = ClusterView(observation, rows, findings=tuple(diagnosed(rows)))
@@ -50,9 +50,10 @@ def situation_of(observation: Observation, rows: tuple[Row, ...]) -> Situation:
 
 def _of_quorum(rows: tuple[Row, ...], is_up: Callable[[Row], bool]) -> frozenset[Trouble]:
     if not any(row.observed.reached or row.facts for row in rows):
-        return frozenset()  # The fault may be on this side.
+        return frozenset()  # Nothing answers, so the fault may be on this machine or its network.
     voters = [row for row in rows if row.observed.is_voter]
-    # These serve again as soon as a rejoin has stopped the member that crashes them.
+    # Count crashed leaders as up. They serve again once a rejoin has stopped the member that
+    # crashes them.
     crashed = crashed_leaders(rows)
     up = sum(is_up(row) or row.name in crashed for row in voters)
     if any(row.observed.healthy for row in voters):
@@ -71,14 +72,16 @@ def decision_on(remedy: Remedy, situation: Situation, rows: tuple[Row, ...]) -> 
     troubles |= _of_quorum(rows, lambda row: row.is_up or _comes_back(row, has_quorum=has_quorum))
     recoveries = [Operation.RAISE_QUOTA] if any(row.awaits_higher_quota for row in rows) else []
     decision = table.decide(replace(situation, troubles=troubles), asked, recoveries)
-    # The remedy has to work while they are down.
+    # If the update is refused anyway, decide on the real situation, because the remedy must work
+    # while those members are down.
     return table.decide(situation, asked, recoveries) if decision.is_refused else decision
 
 
 def _comes_back(row: Row, *, has_quorum: bool) -> bool:
-    """Tell whether a member only waits for others, or for an update to start it.
+    """Return whether a member only waits for other members, or for an update to start it.
 
-    A member that was ready and has lost the quorum of the others has a trouble of its own.
+    A member that runs but does not serve while the others have a quorum has a fault of its own,
+    unless an update is changing it.
     """
     is_running = row.facts is not None and row.facts.unit == "active"
     if row.is_ailing or (is_running and has_quorum and not row.is_changing):
@@ -87,14 +90,14 @@ def _comes_back(row: Row, *, has_quorum: bool) -> bool:
 
 
 def _is_stopped(row: Row) -> bool:
-    """Tell whether its etcd is only stopped, and an unfinished update has yet to start it."""
+    """Return whether etcd is only stopped, and an unfinished update has yet to start it."""
     files = row.declared.files if row.declared else None
     is_sound = row.facts is not None and row.facts.stage == "joined" and not row.facts.crash
     return is_sound and files is not None and not files.rolled_out
 
 
 def admitted(view: ClusterView) -> Iterator[Finding]:
-    """Replace advice that the table does not admit now with the table's own remedy."""
+    """Replace advice that the table of operations refuses with the table's own remedy."""
     situation, rows, findings = view.situation, view.rows, list(view.findings)
     decisions = [_decision_for(each, situation, rows, findings) for each in findings]
     curable = [
@@ -110,7 +113,7 @@ def admitted(view: ClusterView) -> Iterator[Finding]:
         is_repeated = decision.remedy in said
         said.add(decision.remedy)
         if is_repeated and finding.type is NOT_FINISHED:
-            continue  # The finding about the whole update has said it.
+            continue  # The finding about the whole update already gives this advice.
         first, *others = decision.ways
         if (exact := _by_evidence(first, rows, curable)) is not None:
             first, others = exact, []
@@ -134,13 +137,13 @@ def admitted(view: ClusterView) -> Iterator[Finding]:
 def _decision_for(
     finding: Finding, situation: Situation, rows: tuple[Row, ...], findings: list[Finding]
 ) -> table.Decision:
-    # A trouble does not hold back its own cure.
+    # A trouble does not block its own fix.
     situation = replace(situation, troubles=situation.troubles.difference([finding.trouble]))
     match finding.steps:
         case (Command(line), *_) if line.startswith("etcdctl "):
             return table.in_trouble(Operation.SHRINK, situation.troubles)  # It needs a quorum.
         case (Edit(), then, *_) if not (finding.is_cause or table.asked_by(finding.remedy)):
-            # The table has no rule for this edit, but for the update that applies it.
+            # The table has no rule for this edit, so decide on the update that applies it.
             return decision_on(Remedy("", then=then), situation, rows)
     decision = decision_on(finding.remedy, situation, rows)
     if decision.is_refused or Trait.FIXED_BY_RESTART not in finding.type.traits:

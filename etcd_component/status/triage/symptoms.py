@@ -1,4 +1,4 @@
-"""The pure filter that puts causes before their symptoms, and takes the remedies from those."""
+"""The pure filter that puts causes first, and removes their symptoms' own remedies."""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
@@ -28,13 +28,13 @@ def causes_first(view: ClusterView) -> Iterator[Finding]:
 
 
 def _silence_last(findings: Iterable[Finding]) -> Iterator[Finding]:
-    """Put "does not answer" after the findings of the same node that say why."""
+    """Put "does not answer" after the same member's findings that explain it."""
     for _, own in groupby(findings, lambda each: each.member):
         yield from sorted(own, key=lambda each: each.type is NO_ANSWER and not each.own_steps)
 
 
 def defer_to_split_brain(view: ClusterView) -> Iterator[Finding]:
-    """In a split brain, remove all advice that would choose a side unasked."""
+    """Remove all advice that would implicitly choose a side of a split brain."""
     for finding in view.findings:
         is_neutral = finding.note or finding.trouble in {Trouble.DISK_FULL, Trouble.SLOW_DISK}
         if view.sides and not is_neutral:

@@ -1,4 +1,4 @@
-"""The questions to the members' nodes about Patroni, over SSH."""
+"""Queries over SSH about what the members' nodes see of Patroni."""
 
 import json
 from collections.abc import Collection, Mapping, Sequence
@@ -16,14 +16,17 @@ _T = TypeVar("_T")
 
 @dataclass(frozen=True, slots=True)
 class Members:
-    """Each method raises InspectionError if a node gives no answer."""
+    """The members' nodes. Each method raises InspectionError if a node does not answer."""
 
     cluster: Cluster
     owner: str
     logins: str = field(repr=False)
 
     def renewals(self, name: str, seconds: Mapping[str, float]) -> Renewals:
-        """Read the scopes at a member, and wait for each prefix at most its seconds."""
+        """Read the scopes at a member, and wait for their renewals.
+
+        `seconds` gives the longest wait for each prefix.
+        """
         hints = [each.key for role in self.cluster.all_roles for each in role.permissions]
         request = json.dumps({"hints": hints, "seconds": seconds})
         return self._ask(name, "renewals", f"{request}\n{self.logins}", Renewals)
@@ -31,7 +34,7 @@ class Members:
     def handshakes(
         self, names: Sequence[str], hosts: Collection[str], action: str = LOOK
     ) -> dict[str, Handshakes]:
-        """Take an action at these members at once, and return what each has seen of the hosts."""
+        """Run an action on these members in parallel, and return their handshakes with `hosts`."""
         request = json.dumps({"hosts": sorted(hosts), "action": action})
         seen = for_each(lambda name: self._ask(name, "handshakes", request, Handshakes), names)
         return dict(zip(names, seen, strict=True))

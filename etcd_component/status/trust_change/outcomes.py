@@ -21,18 +21,27 @@ class StopError(Exception):
     """The next member must not change, because these scopes may depend on it."""
 
     def __init__(self, scopes: Sequence[Scope], evidence: str, step: Manual | None) -> None:
-        """After the `step`, the update can go on. Without one, the clients need their files."""
+        """Record the evidence, and the `step` after which the update can continue.
+
+        Without a step, the fix is to give the clients their current files.
+        """
         super().__init__(evidence)
         self.scopes, self.evidence, self.step = scopes, evidence, step
 
     def new_files(self, plan: ClusterPlan, stack: str, *, is_shared: bool) -> str:
-        """Say how the scopes get their current files. A shared stack has other clusters too."""
+        """Describe how the scopes get their current files.
+
+        `is_shared` says whether the stack has other clusters.
+        """
         return ClientCommands(stack, plan.cluster.name if is_shared else "").renew(
             plan, self.scopes
         )
 
     def message(self, member: str, *, restarts: bool, new_files: str) -> str:
-        """Return the error of a stop before this member. `new_files` says how to renew those."""
+        """Return the error message for an update that stops before this member.
+
+        `new_files` is the advice on renewing the clients' files.
+        """
         names = join_words(each.name for each in self.scopes)
         return Text(
             "the update stops before {member} {changes}, or Patroni demotes its primary in scope"
@@ -57,7 +66,7 @@ class RejectedError(StopError):
     def __init__(
         self, scopes: Sequence[Scope], member: str, hosts: Sequence[str], detail: str
     ) -> None:
-        """`detail` is that of a `Rejection`, or empty if no member has logged one."""
+        """Describe the failure. `detail` comes from a `Rejection`; empty if none was logged."""
         step = None
         if detail in {NO_VERSION, NO_SUITE}:
             step = Manual(Action.UNDO_EDIT, Text("undo the edit of {etcd_options}"))
@@ -70,7 +79,7 @@ class SilentError(StopError):
     """Scopes have stopped renewing since the first member changed."""
 
     def __init__(self, scopes: Sequence[Scope]) -> None:
-        """Their leaders renewed when the change began."""
+        """Describe the failure of scopes whose leaders still renewed when the change began."""
         look = (
             f"read {database_servers.LOG}, and correct what Patroni reports, until the status"
             " calls PostgreSQL healthy"
@@ -81,7 +90,7 @@ class SilentError(StopError):
 
 
 def unproven(member: str, reason: Exception, plan: ClusterPlan) -> str:
-    """Return the warning of an update that goes on with this member."""
+    """Return the warning that a member changes without proof that Patroni can connect."""
     clients = [each for each in plan.cluster.settings.clients if each.kind == PATRONI]
     check = (
         f"`{database_servers.TRY_LOGIN}` must print its table on each server."

@@ -1,8 +1,9 @@
-"""The decision before each member whether Patroni can do without it.
+"""The check, before each member's TLS changes, that Patroni can use the changed members.
 
-Patroni keeps its connections to one member, and a failed handshake only sends it to the next. So
-the logs may show nothing until the last member changes, and then it is too late. Before that one,
-Patroni is therefore made to try the changed members while it can still return.
+Patroni keeps its connections to one member, and a failed handshake only sends it to the next
+member. The logs may therefore show nothing until the last member changes, and then it is too late.
+So before the last member changes, Patroni is forced to try the changed members, while it can still
+return to the unchanged one.
 """
 
 import time
@@ -30,7 +31,10 @@ from etcd_component.status.trust_change.outcomes import (
 )
 
 _ROUNDS = 4
-"""A diversion may come too late for a handshake, and Patroni picks the next member at random."""
+"""How often connections are diverted.
+
+One diversion may come too late for a handshake, and Patroni picks the next member at random.
+"""
 _LONGEST_WAIT = 120
 
 
@@ -45,10 +49,11 @@ class TrustChangeWatch:
         proven: Collection[str] = (),
         pause_suffices: Callable[[str], bool] = lambda _: True,
     ) -> None:
-        """Without `restarts`, a changed member keeps the connections that it had before.
+        """Set up the watch.
 
-        The scopes with the `proven` prefixes have the right files, and are left alone. So is a
-        paused scope, if `pause_suffices` for its prefix.
+        Without `restarts`, a changed member keeps its existing connections. The scopes with the
+        `proven` prefixes are known to have the right files, and are not watched. Nor is a paused
+        scope, if `pause_suffices` is true for its prefix.
         """
         self._pause_suffices = pause_suffices
         self._members, self._restarts, self._proven = members, restarts, proven
@@ -70,9 +75,9 @@ class TrustChangeWatch:
         return cls(members, restarts=restarts, proven=proven, pause_suffices=suffices)
 
     def check(self, changed: Sequence[str], unchanged: Sequence[str]) -> None:
-        """Return if the first of the unchanged voters may change.
+        """Check that the first of the unchanged voters may change.
 
-        Raises StopError if not, and UnprovenError or InspectionError if that is unknown.
+        Raises StopError if it must not, and UnprovenError or InspectionError if that is unknown.
         """
         self._changed, self._unchanged = changed, unchanged
         self._check_found_scopes()
@@ -119,7 +124,10 @@ class TrustChangeWatch:
         self._began = began
 
     def _await_renewals(self) -> list[Scope]:
-        """Return the scopes that have stopped. The wait outlasts a failover of Patroni's own."""
+        """Wait for renewals, and return the scopes that have stopped renewing.
+
+        The wait is long enough for a failover within Patroni, up to `_LONGEST_WAIT`.
+        """
         seconds = {
             each.prefix: min(each.ttl + each.loop_wait + each.retry_timeout, _LONGEST_WAIT)
             for each in self._renewing
@@ -153,7 +161,7 @@ class TrustChangeWatch:
     # ---- the handshakes
 
     def _look(self) -> dict[str, Handshakes]:
-        """Ask the changed members. Raises RejectedError if the change has failed a handshake."""
+        """Return the changed members' handshakes. Raises RejectedError for a new failure."""
         seen = self._members.handshakes(self._changed, self._hosts)
         for name, member in seen.items():
             if failed := [each for each in self._of_this_update(member) if self._is_new(each)]:
@@ -165,7 +173,11 @@ class TrustChangeWatch:
         return [each for each in member.rejected if each.age < seconds]
 
     def _is_new(self, failed: Rejection) -> bool:
-        """A revocation may be meant for another program on the host, so it proves nothing alone."""
+        """Return whether a failed handshake can be blamed on the change.
+
+        Failures that occurred before the change, or without any certificate, do not count. Nor does
+        a revoked certificate, because the revocation may be meant for another program on the host.
+        """
         is_known = (failed.client, failed.detail) in self._failed_before
         return not is_known and failed.detail not in {REVOKED, NO_CERTIFICATE}
 
@@ -175,7 +187,7 @@ class TrustChangeWatch:
         return RejectedError(scopes, name, sorted(hosts), failed[0].detail)
 
     def _divert(self, name: str, hosts: Collection[str]) -> set[str]:
-        """Return the hosts that come straight back to that member."""
+        """Reset the hosts' connections to a member, and return the hosts that come right back."""
         member = self._members.handshakes([name], hosts, DIVERT)[name]
         if member.fault:
             raise UnprovenError(f"{name} cannot reset connections: {member.fault}")
@@ -188,13 +200,17 @@ class TrustChangeWatch:
             self._look()
 
     def _try_changed_members(self) -> None:
-        """Test the replicas first: if they fail, the primaries need not be disturbed."""
+        """Make Patroni try the changed members.
+
+        The replicas go first: if they fail, the primaries need not be disturbed.
+        """
         leaders = [each.leading for each in self._scopes.values() if each.leading]
         primaries = {host for each in leaders for host in each.hosts}
         self._move(self._hosts - primaries)
         moved = self._move(primaries)
         if unseen := [each.name for each in leaders if moved.isdisjoint(each.hosts)]:
-            # Connections show only their host, so one that came back may be another program's.
+            # A connection shows only its host, so the one that came back may belong to another
+            # program.
             raise UnprovenError(f"it is unknown which member Patroni on {unseen[0]} uses")
 
     def _move(self, hosts: set[str]) -> set[str]:
@@ -226,7 +242,7 @@ class TrustChangeWatch:
         self._look()
 
     def _explain_return(self, hosts: set[str], seen: Mapping[str, Handshakes]) -> None:
-        """Raises RejectedError if changed members may have rejected hosts that always return."""
+        """Raise RejectedError if changed members may have rejected the returning hosts."""
         for name, member in seen.items():
             failed = [each for each in self._of_this_update(member) if each.client in hosts]
             if failed := [each for each in failed if each.detail != NO_CERTIFICATE]:

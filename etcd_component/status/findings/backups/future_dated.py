@@ -1,6 +1,7 @@
 """Findings on backups that are dated in the future. No input or output.
 
-A deletion is advised only if the node's clock, this machine's and the majority all say so.
+Deleting a backup is advised only if its date is in the future by three clocks: the node's, this
+machine's and the majority's.
 """
 
 from collections.abc import Iterator
@@ -44,7 +45,8 @@ def future_findings(view: ClusterView) -> Iterator[Finding]:
             elif not target.directory:
                 shared.setdefault(target.target, []).append(target)
     for place, views in sorted(shared.items()):
-        # The nodes that know the newest backup have listed the target last.
+        # Use only the nodes that know the newest backup, because their listing of the target is the
+        # latest.
         newest = max(view.taken for view in views)
         if names := _confirmed([view for view in views if view.taken == newest], latest):
             remedy = Remedy(

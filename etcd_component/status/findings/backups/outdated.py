@@ -51,11 +51,14 @@ def unseen_voters(rows: Iterable[Row]) -> list[str]:
 
 def _merged(backups: list[BackupFacts], now: float) -> BackupFacts:
     def latest(dates: list[int]) -> int:
-        """Prefer the latest date that is not in the future. Future dates have their own finding."""
+        """Return the latest date, preferring dates that are not in the future.
+
+        Future dates have their own finding.
+        """
         return max((date for date in dates if date and not is_ahead(date, now)), default=max(dates))
 
     taken = latest([backup.taken for backup in backups])
-    # A node remembers its failure after another one has succeeded.
+    # A node still reports its failure after another node has succeeded, so skip older failures.
     failing = [
         backup for backup in backups if backup.error and (backup.failed or backup.taken) >= taken
     ]
@@ -73,7 +76,7 @@ def _merged(backups: list[BackupFacts], now: float) -> BackupFacts:
 def backup_findings(view: ClusterView) -> Iterator[Finding]:
     """Report on the backup targets, by the newest backups that any node knows."""
     now, unseen = view.observation.agreed_time, unseen_voters(view.rows)
-    # An unmanaged timer fails once its user is deleted, and the cure for that is its removal.
+    # Skip unmanaged timers. They fail once their user is deleted, and the fix is to remove them.
     nodes = [row.facts for row in view.rows if row.facts and BACKUP.name not in unmanaged(row)]
     backups = newest_backups(nodes, now)
     return target_findings(backups, now, view.cluster.name, view.serving_voter, unseen)
@@ -119,7 +122,7 @@ def target_findings(
 
 
 def _find_error(backup: BackupFacts, cluster: str) -> Remedy:
-    """Return the remedy for a target. It has no words if the problem already quotes an error."""
+    """Return the remedy for a target. Its text is empty if the problem quotes an error."""
     if backup.error:
         error = in_both(lambda words: words.removesuffix("."), backup.error)
         words = f"correct this error of target {backup.target}: " + error

@@ -1,4 +1,4 @@
-"""Notes on the former files of clients without `hosts`, whose machines the status cannot see."""
+"""Notes on outdated files of clients without `hosts`, whose machines the status cannot inspect."""
 
 from collections.abc import Iterator
 from dataclasses import replace

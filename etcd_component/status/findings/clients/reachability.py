@@ -27,7 +27,7 @@ CUT_OFF = FindingType(
 )
 
 _ENOUGH = 2
-"""A server that reaches so many endpoints keeps etcd while one of them restarts."""
+"""A server that reaches this many endpoints stays connected to etcd while one restarts."""
 
 
 @dataclass(frozen=True)
@@ -37,7 +37,7 @@ class _Reach:
     reached: Sequence[str]
     """The names of the voters or proxies that the server can use."""
     failures: Mapping[str, ProbeFailure]
-    """The other ones, by name."""
+    """The voters or proxies that the server cannot use, by name."""
     uses_proxies: bool
 
 
@@ -59,7 +59,7 @@ def list_unreachable(row: ServerRow, view: ClientsView) -> tuple[str, ...] | Non
 
 
 def is_cut_off_by_network(row: ServerRow, view: ClientsView) -> bool:
-    """Tell whether the server has connected to nothing, which explains why its logins fail."""
+    """Return whether the server could open no connection, which explains failed logins."""
     return not any(map(_has_connected, row.report.probes)) and bool(list_unreachable(row, view))
 
 
@@ -69,7 +69,8 @@ def _judge_probes(row: ServerRow, view: ClientsView) -> list[_Reach]:
         return []  # Even a proxy may then refuse connections.
     probes = row.report.probes
     if any(each.login_error for each in row.settings):
-        # If TLS fails at every open port, the server's files are at fault, as its login says.
+        # If TLS fails at every open port, the server's files are at fault. The login finding
+        # reports that.
         probes = tuple(each for each in probes if each.reached or not _has_connected(each))
     return [_judge_probe(each, view.serving_voters) for each in probes]
 
@@ -79,7 +80,10 @@ def _has_connected(probe: Probe) -> bool:
 
 
 def _judge_probe(probe: Probe, serving_voters: Mapping[str, str]) -> _Reach:
-    """Leave out the members that do not serve, because their silence shows no firewall."""
+    """Sort a probe's endpoints into reached and failed.
+
+    Members that do not serve are left out, because their silence is no sign of a firewall.
+    """
     failures = {each.endpoint: each for each in probe.failures}
     names = serving_voters
     if probe.uses_proxies:

@@ -18,7 +18,7 @@ UNFINISHED = FindingType(
 
 
 def rotation_findings(view: ClientsView) -> Iterator[Finding]:
-    """Report each rotation that the state has, which needs no answer of a server."""
+    """Report each unfinished credential rotation in the state, even if no server answers."""
     cluster = view.observation.cluster
     for rotation in cluster.rotations.unfinished:
         held = {"login": rotation.hold.users, "certificate": rotation.hold.serials}

@@ -76,7 +76,7 @@ _TYPES = {
     Reason.NEEDS_RESTART: NEEDS_RESTART,
     Reason.NOT_RELOADED: NEEDS_RELOAD,
 }
-"""The obstacles whose words are taken as they are."""
+"""The finding type for each kind of obstacle whose text is reported unchanged."""
 
 
 def server_findings(
@@ -113,7 +113,10 @@ def server_findings(
 def unlisted_findings(
     client: Client, obstacles: Sequence[ServerObstacle], view: ClientsView
 ) -> Iterator[Finding]:
-    """Report the live members that get no files. Without a quorum, no key shows who is live."""
+    """Report the live Patroni members that get no files.
+
+    Nothing is reported without a quorum, because the keys then do not show which members are live.
+    """
     for each in obstacles:
         if each.reason is Reason.UNLISTED and not view.reading.is_stale:
             yield Finding(UNLISTED, each.text, view.then_update(each.remedy), client.name)
@@ -121,9 +124,10 @@ def unlisted_findings(
 
 def _applies(obstacle: ServerObstacle, row: ServerRow, *, has_drift: bool) -> bool:
     if obstacle.reason is Reason.NEEDS_RESTART:
-        return not has_drift  # A restart would take up the overwritten settings.
+        return not has_drift  # A restart would load the overwritten settings.
     if obstacle.reason is Reason.NOT_RELOADED:
-        # Otherwise only the proof is missing, and no update would reload Patroni for that.
+        # If no reload is due, only the proof of a reload is missing, and no update reloads Patroni
+        # for that.
         return any(each.reload_is_due for each in row.programs)
     return _TYPES.get(obstacle.reason) is not None
 
@@ -145,7 +149,7 @@ def _drift(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
 
 
 def _other_settings(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
-    """Report what holds up no credential rotation, such as overridden endpoints."""
+    """Report settings that differ but block no credential rotation, such as endpoints."""
     if row.report.error:
         yield Finding(UNUSED, f"{row.address}: " + row.report.error, view.then_update(), row.client)
     for program in row.report.programs:

@@ -1,4 +1,4 @@
-"""What the functions that judge the servers of clients know."""
+"""The input of the functions that report on the servers of clients."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
@@ -13,7 +13,7 @@ from etcd_component.status.triage.fix import runnable
 
 @dataclass(frozen=True)
 class ClientsView:
-    """The servers' reports, beside etcd's health and Patroni's keys."""
+    """The servers' reports, together with etcd's health and Patroni's keys."""
 
     observation: Observation
     reading: ScopesReading
@@ -23,18 +23,21 @@ class ClientsView:
     """The names of the voters that read through a quorum, by their `host:port`."""
 
     def rows(self, client: Client) -> Iterator[ServerRow]:
-        """Yield the servers of a client that were asked."""
+        """Yield a row for each server of a client that was queried."""
         for address, report in self.observation.servers.get(client.name, {}).items():
             yield ServerRow(client.name, address, report)
 
     def obstacles(self, client: Client) -> list[ServerObstacle]:
-        """Return all that is not verified to have the client's files, also in an accepted scope."""
+        """Return why servers are not verified to have the client's files.
+
+        This includes the servers of scopes whose demotion the user has accepted.
+        """
         servers = self.observation.servers
         others = [report for reports in servers.values() for report in reports.values()]
         return unverified(client, servers[client.name], self.reading, ~Successor(0), others=others)
 
     def then_update(self, first: str = "") -> Remedy:
-        """Advise an update of this stack, after any other step."""
+        """Return the advice to update this stack, after the step `first` if one is given."""
         up = runnable(UP, self.observation.cluster, self.stack)
         if first:
             return Remedy("{first}; then run {up}", first=first, up=up)

@@ -20,10 +20,10 @@ CA_EXPIRING = FindingType(
 
 
 def ca_expiry_findings(view: ClusterView) -> Iterator[Finding]:
-    """Note the first expiry in the members' chains, unless their own CA is invalid already.
+    """Note the first expiry in the members' chains, unless their own CA is already invalid.
 
-    etcd and the status take an intermediate CA as a root. OpenSSL, and so Patroni, by default
-    verifies the whole chain, so it can reject members that look healthy.
+    etcd and the status treat an intermediate CA as a root. OpenSSL, and so Patroni, verifies the
+    whole chain by default, so Patroni can reject members that look healthy.
     """
     now = view.observation.agreed_time
     ends: list[int] = []
@@ -43,7 +43,7 @@ def ca_expiry_findings(view: ClusterView) -> Iterator[Finding]:
 
 
 def _chain(signed: Certificate, bundle: Sequence[Certificate]) -> Iterator[Certificate]:
-    """Yield the CAs from the issuer upwards. Of a renewed CA, the latest certificate counts."""
+    """Yield the CAs from the issuer upwards. For a renewed CA, use the last to expire."""
     if issuers := [ca for ca in bundle if ca.may_have_signed(signed)]:
         issuer = max(issuers, key=lambda ca: ca.end)
         yield issuer

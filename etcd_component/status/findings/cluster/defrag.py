@@ -25,7 +25,10 @@ DEFRAG_FAILED = FindingType(
 )
 
 _PATIENCE = 15
-"""An update or a backup may postpone this many runs, which are a minute apart."""
+"""The number of failed runs from which the finding is a problem rather than a note.
+
+Runs are a minute apart, and an update or a backup may postpone several of them.
+"""
 
 
 def newest(rows: Iterable[Row]) -> tuple[str, DefragFacts] | None:

@@ -91,7 +91,8 @@ def cluster_findings(view: ClusterView) -> Iterator[Finding]:
     observation, rows = view.observation, view.rows
     status = observation.status
     voters = [row for row in rows if row.declared and not row.declared.learner]
-    # A repair of any voter applies the users and roles again, but it fails on one that is down.
+    # Repairing any voter reapplies the users and roles. Prefer a healthy voter, because the repair
+    # fails on one that is down.
     first = min(voters, key=lambda row: not row.observed.healthy, default=None)
     message = "authentication is disabled: any client with a certificate has full access"
     if not status.rbac and observation.cluster.is_auth_off:

@@ -12,7 +12,10 @@ from etcd_component.status.results import Observation
 
 
 def sides_of(observation: Observation) -> tuple[Side, ...]:
-    """Empty for one cluster. The two sides of a restore of ours have findings of their own."""
+    """Return the sides of a split brain; empty if the members form one cluster.
+
+    A split that this stack's restore has caused does not count, because it has its own findings.
+    """
     if observation.cluster.restoring:
         return ()
     missed = missed_restore(observation)
@@ -50,7 +53,8 @@ def _account(observation: Observation, member: DesiredMember) -> Account:
     runs = not _status(observation, member).error
     if facts := observation.inspected.get(member.name):
         cluster_id = cluster_id or facts.cluster_id
-        # While etcd replays its log, it answers with past lists. Its database has the last one.
+        # While etcd replays its log, it answers with outdated member lists. Its database has the
+        # latest list.
         is_starting = facts.unit == "activating"
         stored = facts.stored_members
         members = members or (stored if is_starting else ()) or facts.members or stored
@@ -61,9 +65,11 @@ def _account(observation: Observation, member: DesiredMember) -> Account:
 def _with_unseen_side(
     observation: Observation, members: list[DesiredMember], accounts: list[Account]
 ) -> tuple[Side, ...]:
-    """The side that gave a member list, and those outside it if they may have taken writes.
+    """Return two sides if the members outside the known lists may have taken writes.
 
-    They may if they are a quorum of the declared voters, or if one of them leads.
+    The first side has the members that reported a list, and the second those that no list contains.
+    The second side may have taken writes if it is a quorum of the declared voters, or has a healthy
+    leader.
     """
     seen = tuple(each for each in accounts if each.id)
     listed = [entry for each in seen for entry in each.members]
@@ -86,7 +92,11 @@ def _with_unseen_side(
 
 
 def _side_of(account: Account, found: tuple[Side, ...]) -> Side | None:
-    """A member without a list goes with the shortest one that has it: the others may be stale."""
+    """Return the side of a member, or None if it belongs to none.
+
+    A member that reported no list joins the side with the shortest list that contains it, because
+    the longer lists may be stale.
+    """
     if (side := sides.side_of(account.name, found)) or account.members:
         return side
     listing = (

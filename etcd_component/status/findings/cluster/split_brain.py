@@ -42,7 +42,7 @@ def split_findings(view: ClusterView) -> Iterator[Finding]:
 
 
 def serves(side: Side, rows: Iterable[Row]) -> bool:
-    """Tell whether a member of this side reads through a quorum."""
+    """Return whether a member of this side can read through a quorum."""
     return any(row.observed.healthy for row in rows if row.name in side.names)
 
 
@@ -60,7 +60,8 @@ def _state(side: Side, rows: tuple[Row, ...]) -> str:
 def steps_to_keep(side: Side, report: Report) -> Iterator[Step]:
     """Yield the steps that leave one cluster, with the data of this side.
 
-    The other sides stop first. After `force-new-cluster`, they would make its members exit.
+    The other sides are stopped first. After a `force-new-cluster`, they would otherwise make this
+    side's members exit.
     """
     rows = [row for row in report.rows if row.declared]
     kept = [row for row in rows if row.name in side.names]
@@ -93,7 +94,8 @@ def _may_be_gone(row: Row) -> bool:
 def _if_gone(silent: Sequence[str], side: Side, rows: Sequence[Row]) -> Manual:
     """Return the step for machines that are gone for good.
 
-    Only a restore removes most of the voters, and a member that serves cannot be its source.
+    Removing half of the voters or more takes a restore. A member that serves cannot be the source
+    of a restore, so the step then asks for a backup.
     """
     words = Text(
         "if the machine of {names} is gone for good, set {etcd_lost:true} on its {host}, and skip"
@@ -110,7 +112,11 @@ def _if_gone(silent: Sequence[str], side: Side, rows: Sequence[Row]) -> Manual:
 
 
 def _corrections(kept: Sequence[Row]) -> Iterator[Step]:
-    """Undo what would keep the others from joining, or would remove them at the next start."""
+    """Yield the steps that undo a changed peer URL and a leftover `force-new-cluster`.
+
+    A wrong peer URL would keep the other members from joining, and the flag would remove them at
+    the next start.
+    """
     for row in kept:
         entry, url = row.observed.listed, row.declared.peer_url if row.declared else ""
         if entry and url not in entry.peer_urls:

@@ -15,7 +15,7 @@ LEADER_ZONE = FindingType(
 
 
 def zone_findings(view: ClusterView) -> Iterator[Finding]:
-    """Note a leader outside its zone. That slows writes at most, so it is no problem."""
+    """Report a leader outside its zone. This is a note, since it only slows writes."""
     zones, rows = view.cluster.zones, view.rows
     leader = next((row.name for row in rows if row.observed.is_leader and row.observed.healthy), "")
     if not zones.leader or not leader or zones.preferred([leader]):

@@ -14,7 +14,10 @@ def cause_findings(view: ClusterView) -> Iterator[Finding]:
 
 
 def diagnosed(rows: tuple[Row, ...]) -> Iterator[Finding]:
-    """Yield one finding for each cause. The view itself is built from these."""
+    """Yield one finding for each cause.
+
+    It takes rows instead of a `ClusterView`, because the view is built from its results.
+    """
     networks = links.networks(rows)
     nodes = {
         row.name: replace(row.facts.all_readings, network=networks[row.name])

@@ -1,4 +1,4 @@
-"""Which of the nodes' links count in a report, and which voters they leave to rely on. Pure."""
+"""Pure evaluation of the network links between nodes, and of the voters that they cut off."""
 
 from dataclasses import replace
 from hashlib import sha256
@@ -11,7 +11,7 @@ from etcd_component.status.results import Row
 
 
 def networks(rows: tuple[Row, ...]) -> dict[str, Network]:
-    """The readings by instance, without links whose failure another finding explains."""
+    """Return each instance's network readings, less the links that other findings explain."""
     members = [row for row in rows if not (row.is_unlisted or (row.facts and row.facts.is_fenced))]
     names = {row.name for row in members}
     certified = {row.name for row in members if _has_sound_certificates(row)}
@@ -44,7 +44,7 @@ def _has_sound_certificates(row: Row) -> bool:
 
 
 def unreliable_voters(rows: tuple[Row, ...]) -> frozenset[str]:
-    """The fewest healthy voters without which the rest can all connect to each other."""
+    """Return the fewest healthy voters without which the rest can all reach each other."""
     healthy = {row.name for row in rows if row.observed.is_voter and row.observed.healthy}
     pairs = [pair for pair in broken_pairs(networks(rows)) if pair <= healthy]
     names = sorted({name for pair in pairs for name in pair})

@@ -16,7 +16,10 @@ LOCAL_CLOCK = FindingType(
 
 
 def clock_findings(view: ClusterView) -> Iterator[Finding]:
-    """Report a difference, because an update judges and dates certificates by this clock."""
+    """Report that this machine's clock differs from the nodes' clocks.
+
+    An update uses this machine's clock to check and to date certificates.
+    """
     if lead := _lead_of_nodes(view):
         side = "behind" if lead > 0 else "ahead of"
         problem = f"this machine's clock is {described_age(abs(lead))} {side} the nodes'"
@@ -26,7 +29,7 @@ def clock_findings(view: ClusterView) -> Iterator[Finding]:
 
 
 def is_hidden_by_clock(row: Row, view: ClusterView) -> bool:
-    """Tell whether the clocks explain why the TLS handshake with a member has failed."""
+    """Return whether clock skew explains why the TLS handshake with a member has failed."""
     return row.observed.reached and not row.observed.certificate and bool(_lead_of_nodes(view))
 
 

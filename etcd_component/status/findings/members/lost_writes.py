@@ -39,7 +39,7 @@ def lost_write_findings(view: ClusterView) -> Iterator[Finding]:
         if crashed:
             problem += ", and makes their leader crash while it runs"
         if voters and may_remove(len(voters), len(able)):
-            # The rejoin stops it first, which gives the others their quorum back.
+            # The rejoin stops this member first, which gives the others their quorum back.
             yield row.rejoinable(WRITES_ONLY_HERE, problem, "let it join again", ONLY_COPY)
         else:
             yield rejoin_finding(WRITES_ONLY_HERE, problem, row, rows, ONLY_COPY)
@@ -51,14 +51,17 @@ def members_ahead(rows: tuple[Row, ...]) -> dict[str, str]:
 
 
 def crashed_leaders(rows: tuple[Row, ...]) -> set[str]:
-    """Return the members that crash only because another one is ahead of them."""
+    """Return the members that crash only because another member's log is ahead of theirs."""
     if not members_ahead(rows):
         return set()
     return {row.name for row in rows if row.facts and _LEADER_CRASH in row.facts.crash}
 
 
 def _evidence(row: Row, rows: tuple[Row, ...]) -> str:
-    """Return what the member's node learned from the quorum, or else what the Raft logs show."""
+    """Return the evidence that a member has writes which the others lost; empty if none.
+
+    Prefer what the member's node learned from the quorum to a comparison of the Raft logs.
+    """
     own = row.facts
     if own is None:
         return ""

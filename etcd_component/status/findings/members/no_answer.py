@@ -31,7 +31,7 @@ SSH_LIMIT = FindingType(
 )
 
 _WAIT = Manual(Action.LOOK, "if the network has only just come back, check again in two minutes")
-"""After a cut, TCP may wait that long before it sends again on an old connection."""
+"""The advice to wait. After a network cut, TCP may take two minutes to retransmit."""
 
 
 def no_answer(row: Row, ssh_error: str, rows: tuple[Row, ...]) -> Finding:

@@ -1,4 +1,4 @@
-"""What helps a sound member that lacks a quorum: nothing on its own node."""
+"""Advice for an intact member that lacks a quorum. The fix is never on the member's own node."""
 
 from etcd_component.advice.remedy import NO_REMEDY, Action, Manual, Remedy
 from etcd_component.model import quorum
@@ -6,7 +6,7 @@ from etcd_component.status.results import Row
 
 
 def regain_quorum(own: Row, rows: tuple[Row, ...]) -> Remedy:
-    """Advice about the other voters; none if the cluster has a quorum, or there are none."""
+    """Return advice on the other voters; none if there is a quorum, or no other voter."""
     voters = [row for row in rows if row.observed.is_voter]
     others = [row for row in voters if row is not own]
     if not others or any(row.observed.healthy for row in voters):

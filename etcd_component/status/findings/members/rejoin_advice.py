@@ -28,7 +28,10 @@ def rejoin_finding(
     rows: tuple[Row, ...],
     kept: str = COPY_IS_KEPT,
 ) -> Finding:
-    """A finding that proposes a rejoin if the other voters have a quorum without the member."""
+    """Return a finding that advises a rejoin if the other voters have a quorum without it.
+
+    Otherwise the finding advises what to do first, or a restore.
+    """
     voters = [voter for voter in rows if voter.observed.is_voter]
     healthy = sum(
         voter.observed.has_leader and not voter.observed.error
@@ -53,7 +56,10 @@ def rejoin_finding(
 
 
 def _without_quorum(others: list[Row], needed: int) -> Remedy:
-    """A restore is advised only once the nodes show that the others cannot form a quorum."""
+    """Return the advice for when the other voters have no quorum.
+
+    A restore is advised only once the nodes show that too few voters still have their data.
+    """
     if sum(not _has_lost_data(voter) for voter in others) < needed:
         return Remedy("too few have their data, so {restore}", restore=_RESTORE)
     return Remedy(
@@ -72,7 +78,10 @@ def _has_lost_data(row: Row) -> bool:
 
 
 def _for_version(row: Row, voters: list[Row]) -> Remedy | None:
-    """The cure if the others do not all run the minor version that it would join with."""
+    """Return the remedy if a version mismatch blocks the rejoin, or else None.
+
+    All other voters must run the minor version that the member would join with.
+    """
     changes = Operation.UPGRADE, Operation.DOWNGRADE
     if not any(table.on_one_member(each, Operation.REJOIN).is_refused for each in changes):
         return None

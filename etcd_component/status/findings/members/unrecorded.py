@@ -1,6 +1,7 @@
 """Findings on members that the state lacks, or has under another number. No input or output.
 
-They may be the stack's own: an older state was imported, or a removal had `retain_on_delete`.
+Such a member may still belong to this stack: an older state was imported, or the member was removed
+with `retain_on_delete`.
 """
 
 import re
@@ -36,7 +37,7 @@ UNKNOWN_MEMBER = FindingType(
 
 
 def successor(observation: Observation, member: DesiredMember) -> str:
-    """Return the instance on the machine of `member` if the state lacks it; otherwise empty."""
+    """Return the name of an unrecorded instance on the machine of `member`; empty if none."""
     cluster, name = observation.cluster, ""
     if facts := observation.inspected.get(member.name):
         if member.files and facts.owner == member.files.owner:

@@ -108,7 +108,7 @@ def file_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
         yield row.repairable(SETTINGS, "the join settings in etcd.yaml were modified")
     if diff := _diff(files.unit, facts.unit_file):
         yield row.repairable(UNIT, "the systemd unit differs from the stack", diff)
-    # Earlier releases wrote none.
+    # Earlier releases wrote no boot drop-in, so require it only with the current agent.
     if not facts.has_boot_drop_in and facts.program == files.program == agent_file.sha256():
         yield row.repairable(UNIT, "the drop-in that lets the boot end is missing or modified")
     ca, certificate = _sha256(files.ca), _sha256(files.certificate)
@@ -170,7 +170,10 @@ def former_tool_findings(row: Row, facts: Facts) -> Iterator[Finding]:
 
 
 def _revoked(files: Files, facts: Facts) -> str:
-    """Return the list that the node should have: it may lack the certificates that are held."""
+    """Return the revocation list that the node should have.
+
+    The list may omit certificates that a credential rotation keeps valid.
+    """
     if not files.hold.serials:
         return files.revoked
     declared, present = from_base64(files.revoked), from_base64(facts.revoked)

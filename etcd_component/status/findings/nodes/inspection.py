@@ -114,7 +114,8 @@ def node_findings(
     """Report on an inspected node, which should have this version and these files."""
     # An instance that is not in the member list has lost nothing: it never joined, or was removed.
     is_member = row.observed.listed.started if row.observed.listed else not row.is_unlisted
-    # A repair may have installed its files again since the node was wiped.
+    # A repair may have reinstalled the files after the node was wiped, so only the data may be
+    # missing.
     lacks_data = facts.stage in {NO_CONFIGURATION, "not-joined"} and facts.data in {"none", "part"}
     is_refitted = facts.owner == files.owner and lacks_data and not row.is_changing
     if is_member and (is_refitted or (row.is_bare and facts.data)):
@@ -164,7 +165,7 @@ def node_findings(
 
 
 def _wiped_finding(row: Row, files: Files, facts: Facts, rows: tuple[Row, ...]) -> Finding:
-    """Return the finding about a node that has no files of an instance that is a member."""
+    """Return the finding for a member whose node has lost its files or its data."""
     if facts.data == "whole":
         message = (
             "its files are missing (was the system reinstalled?), but its data is still in"
@@ -176,7 +177,7 @@ def _wiped_finding(row: Row, files: Files, facts: Facts, rows: tuple[Row, ...]) 
         f"the node was wiped or replaced: {gone} gone, but it is still a member of the cluster"
     )
     if row.is_bare:
-        # Nothing of ours is there, so another machine may have got the address.
+        # None of this project's files are there, so the address may now belong to another machine.
         problem += Text(" (if its machine only has a new address, write that in its {line})")
     return rejoin_finding(WIPED, problem, row, rows)
 
@@ -195,7 +196,7 @@ def _data_findings(
             problem += " (if its disk is only not mounted, mount it)"
         yield rejoin_finding(DATA_LOST, problem, row, rows)
     elif facts.stage != "joined" and facts.data == "whole" and is_applied:
-        # An update without an edit would run no step.
+        # Advise a repair, because an update without an edit would run no step.
         yield row.repairable(NOT_JOINED, "has not joined the cluster yet")
     elif facts.stage != "joined":
         yield Finding(NOT_JOINED, "has not joined the cluster yet", RUN_UPDATE, row.name)

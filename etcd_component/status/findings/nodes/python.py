@@ -27,11 +27,13 @@ def python_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
         " and its checks before etcd starts do not work"
     )
     if row.is_changing:
-        # The removal of a member runs the installed agent, and installs no other.
+        # Removing a member runs the installed agent and does not upgrade it, so Python must be
+        # restored by hand.
         words = f"install {python} again, or make it a link to any Python 3.9 or newer"
         yield Finding(PYTHON_LOST, problem, by_hand(Action.OTHER, words, row.name), row.name)
     elif files.rolled_out and files.program == agent_file.sha256():
-        # The state already has today's agent, so an update without an edit would run no step.
+        # The state already records the current agent, so an update without an edit would run no
+        # step.
         yield row.repairable(PYTHON_LOST, problem)
     else:
         remedy = Remedy("{up} installs one that finds another Python", up=UP)

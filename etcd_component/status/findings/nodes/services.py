@@ -1,4 +1,4 @@
-"""The finding about a service that has outlived its declaration."""
+"""The finding about a service that is still installed, although the stack does not declare it."""
 
 from collections.abc import Iterator
 

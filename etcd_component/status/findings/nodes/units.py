@@ -77,9 +77,12 @@ _ON_THE_NODE = {
         "stop the program that has locked etcd's files (`lslocks` as root lists the locks)"
     ),
 }
-"""No update removes these errors of etcd, so each has its own cure."""
+"""The manual fix for each error of etcd that an update cannot correct."""
 _OUR_FILES = re.compile("/etc/etcd/|private key|tls: failed to")
-"""etcd's errors about files that a repair rewrites. The facts show no damaged key."""
+"""etcd's errors about files that a repair rewrites.
+
+The node's facts do not reveal a damaged private key, so only such an error shows it.
+"""
 _OTHER_HISTORY = re.compile("conflict with committed|inconsistency")
 """etcd logs these errors if its data differs from the others', whichever side has lost writes."""
 
@@ -90,7 +93,7 @@ def unit_findings(
     """Report a unit that is down, disabled or changed, and an etcd that needs a restart."""
     crash = facts.crash
     if facts.stage == "lost" and facts.unit != "active":
-        # It does not start without its data, whatever a repair does.
+        # etcd does not start without its data, so a repair would not help.
         yield Finding(UNIT_DOWN, f"its systemd unit is {facts.unit}", member=row.name)
     elif facts.stage == "joined" and _OTHER_HISTORY.search(crash):
         problem = f"etcd cannot run with its data: {crash}; either that is damaged, or it {PROBLEM}"
@@ -135,7 +138,8 @@ def _unit_down(row: Row, facts: Facts, *, has_drift: bool) -> Finding:
         )
         if error == _LACKS_ADDRESS:
             remedy = remedy.otherwise("or, " + NEW_ADDRESS)
-        # An unfinished move or removal may end the error, and the probes may know more.
+        # Do not call this the root cause during a move or removal, which may end the error, or if
+        # the probes have found a cause.
         return Finding(
             UNIT_DOWN,
             problem,
@@ -143,7 +147,7 @@ def _unit_down(row: Row, facts: Facts, *, has_drift: bool) -> Finding:
             row.name,
             explains=() if row.is_changing or row.is_ailing else (row.name,),
         )
-    # systemd starts an etcd that fails again and again, so one in these states was stopped.
+    # systemd keeps restarting an etcd that crashes, so a unit in these states was stopped.
     is_stopped = not crash and facts.unit in {"inactive", "failed"}
     # A repair also gives the data back to etcd's user.
     is_denied = "ermission denied" in crash and bool(
@@ -166,7 +170,7 @@ def _unit_down(row: Row, facts: Facts, *, has_drift: bool) -> Finding:
 
 
 def _start(row: Row, facts: Facts) -> Command | None:
-    """Return the step that starts etcd after a cure, if systemd has given up and it may run."""
+    """Return the step that starts etcd after a fix, if the unit is stopped and may start."""
     if facts.unit in {"inactive", "failed"} and row.may_start:
         return Command(f"systemctl start --no-block {row.unit}", row.name)
     return None

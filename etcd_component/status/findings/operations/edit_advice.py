@@ -7,9 +7,10 @@ from etcd_component.status.results import Row
 
 
 def correction(rows: tuple[Row, ...]) -> Remedy | None:
-    """Return the edit that the nodes would accept, if the members show that they refuse the last.
+    """Return the edit that corrects a version or quota which the nodes refuse, or None.
 
-    The state has the version and the quota of the last update, even if it has applied neither.
+    The state records the version and the quota of the last update, even if that update applied
+    neither.
     """
     return _of_version(rows) or _of_quota(rows)
 

@@ -95,7 +95,8 @@ def former_cluster(observation: Observation, missed: list[str]) -> Iterator[Find
         return
     where = join_words([f"{name} ({urlsplit(url).hostname})" for name, url, _ in running])
     stop = f"systemctl disable --now {ALONE} {Paths(observation.cluster.name).unit}"
-    # A name that a current member has taken over would lead to the wrong machine.
+    # If a current member has taken over the name, use the host instead. The name would lead to the
+    # wrong machine.
     urls = {member.name: member.client_url for member in observation.cluster.members}
     nodes = (
         name if urls.get(name, url) == url else urlsplit(url).hostname for name, url, _ in running

@@ -80,7 +80,7 @@ def unfinished_findings(view: ClusterView) -> Iterator[Finding]:
 
 
 def _is_ended_by_hand_back(operation: Operation, situation: Situation) -> bool:
-    """Tell whether the update needs a member that the former tool has again."""
+    """Return whether the operation needs a member that was handed back to the former tool."""
     if operation is Operation.SHRINK:
         return False  # Members that joined after the adoption have to leave first.
     decision = table.during(Operation.HAND_BACK, operation, is_irreversible=True)
@@ -96,7 +96,7 @@ def _update(
     if operation in _OF_MEMBERS and changing:
         problem += f" for {join_words(changing)}"
     if rejoin := next((each for each in others if each.kind is RemedyKind.REJOIN), None):
-        # The same update again would fail at that member.
+        # Repeating the same update would fail at that member.
         remedy = Remedy(
             "it needs the rejoin of {member}, which finishes it",
             member=rejoin.member,
@@ -115,7 +115,8 @@ def _update(
 
 def _revert(operation: Operation, situation: Situation, rows: tuple[Row, ...]) -> Remedy:
     if operation is Operation.GROW and any(row.is_changing and row.is_up for row in rows):
-        return NO_REMEDY  # A member that runs can leave only once the state has its join.
+        # A running member can be removed only after the state has recorded its join.
+        return NO_REMEDY
     alone = replace(situation, under_way=frozenset({operation}))
     if table.decide(alone, Operation.REVERT).outcome is not Outcome.TAKE_BACK:
         return NO_REMEDY
@@ -146,7 +147,8 @@ def _destroy(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
         if decision.is_refused:
             # The recovery finishes the destroy too, once the last copy of the data is safe.
             return Finding(type_, problem, recovery)
-        # A plain destroy gets this far only after all nodes have agreed, so it is to be finished.
+        # A plain destroy gets this far only after all nodes have agreed to it, so advise finishing
+        # it.
         has_data = found.kept is erased_members.Kept.DATA
         return Finding(type_, problem, finish, alternative=keep if has_data else recovery)
     if decision.is_refused:
@@ -172,9 +174,10 @@ def _destroy(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
 
 
 def _is_uninstalled(row: Row) -> bool:
-    """Tell whether the state or the node shows that the member is uninstalled.
+    """Return whether the state or the node shows that the member is uninstalled.
 
-    The state may lack the uninstall, or have the files that a later update has installed.
+    The state alone is not enough: it may have missed the uninstall, or a later update may have
+    reinstalled the files.
     """
     assert row.declared is not None
     return not row.declared.is_installed or (row.facts is not None and row.facts.data == "none")
@@ -182,7 +185,7 @@ def _is_uninstalled(row: Row) -> bool:
 
 def _hand_back(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     done = [row.name for row in rows if row.is_handed_back]
-    # Beside a member that was handed back, one without the agent is the former tool's, too.
+    # Once any member was handed back, a member without the agent also counts as the former tool's.
     theirs = [row for row in rows if done and row.has_lost_agent]
     down = [row.name for row in theirs if not row.is_handed_back]
     declared = [row.declared for row in rows if row.declared and row not in theirs]
@@ -206,7 +209,7 @@ def _hand_back(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     )
     type_, problem = UNFINISHED[Operation.HAND_BACK], "the hand-back has not finished"
     if not done:
-        # The finding about the interrupted member takes it back.
+        # The interrupted member has its own finding, whose remedy undoes the hand-back.
         return Finding(type_, problem, alternative=finish)
     return Finding(type_, f"{problem}: the former tool has {join_words(done)}", finish)
 
@@ -219,7 +222,7 @@ def _with_former_tool(name: str) -> Manual:
 def _on_nodes_only(
     operation: Operation, rows: tuple[Row, ...], *, is_updating: bool
 ) -> Iterator[Finding]:
-    """Note what only the nodes show, such as a step that was killed, and advise nothing."""
+    """Note an operation that only the nodes show, such as a killed step. Give no advice."""
     for row in rows:
         if operation in row.under_way:
             message = f"the {operation.noun} has not finished on its node"

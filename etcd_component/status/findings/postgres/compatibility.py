@@ -36,7 +36,7 @@ SHORT_TIMES = FindingType(
 
 
 def release_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
-    """Report the members whose Patroni fails with any running member of etcd, or in a stall."""
+    """Report Patroni releases that are too old for etcd, or fail when etcd's leader stalls."""
     update = by_hand(
         Action.OTHER,
         f"on the servers of {scope.name}, install Patroni {FIXED_PATRONI}, and restart it in a"
@@ -68,7 +68,7 @@ def release_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
 
 
 def learner_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
-    """Note each learner that Patroni can pick, also if the keys of its members have expired."""
+    """Note each learner that Patroni can pick, even if the scope's member keys have expired."""
     for row in view.etcd.rows:
         if learners.can_be_picked(row.observed):
             problem = f"Patroni can pick the learner {row.name}. {learners.CONSEQUENCE}"
@@ -86,7 +86,7 @@ def _advise_on_learner(row: Row, view: PostgresView) -> Remedy:
 
 
 def time_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
-    """Report a scope whose primary would not outlast the death of etcd's leader."""
+    """Report a scope whose primary would be demoted while etcd elects a new leader."""
     times = compatibility.Times(scope.ttl, scope.loop_wait, scope.retry_timeout)
     seconds = compatibility.election_seconds(view.election_timeout)
     applies = scope.servers and view.etcd.voters > 1

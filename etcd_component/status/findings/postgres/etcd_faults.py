@@ -1,4 +1,4 @@
-"""Findings on what a fault of etcd means for PostgreSQL. etcd's findings have the cure."""
+"""Findings on what a fault of etcd means for PostgreSQL. The findings on etcd give the fix."""
 
 from collections.abc import Iterator
 
@@ -48,9 +48,10 @@ def fault_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
 
 
 def _quorum_finding(scope: Scope, view: PostgresView) -> Finding:
-    """Say what Patroni does without a quorum, to judge by the last keys of a scope.
+    """Describe what Patroni does without a quorum, judging by the scope's last known keys.
 
-    It names no primary, because the keys' member may have missed a failover.
+    The finding names no primary, because the etcd member that supplied the keys may have missed a
+    failover.
     """
     when = "without a quorum" if view.is_quorum_lost else "if it cannot reach etcd either"
     leader = scope.leading

@@ -59,7 +59,7 @@ TWO_PRIMARIES = FindingType(
 PAUSED = FindingType("scope-paused", Section.POSTGRES, "A note: Patroni does no failover.")
 
 CUT_OFF = frozenset({SILENT, NO_MEMBERS, LEADER_SILENT})
-"""With these findings Patroni does not reach etcd, so its keys may be outdated."""
+"""The findings that mean that Patroni does not reach etcd, so its keys may be outdated."""
 
 
 def leader_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
@@ -82,7 +82,8 @@ def leader_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
         retire = _retirement(scope, view) if kind is NO_MEMBERS else NO_REMEDY
         yield Finding(kind, problem, remedy, scope.name, alternative=retire)
     if scope.has_pause:
-        # A replica that resumes while the primary is cut off would promote itself beside it.
+        # If Patroni resumes while the primary is cut off, a replica promotes itself to a second
+        # primary.
         resume = "once `patronictl list` shows every member and the Leader, "
         resume += view.reconfigure(scope, "patronictl resume")
         problem = "it is paused, so Patroni neither demotes nor promotes a server"
@@ -90,18 +91,25 @@ def leader_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
 
 
 def is_cut_off(scope: Scope, view: PostgresView) -> bool:
-    """Tell whether Patroni does not reach etcd, which also holds for a scope without keys."""
+    """Return whether Patroni does not reach etcd. A scope without keys counts as cut off."""
     outage = _outage(scope, view)
     return outage is not None and outage[0] in CUT_OFF
 
 
 def has_no_client(scope: Scope, view: PostgresView) -> bool:
-    """Tell from the roles that no client may use the scope, because etcd logs no denied read."""
+    """Return whether the roles let no client write the scope's keys.
+
+    The roles are checked because etcd does not log a denied read.
+    """
     return bool(view.observation.status.rbac) and not view.access.writers(scope.prefix)
 
 
 def _advise_on_prefix(scope: Scope, view: PostgresView) -> Remedy:
-    """Advise no start, because a renamed scope leaves the keys of its former cluster behind."""
+    """Advise correcting the client's prefix.
+
+    Starting Patroni is not advised, because the keys may be left over from a scope that was
+    renamed.
+    """
     words = Text(
         "if {prefix} is still in use, correct the `prefix` of its client and run {pulumi:up}; if it"
         " was renamed, leave it stopped",
@@ -137,7 +145,8 @@ def _where_to_look(kind: FindingType, scope: Scope, view: PostgresView) -> str:
     if kind is NO_MEMBERS:
         verb = "start Patroni if it is stopped and the scope was not renamed or retired, and read"
     look = f"on the servers of {scope.name}, {verb} {database_servers.LOG}"
-    # The release has expired with the members' keys, and etcd does not log this cause.
+    # Patroni's version is unknown once the member keys have expired, and etcd does not log this
+    # cause.
     versions = filter(None, (row.observed.version for row in view.etcd.rows))
     is_strict = view.observation.status.rbac and not all(map(lists_members_without_login, versions))
     if kind is NO_MEMBERS and is_strict:
@@ -146,11 +155,15 @@ def _where_to_look(kind: FindingType, scope: Scope, view: PostgresView) -> str:
 
 
 def _retirement(scope: Scope, view: PostgresView) -> Remedy:
-    """Advise etcdctl, because `patronictl remove` needs a server and a login that may be gone."""
+    """Return the advice for deleting the keys of a retired scope.
+
+    It prefers etcdctl, because `patronictl remove` needs a server and a login that may be gone.
+    """
     if not re.fullmatch(r"[\w./-]{1,200}", scope.prefix):
         advice = "only if the scope is retired for good, delete it with `patronictl remove`"
         return by_hand(Action.DECIDE, advice)
-    # Other scopes may be below the prefix. Without its system ID, this one is no longer listed.
+    # If other scopes are below the prefix, delete only the `initialize` key. Without that system
+    # ID, this scope is not listed.
     is_shared = sum(each.prefix.startswith(scope.prefix) for each in view.reading.scopes) > 1
     keys = f"{scope.prefix}initialize" if is_shared else f"--prefix {scope.prefix}"
     delete = view.command(f"etcdctl del {keys}")

@@ -1,4 +1,4 @@
-"""Findings on what the reading of Patroni's keys lacks."""
+"""Findings on Patroni keys that are missing, unreadable or were not searched for."""
 
 from collections.abc import Iterator
 

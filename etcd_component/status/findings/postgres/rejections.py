@@ -72,7 +72,11 @@ def rejection_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
 
 
 def _current(rejections: Sequence[Rejection], scope: Scope) -> list[Rejection]:
-    """Patroni tries again in each cycle, so it has overcome an older rejection, or has ended."""
+    """Return the rejections from Patroni's last cycle.
+
+    Patroni retries in each cycle, so an older rejection means that it has since succeeded or
+    stopped.
+    """
     return [each for each in rejections if each.age <= scope.loop_wait + scope.retry_timeout]
 
 
@@ -85,7 +89,11 @@ def _is_own(rejection: Rejection, scope: Scope, writers: Sequence[str]) -> bool:
 
 
 def _may_be_own(rejection: Rejection, writers: Sequence[str], view: PostgresView) -> bool:
-    """Expired keys have no addresses, and a removed user has no role that names the scope."""
+    """Return whether a rejection may concern a scope, although nothing links the two.
+
+    The link can be missing: expired keys leave no addresses, and a removed user has no role that
+    names the scope.
+    """
     if rejection.kind != LOGIN:
         return rejection.kind == HANDSHAKE
     roles = {ROOT} if rejection.client == ROOT else view.access.users.get(rejection.client)
@@ -101,7 +109,7 @@ def _described(alike: Sequence[Rejection], scope: Scope, view: PostgresView) -> 
         return f"the user {last.client} may not write the scope's keys"
     if last.client == ROOT or last.client in view.access.users:
         return f"logins of {last.client} are rejected, because the password is wrong"
-    # Any other name may be a password in the wrong field.
+    # Print only a name that contains the scope's. Any other may be a password in the wrong field.
     is_name = scope.name in last.client.split("-") or scope.name == last.client
     user = f"the unknown user {last.client}" if is_name else "an unknown user"
     return f"logins of {user} are rejected, as after a client was renamed or removed"

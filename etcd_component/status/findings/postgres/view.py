@@ -1,4 +1,4 @@
-"""Each function that finds PostgreSQL's troubles gets this view of a cluster."""
+"""The input of the functions that report on PostgreSQL."""
 
 from dataclasses import dataclass
 from functools import cached_property
@@ -16,7 +16,7 @@ from etcd_component.status.triage.fix import runnable
 
 @dataclass(frozen=True)
 class PostgresView:
-    """The view joins Patroni's keys with the finished report on etcd."""
+    """Patroni's keys, together with the finished report on etcd."""
 
     etcd: Report
     observation: Observation
@@ -24,22 +24,22 @@ class PostgresView:
 
     @property
     def access(self) -> UsersAndRoles:
-        """Return etcd's users and roles, or else the declared ones."""
+        """The users and roles that etcd has, or else the declared ones."""
         return self.observation.status.access or self.etcd.cluster.access or UsersAndRoles()
 
     @property
     def is_full(self) -> bool:
-        """Tell whether etcd refuses writes under the alarm NOSPACE."""
+        """Whether etcd refuses writes under the alarm NOSPACE."""
         return any(alarm.kind == "NOSPACE" for alarm in self.etcd.raised)
 
     @property
     def is_split(self) -> bool:
-        """Tell whether etcd has a split brain or a second cluster."""
+        """Whether etcd has a split brain or a second cluster."""
         return bool(self.etcd.sides) or any(e.type is TWO_CLUSTERS for e in self.etcd.findings)
 
     @property
     def is_quorum_lost(self) -> bool:
-        """Tell whether etcd has no quorum, rather than being unreachable from here."""
+        """Whether etcd has no quorum, rather than being unreachable from here."""
         rows = self.etcd.rows
         stopped = sum(row.observed.is_voter and not row.is_up for row in rows if row.facts)
         answers = any(not row.observed.error for row in rows)
@@ -48,13 +48,13 @@ class PostgresView:
 
     @cached_property
     def rejections(self) -> list[Rejection]:
-        """Return what the members have rejected, the most recent first."""
+        """The requests that the members have rejected, the most recent first."""
         found = (each for node in self.observation.inspected.values() for each in node.rejections)
         return sorted(found, key=lambda each: each.age)
 
     @cached_property
     def election_timeout(self) -> int:
-        """Return the longest one on the nodes or in the state, in milliseconds."""
+        """The longest election timeout on the nodes or in the state, in milliseconds."""
         texts = [each.configuration for each in self.observation.inspected.values()]
         texts += [each.files.settings for each in self.etcd.cluster.members if each.files]
         return max((as_number(value_in(text, "election-timeout")) for text in texts), default=0)
@@ -71,12 +71,12 @@ class PostgresView:
 
     @cached_property
     def unused_prefixes(self) -> list[str]:
-        """Return the declared prefixes that have no scope."""
+        """The declared prefixes that have no scope."""
         declared, scopes = {*self.etcd.cluster.patroni_clients.values()}, self.reading.scopes
         return sorted(p for p in declared if not any(s.prefix.startswith(p) for s in scopes))
 
     def reconfigure(self, scope: Scope, command: str) -> str:
-        """Advise a command of patronictl that writes the configuration of a scope or group."""
+        """Return advice to run a patronictl command that reconfigures a scope or Citus group."""
         if self.needed_prefix(scope) != scope.prefix:
             command += f" --group {scope.prefix.split('/')[-2]}"
         later = " after etcd takes writes again" if self.etcd.raised else ""
