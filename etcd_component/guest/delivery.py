@@ -1,4 +1,4 @@
-"""One request, from the first look to its report."""
+"""The handling of one delivery request on a server, from the first inspection to the report."""
 
 from __future__ import annotations
 
@@ -30,11 +30,11 @@ from etcd_component.shared.protocol.delivery import (
 )
 
 START_SECONDS = 1.0
-"""A program that rejects its files has ended by then."""
+"""The wait after a restart. A program that rejects its files has exited by then."""
 
 
 class _Target(NamedTuple):
-    """A program, or none, with what it lacks."""
+    """A program, or None if there is none, with the changes that it needs."""
 
     found: ProgramConfiguration | None
     changes: Changes
@@ -42,10 +42,10 @@ class _Target(NamedTuple):
 
 
 class Visit:
-    """The work for one client. It looks again after each change, and reports only what it sees."""
+    """The work for one client. It inspects again after each change, and reports what it sees."""
 
     def __init__(self, request: DeliveryRequest, siblings: Collection[str] = ()) -> None:
-        """Take the first look. `siblings` are the other clients here. Raises Refusal, OSError."""
+        """Inspect the server. `siblings` are its other clients. Raises Refusal, OSError."""
         self._request, self._siblings = request, siblings
         self._errors: list[str] = []
         self._written: list[str] = []
@@ -56,7 +56,7 @@ class Visit:
         """Do what the request's mode allows. Raises Refusal, OSError."""
         if self._request.mode != LOOK:
             self._deliver()
-        # The probe precedes the report, so that its logins begin with a member that answers.
+        # Probe first, so that the report's test logins begin with a member that answers.
         probes = probing.probe(self._request, self._survey, self._targets[0].changes.place)
         return replace(self._report(), probes=probes)
 
@@ -108,7 +108,7 @@ class Visit:
                 self._written += [path for path in missing.paths if path not in self._outdated()]
 
     def _remove_unused_sets(self) -> None:
-        """Delete former keys and passwords, also those that an interrupted visit has left."""
+        """Delete old keys and passwords, including those that an interrupted visit has left."""
         is_unfinished = self._outdated() or any(each.error for each in self._targets)
         in_doubt = any(changes.may_have_proxies(self._request, each) for each in self._survey.ours)
         if is_unfinished and in_doubt:
@@ -154,7 +154,7 @@ class Visit:
                 f" settings fails ({program.settings.login_error}). Fix: see `etcd-cluster status`"
             )
         if found and found.is_patroni and found.installation.process:
-            # Few visits need it, and a Python that was built by hand may lack ctypes.
+            # Import late: few visits need this module, and a hand-built Python may lack ctypes.
             from etcd_component.guest.patroni import reloading
 
             reloading.reload(found, found.installation.process)

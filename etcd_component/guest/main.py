@@ -1,4 +1,4 @@
-"""Reads the requests from the standard input, and prints their reports."""
+"""The guest's entry point, which reads requests from standard input and prints their reports."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from etcd_component.shared.protocol.delivery import (
 )
 
 _LONGEST_SECONDS = 600
-"""A guest that hangs, as on a dead mount, must give up its lock."""
+"""The guest's time limit, so that a guest that hangs, as on a dead mount, releases its lock."""
 
 
 def main() -> None:
@@ -33,7 +33,8 @@ def main() -> None:
     os.chdir("/")
     os.environ["PATH"] = "/usr/sbin:/usr/bin:/sbin:/bin"
     signal.alarm(_LONGEST_SECONDS)
-    # Another user may be unable to read Python's library, so load the codec of host names now.
+    # The guest later acts as another user, who may be unable to read Python's library. So load the
+    # codec for host names now.
     "host".encode("idna")
     requests = [DeliveryRequest(**record) for record in records]
     print_json({"reports": [*map(asdict, serve(requests))]})

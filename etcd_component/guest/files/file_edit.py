@@ -1,4 +1,4 @@
-"""Writing a program's own file, with a copy of the original and a note of the time."""
+"""Editing of a program's own file, with a backup of the original and a timestamp of the edit."""
 
 from __future__ import annotations
 
@@ -39,19 +39,21 @@ def write(edit: FileEdit, *, changes_settings: bool) -> None:
                 original = edit.after._replace(text=edit.before.text)
                 safe_files.replace(copy, original, modified=min(file.stat().st_mtime, time.time()))
             if changes_settings:
-                _note(real).touch()  # This process may be killed right after the edit.
+                # Touch before the edit, since this process may be killed right after it.
+                _note(real).touch()
             if is_mounted:
                 safe_files.overwrite(file, edit.after)
             else:
                 safe_files.replace(inside / real.name, edit.after)
             if changes_settings:
-                _note(real).touch()  # The program may have started in between.
+                # Touch again, since the program may have started before the edit.
+                _note(real).touch()
 
 
 def timestamps(path: Path) -> list[Path]:
-    """Return the files whose times say when we last changed the settings in a file.
+    """Return the files whose modification times show when the guest last changed the settings.
 
-    Release 0.7 left no note, but wrote the copy at each edit.
+    Release 0.7 wrote no timestamp file, but rewrote the backup copy at each edit.
     """
     return [_note(path), Path(f"{os.path.realpath(path)}{COPY}")]
 

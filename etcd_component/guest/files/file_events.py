@@ -15,14 +15,17 @@ from etcd_component.shared.io.output import Refusal
 
 _CLOSED_AFTER_READING = 0x10
 _EVENT = "iIII"
-"""Watch, mask, cookie, and the length of a name, which the watch of a file never has."""
+"""The layout of an inotify event: watch, mask, cookie and name length.
+
+No name follows, because only files are watched, not directories.
+"""
 
 
 @contextlib.contextmanager
 def watching(paths: Sequence[Path]) -> Iterator[Callable[[float], int]]:
     """Yield a function that waits until the files were read in this order. Raises Refusal.
 
-    It takes a time limit, and returns how many of them were.
+    The function takes a timeout, and returns how many of the files were read.
     """
     libc = ctypes.CDLL(None, use_errno=True)
     descriptor = _checked(libc.inotify_init1(os.O_CLOEXEC))

@@ -1,4 +1,4 @@
-"""The files of a client, which change all at once.
+"""The files of a client, which are replaced together and atomically.
 
 Each name is a link to `.current/NAME`, and `.current` is a link to the directory of one whole set.
 """
@@ -17,7 +17,7 @@ from etcd_component.guest.files.safe_files import File
 
 CURRENT = ".current"
 MARKER = ".client"
-"""The file of a set that says whose it is."""
+"""The file in a set that names the client which owns the set."""
 _SET = ".etcd-set-"
 
 
@@ -29,8 +29,8 @@ def is_linked(path: Path) -> bool:
 def install(directory: Path, files: Mapping[str, File], test: Callable[[Path], None]) -> None:
     """Replace the set, unless `test` raises for the new one. Raises OSError, Refusal.
 
-    After a failure or a kill, all names have their former content or all have the new one. Other
-    files of the directory stay, and so does the former set, until `remove_unused`.
+    After a failure or a kill, either all files have their old content or all have their new
+    content. Other files in the directory are kept. The old set is kept until `remove_unused`.
     """
     with safe_files.opened(directory, create=True) as inside:
         linked = {path.name for path in inside.iterdir() if is_linked(path)}
@@ -91,7 +91,7 @@ def unused(directory: Path) -> list[Path]:
 
 
 def remove_unused(directory: Path) -> None:
-    """Delete those sets as far as possible. Raises OSError, Refusal."""
+    """Delete the unused sets as far as possible. Raises OSError, Refusal."""
     with safe_files.opened(directory) as inside:
         for path in sorted(inside.glob(f"{_SET}*")):
             if _is_unused(path):

@@ -1,7 +1,8 @@
-"""Files in directories that another user controls.
+"""Safe access to files in directories that another user controls.
 
-That user may plant a link at any moment. So a path is opened step by step, a user's link may only
-lead to what that user owns, and all further work goes through the open descriptor.
+That user may plant a symbolic link at any moment. A path is therefore opened one component at a
+time, a user's link may only lead to what that user owns, and all further work goes through the open
+descriptor.
 """
 
 from __future__ import annotations
@@ -32,14 +33,14 @@ class File(NamedTuple):
     label: bytes = b""
     """Its SELinux context; without one it inherits that of its directory."""
     acl: bytes = b""
-    """With an ACL, the group's part of `mode` is the mask of that."""
+    """The file's access ACL. With an ACL, the group bits of `mode` are the ACL's mask."""
 
 
 @contextlib.contextmanager
 def opened(path: Path, *, create: bool = False) -> Iterator[Path]:
-    """Yield a path that keeps its meaning. Raises OSError, and Refusal for a planted link.
+    """Open a path, and yield a `/proc/self/fd` path to it that no link can redirect.
 
-    `create` makes missing directories.
+    `create` makes missing directories. Raises OSError, and Refusal for a planted link.
     """
     with contextlib.ExitStack() as stack:
         here, rest = Path("/"), list(path.parts)
@@ -48,7 +49,8 @@ def opened(path: Path, *, create: bool = False) -> Iterator[Path]:
             entry = here / rest.pop(0)
             if create and not os.path.lexists(entry):
                 _check_links(path, link_owners, here)
-                # A kill before a `chown` would leave a directory that the link may not lead to.
+                # Create the directory as the link's owner. With a separate `chown`, a kill in
+                # between would leave a directory that the link is not allowed to lead to.
                 owner = max(link_owners, default=0) or os.getuid()
                 with accounts.acting_as(accounts.own()._replace(uid=owner)):
                     entry.mkdir(PUBLIC_DIRECTORY)
@@ -85,7 +87,7 @@ def read(path: Path) -> File | None:
     except FileNotFoundError:
         return None
     except OSError as error:
-        raise OSError(error.errno, error.strerror, str(path)) from None  # Not the descriptor's.
+        raise OSError(error.errno, error.strerror, str(path)) from None  # Name the real path.
 
 
 def _attribute(path: Path, name: str) -> bytes:
@@ -117,7 +119,7 @@ def create(path: Path, file: File) -> None:
 
 
 def replace(path: Path, content: File | Path, *, modified: float | None = None) -> None:
-    """Put a file, or a link to a path, into an `opened` directory at once. Raises OSError."""
+    """Atomically put a file, or a link to a path, into an `opened` directory. Raises OSError."""
     new = path.with_name(f".{path.name}.new")
     new.unlink(missing_ok=True)
     try:

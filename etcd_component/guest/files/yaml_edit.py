@@ -1,4 +1,4 @@
-"""Changing some keys of a YAML text, while its other bytes stay. No error quotes the text."""
+"""Editing of single keys in a YAML text, preserving all other bytes. No error quotes the text."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from etcd_component.shared.io.output import Refusal
 
 
 class _Node(NamedTuple):
-    """A value at its place in the text. PyYAML's own nodes lack the place of an alias."""
+    """A value with its position in the text. PyYAML's own nodes lack the position of an alias."""
 
     event: Any
     start: int
@@ -56,9 +56,9 @@ def entries(text: str) -> list[tuple[str, int, int]]:
 
 
 def edited(text: str, path: Sequence[str], values: Mapping[str, Any], name: object) -> str:
-    """Return the text with these values in the section at `path`; None deletes a key.
+    """Return the text with these values set in the section at `path`; None deletes a key.
 
-    All comments stay. Raises Refusal unless all else reads as before.
+    All comments are kept. Raises Refusal if the edit would change any other value.
     """
     before = load(text, name, may_be_empty=True)
     present = section(before, *path)
@@ -138,7 +138,7 @@ def _with_key(text: str, path: Sequence[str], value: Any) -> str:
 
 
 def _with_comments(before: str, after: str, key: _Node) -> str:
-    """Put the comments that the change of a key has removed above its line."""
+    """Reinsert the comments that the change of a key has removed, above the key's line."""
     lost = Counter(_comments(before)) - Counter(_comments(after))
     at, indent = _line_start(before, key.start), " " * key.event.start_mark.column
     lines = "".join(f"{indent}{comment}{_newline(before)}" for comment in lost.elements())
@@ -156,7 +156,7 @@ def _comments(text: str) -> list[str]:
 
 
 def _without_aliases(text: str, root: _Node, old: _Node) -> str:
-    """Write out later references to a value that is about to change, so that they keep theirs."""
+    """Expand later aliases of a value that is about to change, so that they keep the old value."""
     anchors = {
         node.event.anchor: node for node in old.walk() if not isinstance(node.event, AliasEvent)
     }
@@ -203,7 +203,8 @@ def _added(text: str, mapping: _Node, path: Sequence[str], value: Any) -> str:
     lines = "".join(f"{indent}{'  ' * depth}{key}:" for depth, key in enumerate(path))
     *_, last = mapping.walk()
     if last.is_block_scalar and not re.search(r"\S\n\Z", last.event.value):
-        # A line after it would change the line breaks at its end.
+        # Insert the key first: a line after this block scalar would change its trailing line
+        # breaks.
         at = mapping.children[0].start
         return f"{text[:at]}{lines.lstrip()} {_flow(value)}{indent}{text[at:]}"
     at = _line_end(text, mapping.end)

@@ -22,11 +22,14 @@ _CAUSES = {
     "unhashable key": ("has a collection as a key", "fill in or quote any `{{ }}` there"),
     "recursion depth": ("is nested too deeply, or has an alias within its anchor", "flatten it"),
 }
-"""The cause and the fix, by the words of PyYAML's error."""
+"""The cause and the fix to report, by a phrase in PyYAML's error."""
 
 
 def load(text: str, name: object, *, may_be_empty: bool = False) -> dict[str, Any]:
-    """Return the mapping in the text of the file `name`; do not change it. Raises Refusal."""
+    """Parse the mapping in the text of the file `name`. Raises Refusal.
+
+    The result is cached, so callers must not modify it.
+    """
     value = document(text, name)
     if value is None and may_be_empty:
         return {}
@@ -36,7 +39,10 @@ def load(text: str, name: object, *, may_be_empty: bool = False) -> dict[str, An
 
 
 def document(text: str, name: object) -> Any:
-    """Return the value of any type in a text; do not change it. Raises Refusal."""
+    """Parse a YAML text whose value may have any type. Raises Refusal.
+
+    The result is cached, so callers must not modify it.
+    """
     if undecoded := re.search("[\udc80-\udcff]", text):
         number = line(text, undecoded.start())
         raise Refusal(f"{name} is not UTF-8 in line {number}. Fix: save it in that encoding")

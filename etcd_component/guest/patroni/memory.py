@@ -1,7 +1,7 @@
-"""What a running Patroni has loaded, which it tells nobody.
+"""Notes on which settings a running Patroni has loaded. Patroni itself does not reveal them.
 
-The notes are in /run: they outlast an interrupted update, need no free disk, and end with a reboot,
-like the processes that they describe.
+The notes are kept in /run. There they outlast an interrupted update, need no free disk space, and
+disappear at a reboot, like the processes that they describe.
 """
 
 from __future__ import annotations
@@ -30,11 +30,11 @@ LOCK_SECONDS = 40
 
 
 class Loaded(NamedTuple):
-    """What is known of a process."""
+    """What a Patroni process is known to have loaded."""
 
     paths: TlsPaths
     has_login: bool = False
-    """Whether it has the login that its files have now."""
+    """Whether the process has loaded the login that its files contain now."""
     reload_is_due: bool = False
 
 
@@ -45,14 +45,16 @@ def recall(found: ProgramConfiguration, process: Process) -> Loaded:
     if is_unchanged(found.installation.config, process):
         return Loaded(paths, has_login=True)
     if not note and paths.cert and _birth(Path(paths.cert).parent) > process.started:
-        paths = (
-            TlsPaths()
-        )  # They were edited by hand since its start, and the former ones are lost.
+        # The paths were edited by hand since the start, so the loaded ones are unknown.
+        paths = TlsPaths()
     return Loaded(paths, reload_is_due=bool(note.get("due")))
 
 
 def is_unchanged(config: Path | None, process: Process) -> bool:
-    """Return whether every reload since the note, or else the start, has read the same files."""
+    """Return whether the configuration files are unchanged since the process loaded them.
+
+    The reference is the process's note, or its start time if it has no note.
+    """
     note = json_object(files.read_text(_note(process)))
     try:
         times, lookup = _file_times(configuration.files_of(config)), _lookup_times(config)
@@ -68,7 +70,7 @@ def is_unchanged(config: Path | None, process: Process) -> bool:
 
 
 def note_start(found: ProgramConfiguration) -> None:
-    """Note what a new Patroni has loaded, while no playbook has written its files again."""
+    """Record what a newly started Patroni has loaded, before a playbook rewrites its files."""
     process = found.installation.process
     if not (found.is_patroni and process) or _note(process).exists():
         return
@@ -80,7 +82,7 @@ def note_start(found: ProgramConfiguration) -> None:
 
 @contextlib.contextmanager
 def keeping_proofs(programs: Iterable[ProgramConfiguration]) -> Iterator[None]:
-    """Keep our own writes from counting as a change, unless they bring another login.
+    """Keep the writes in this block from counting as a change, unless they change the login.
 
     The caller holds the lock. Raises Refusal, OSError.
     """
@@ -98,7 +100,7 @@ def keeping_proofs(programs: Iterable[ProgramConfiguration]) -> Iterator[None]:
 
 
 def _birth(path: Path) -> int:
-    """Return when a path was created, which Python cannot ask; 0 if that is unknown."""
+    """Return when a path was created; 0 if unknown. `os.stat` does not report this on Linux."""
     with contextlib.suppress(OSError, ValueError, subprocess.SubprocessError):
         return int(subprocess.check_output(["stat", "-Lc%W", path], stderr=subprocess.DEVNULL))
     return 0
@@ -107,7 +109,7 @@ def _birth(path: Path) -> int:
 def remember(
     found: ProgramConfiguration, paths: TlsPaths, loaded: list[float] | None, *, due: bool
 ) -> None:
-    """Note the paths of a process, and the `change_times` of files whose login it has."""
+    """Record a process's TLS paths, and the `change_times` of the files whose login it has."""
     process, lookup = found.installation.process, sorted(_lookup_times(found.installation.config))
     assert process
     text = json.dumps({"paths": paths, "loaded": loaded, "lookup": lookup, "due": due})
@@ -115,7 +117,7 @@ def remember(
 
 
 def change_times(found: ProgramConfiguration) -> list[float]:
-    """Return when each file, and each link to one, was last changed. No tool can set these."""
+    """Return the ctime of each file, and of each link to one. No tool can set a ctime."""
     return _file_times(found.texts)
 
 
@@ -131,7 +133,8 @@ def _file_times(paths: Iterable[Path]) -> list[float]:
 def _lookup_times(config: Path | None) -> set[float]:
     """Return the change times of the links and directories that decide which files are read.
 
-    A file that Patroni has loaded may have been deleted or swapped since, and only these show it.
+    A file that Patroni has loaded may have been deleted or swapped since, and only these times
+    reveal that.
     """
     if config is None:
         return set()
@@ -144,8 +147,9 @@ def _lookup_times(config: Path | None) -> set[float]:
             times.add(path.lstat().st_ctime)
             pending.add(Path(os.path.realpath(path.parent), path.readlink()))
         elif path.is_dir():
-            # A rename sets only the change time. A new entry, which is harmless, sets both.
-            # Nobody swaps / or /etc, whose times an archive or an overlay may set likewise.
+            # Renaming a directory sets only its ctime. Adding an entry, which is harmless, sets its
+            # mtime too. Skip / and top-level directories such as /etc: they are never swapped, but
+            # an archive or an overlay may make their times differ.
             status = path.stat()
             if status.st_ctime != status.st_mtime and len(path.parents) > 1:
                 times.add(status.st_ctime)
@@ -161,7 +165,7 @@ def _note(process: Process) -> Path:
 
 @contextlib.contextmanager
 def locked() -> Iterator[None]:
-    """Keep other visits from changing anything. Raises Refusal, OSError."""
+    """Hold the lock that keeps other visits from changing anything. Raises Refusal, OSError."""
     DIRECTORY.mkdir(files.PRIVATE, exist_ok=True)
     descriptor = os.open(DIRECTORY, os.O_RDONLY)
     end = time.monotonic() + LOCK_SECONDS

@@ -10,7 +10,7 @@ from etcd_component.guest.programs.configuration import ETCD3, ProgramConfigurat
 
 
 def first(found: ProgramConfiguration, keys: str) -> str:
-    """Return a defect with its fix; empty if there is none. `keys` is the client's prefix."""
+    """Describe the first defect with its fix; empty if none. `keys` is the client's prefix."""
     if not (found.is_patroni and found.values):
         return ""
     defects = [*find_unusable_names(found, keys), *_unusable(found), *_missing(found, keys)]
@@ -18,7 +18,7 @@ def first(found: ProgramConfiguration, keys: str) -> str:
 
 
 def find_unusable_names(found: ProgramConfiguration, keys: str) -> Iterator[str]:
-    """Yield the defects of `namespace`, `scope` and `name`, with which Patroni has no keys."""
+    """Yield the defects of `namespace`, `scope` and `name`, which leave Patroni without keys."""
     names = {**section(found.values, ETCD3), **found.values} if found.is_patroni else {}
     for key in ("namespace", "scope", "name"):
         # Patroni replaces an empty value at the top level by a mapping, and then fails on that.

@@ -38,7 +38,7 @@ def layers(environment: Mapping[str, str]) -> Iterator[tuple[str, dict[str, Any]
 
 
 def _value(key: str, text: str) -> Any:
-    """Return None for a text that Patroni ignores, because it cannot parse it."""
+    """Parse a variable's text; None if Patroni cannot parse the text and so ignores it."""
     with contextlib.suppress(Refusal, ValueError):
         if key == "group" or (key == "port" and text):
             return int(text)

@@ -1,8 +1,8 @@
-"""Reloading Patroni, with a proof that it has taken its login.
+"""Reloading of Patroni, with proof that it has loaded its login.
 
-SIGHUP only sets a flag. Before its next cycle Patroni reads its files, rewrites PostgreSQL's, runs
-`pg_ctl reload`, and last of all stores the login. An error on the way skips the rest, and the log
-may be turned off. So the proof is that the files of these steps are opened, in their order.
+SIGHUP only sets a flag. Before its next cycle, Patroni reads its files, rewrites PostgreSQL's, runs
+`pg_ctl reload`, and stores the login last. An error on the way skips the rest, and the log may be
+turned off. The proof is therefore that the files of these steps are opened, in this order.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ except Exception:
 
 
 def reload(found: ProgramConfiguration, process: Process) -> None:
-    """Reload Patroni, wait until it has, and note that. Raises Refusal, OSError."""
+    """Reload Patroni, wait for the reload to finish, and record it. Raises Refusal, OSError."""
     title = found.installation.title
     times, paths = memory.change_times(found), memory.recall(found, process).paths
     if obstacle := _obstacle(found, process):
@@ -91,7 +91,10 @@ def _obstacle(found: ProgramConfiguration, process: Process) -> str:
 
 
 def _is_rejected(found: ProgramConfiguration, process: Process) -> bool:
-    """Let Patroni's own code read the files, as its user. A reload goes on after that error."""
+    """Return whether Patroni's own code, run as its user, rejects the configuration.
+
+    This is tested beforehand, because a real reload continues after that error.
+    """
     if "python" not in Path(process.argv[0]).name:
         return False
     account, environment = process.account, process.environment

@@ -1,7 +1,7 @@
-"""Whether a running Patroni could log in at our members again, once its token has ended.
+"""Tests of whether a running Patroni could log in to this cluster again once its token expires.
 
-A reload changes only its user and password. It keeps the members and the paths that it was started
-with, so the endpoints in its file say nothing here.
+A reload changes only Patroni's user and password. It keeps the members and the TLS paths that it
+was started with, so the endpoints in its file are irrelevant here.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from etcd_component.shared.values.json_object import json_object
 
 
 def tried(request: DeliveryRequest) -> Iterator[StoredLogin]:
-    """Yield the result for each of the request's `members` that runs here. Raises OSError."""
+    """Test the login of each of the request's `members` that runs here. Raises OSError."""
     missing, renamed, unreadable = {*request.local_members}, [], []
     for installation in installations.find(request) if request.members else ():
         process = installation.process
@@ -67,10 +67,12 @@ def _try(
         etcd_login.log_in(account, access, request.kind, key.rpartition("members/")[0])
     except errors.ApiError as error:
         if not (paths.ca and paths.cert):
-            # A Patroni that has started without them has another way, such as a proxy.
+            # A Patroni that started without TLS files connects in another way, such as through a
+            # proxy.
             is_rejected = not loaded.has_login
         elif isinstance(error, errors.PermissionDenied):
-            # A token of the same user has no more rights, and the update may restore them.
+            # For the same user, the current token has no more rights than a new one, and the update
+            # may restore them.
             is_rejected = access.user != request.user
         elif isinstance(error, errors.ConnectionLost):
             is_rejected = _closes_again(account, access)
@@ -90,7 +92,11 @@ def _login(request: DeliveryRequest, key: str, found: ProgramConfiguration) -> t
 
 
 def _closes_again(account: UnixAccount, access: ConnectionSettings) -> bool:
-    """A member closes each connection with a revoked certificate. One that stops does so once."""
+    """Return whether a second handshake fails too.
+
+    A member closes every connection that has a revoked certificate, whereas a member that is
+    stopping closes only one.
+    """
     refusals = (errors.ConnectionLost, errors.HandshakeFailed)
     again = etcd_login.handshakes(account, access).values()
     return any(isinstance(error, refusals) for error in again)

@@ -11,11 +11,11 @@ from etcd_component.guest.system import systemd
 
 _PORT = 2379
 DISCOVERY = ("srv", "discovery_srv", "srv_domain")
-"""Patroni's keys for a search in DNS, which beats `hosts`."""
+"""Patroni's settings for DNS discovery, which take precedence over `hosts`."""
 
 
 class TlsPaths(NamedTuple):
-    """The three files of TLS; empty for one that is not set."""
+    """The paths of the three TLS files. A path that is not set is empty."""
 
     ca: str = ""
     cert: str = ""
@@ -42,10 +42,10 @@ class ConnectionSettings(NamedTuple):
 
 
 def of_section(etcd: Mapping[str, Any]) -> ConnectionSettings:
-    """Return what Patroni makes of its section `etcd3`. Raises ValueError for an invalid URL.
+    """Parse the section `etcd3` as Patroni does. Raises ValueError for an invalid URL.
 
-    An empty key with which Patroni cannot start is skipped, so that an edit can delete it.
-    So is a user or password that Patroni cannot send to etcd.
+    An empty key with which Patroni cannot start is skipped, so that an edit can delete it. A user
+    or password that Patroni cannot send to etcd is skipped too.
     """
     user, password = etcd.get("username"), etcd.get("password")
     hosts, port = etcd.get("hosts") or [], etcd.get("port") or _PORT
@@ -72,14 +72,14 @@ def of_section(etcd: Mapping[str, Any]) -> ConnectionSettings:
 
 
 def _url(host: str, protocol: str, port: object) -> str:
-    host = re.sub(r"(?i)^([\da-f]*:[\da-f:]*):(\d+)$", r"[\1]:\2", host)  # IPv6 needs no brackets.
+    host = re.sub(r"(?i)^([\da-f]*:[\da-f:]*):(\d+)$", r"[\1]:\2", host)  # Patroni takes bare IPv6.
     parts = urlsplit(host if "://" in host else f"{protocol}://{host}")
     address = parts.netloc.rpartition("@")[2]
     return f"{parts.scheme}://{address}" + ("" if parts.port else f":{port}")
 
 
 def of_variables(text: str) -> ConnectionSettings:
-    """Return what the text of `etcdctl.env` says."""
+    """Parse the text of `etcdctl.env`."""
     found = systemd.variables(text)
     names = ("ENDPOINTS", "CACERT", "CERT", "KEY", "USER", "PASSWORD")
     urls, ca, cert, key, user, password = (found.get(f"ETCDCTL_{name}", "") for name in names)

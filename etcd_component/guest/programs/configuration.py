@@ -1,4 +1,4 @@
-"""The configuration that Patroni or vip-manager makes of its files, environment and flags."""
+"""The effective configuration of Patroni or vip-manager, from its files, environment and flags."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from etcd_component.shared.io.output import Refusal
 
 ETCD3 = "etcd3"
 DCS_SECTIONS = ("consul", "etcd", ETCD3, "exhibitor", "kubernetes", "raft", "zookeeper")
-"""Patroni takes the first that it has, even an empty one."""
+"""Patroni's DCS sections. It uses the first one that is present, even if that is empty."""
 _WHOLE = "PATRONI_CONFIGURATION"
 
 
@@ -39,12 +39,12 @@ class ProgramConfiguration(NamedTuple):
 
     @property
     def is_patroni(self) -> bool:
-        """Else it is vip-manager's."""
+        """Whether the program is Patroni rather than vip-manager."""
         return self.installation.kind == PATRONI
 
     @property
     def dcs(self) -> str:
-        """The kind of its DCS; empty if it has none yet, or no endpoint of etcd."""
+        """The kind of the program's DCS; empty if it has none yet, or no endpoint of etcd."""
         if self.is_patroni:
             kind = _dcs_section(self.values)
         else:
@@ -55,7 +55,7 @@ class ProgramConfiguration(NamedTuple):
 
     @property
     def conflict(self) -> str:
-        """Which of its settings keep it from starting, with the fix; else empty."""
+        """The conflicting settings that keep the program from starting, with the fix; or empty."""
         if not self.is_patroni:
             return vip_settings.conflict(self.installation, self.texts)
         etcd = section(self.values, ETCD3)
@@ -79,7 +79,11 @@ class ProgramConfiguration(NamedTuple):
 
     @property
     def older_login(self) -> tuple[str, str]:
-        """The login in Patroni before 4.1.6, which ignores its variables if empty or set alone."""
+        """The login that Patroni before 4.1.6 would use.
+
+        Those releases ignore a login variable that is empty, or is set without any other
+        `PATRONI_ETCD3_` variable.
+        """
         of_login = {"PATRONI_ETCD3_USERNAME", "PATRONI_ETCD3_PASSWORD"} & self.layers.keys()
         if any(name.startswith("PATRONI_ETCD3_") for name in self.layers.keys() - of_login):
             of_login = {name for name in of_login if not self.installation.environment[name]}
@@ -88,7 +92,7 @@ class ProgramConfiguration(NamedTuple):
 
     @property
     def uses_proxies(self) -> bool:
-        """Whether Patroni takes its endpoints for proxies."""
+        """Whether Patroni treats its endpoints as proxies."""
         etcd = section(self.values, ETCD3)
         return "proxy" in etcd or bool(etcd.get("use_proxies"))
 
@@ -117,7 +121,7 @@ class ProgramConfiguration(NamedTuple):
         return ""
 
     def locate(self, key: str) -> str:
-        """Return where a person sets a key: under its name there, in a file or in the unit."""
+        """Describe where a key is set, for a message: its spelling, and the file or unit."""
         source = self.source_of(key) or str(self.installation.config or "its configuration")
         if source.startswith(("PATRONI_", "VIP_", "--")) and source != _WHOLE:
             return f"`{source}` in {self.installation.unit_name or 'its start script'}"
@@ -126,7 +130,7 @@ class ProgramConfiguration(NamedTuple):
         return f"`{key}` in {source}"
 
     def reads(self, file: Path) -> bool:
-        """Return whether one of its files is this one, or a link to it."""
+        """Return whether the program reads this file, directly or through a link."""
         return any(safe_files.is_same(path, file) for path in self.texts)
 
     def directory(self, part: str, key: str) -> Path:
@@ -169,7 +173,7 @@ def read(installation: Installation) -> ProgramConfiguration:
 
 
 def entries(config: Path) -> list[Path]:
-    """Return the names that Patroni tries if `config` is a directory, also dangling links."""
+    """Return the paths that Patroni tries if `config` is a directory, even dangling links."""
     paths = config.iterdir() if config.is_dir() else ()
     return sorted(path for path in paths if path.name.endswith((".yml", ".yaml")))
 
@@ -220,7 +224,7 @@ def _combined(layers: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
 
 
 def _merged(earlier: Mapping[str, Any], later: Mapping[str, Any]) -> dict[str, Any]:
-    """Merge key by key as Patroni does, for which a null deletes a key."""
+    """Merge two layers key by key as Patroni does, where a null deletes a key."""
     merged = {**earlier, **later}
     for key, value in later.items():
         if value is None:

@@ -23,7 +23,7 @@ from etcd_component.shared.values.json_object import json_object
 
 _SECONDS = 4
 _failed: set[str] = set()
-"""The URLs to ask last, so that a silent member delays a visit only once."""
+"""The URLs that have failed. They are tried last, so a silent member delays a visit only once."""
 _T = TypeVar("_T")
 _Call = Callable[[str, "dict[str, Any]"], "dict[str, Any]"]
 
@@ -33,7 +33,7 @@ class UnusableFiles(errors.ApiError):
 
 
 def is_rejection(error: errors.ApiError) -> bool:
-    """Tell whether a login has failed by its own settings, and not by the network or a member."""
+    """Return whether a login failed because of its settings, not the network or a member."""
     of_login = (errors.WrongPassword, errors.NoLogin, errors.PermissionDenied)
     of_files = (UnusableFiles, errors.CertificateRefused, errors.CertificateUntrusted)
     is_members_fault = isinstance(error, errors.CertificateExpired)
@@ -69,7 +69,7 @@ def read(account: UnixAccount, access: ConnectionSettings, keys: Sequence[str]) 
 
 
 def cluster_ids(account: UnixAccount, access: ConnectionSettings) -> set[str]:
-    """Return the IDs of the clusters at those endpoints that tell it."""
+    """Return the cluster IDs that the endpoints report."""
 
     def cluster_id(url: str) -> str:
         with contextlib.suppress(errors.ApiError):
@@ -83,7 +83,7 @@ def cluster_ids(account: UnixAccount, access: ConnectionSettings) -> set[str]:
 
 
 def answers_without_tls(access: ConnectionSettings) -> bool:
-    """Return whether an etcd answers plain HTTP at an endpoint, as none of ours does."""
+    """Return whether an etcd answers plain HTTP at an endpoint. This cluster never does."""
 
     def answers(url: str) -> bool:
         with contextlib.suppress(OSError, ValueError, http.client.HTTPException):
@@ -144,9 +144,10 @@ def _ask(
     *,
     needs_gateway: bool = True,
 ) -> _T | None:
-    """Ask the first member that answers.
+    """Run `question` at the first member that answers.
 
-    The gateway turns away a certificate that is a login, so for that only TLS can be tried.
+    etcd's gateway rejects a certificate that serves as the login. So without a password, only TLS
+    is tested and None is returned, unless `needs_gateway` is set.
     """
     failure = errors.ApiError("it has no endpoint with https")
     with accounts.acting_as(account):
@@ -168,7 +169,7 @@ def _ask(
 
 
 def _significance(error: errors.ApiError) -> tuple[bool, bool]:
-    """A member that is down must not hide that another one has turned the client away."""
+    """Rank an error, so that a member that is down cannot hide another member's rejection."""
     return is_rejection(error), isinstance(error, errors.ConnectionLost)
 
 

@@ -28,12 +28,12 @@ _MIGRATE = "to change the DCS, follow `etcd-cluster help move-patroni`"
 
 
 def urls(request: DeliveryRequest) -> tuple[str, ...]:
-    """Return the URLs of our voters."""
+    """Return the URLs of this cluster's voters."""
     return tuple(f"https://{endpoint}" for endpoint in request.endpoints)
 
 
 def has_scope(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
-    """Return whether the client may use the program's keys, or may still give it some."""
+    """Return whether the program's keys are within the client's prefix, or are not set yet."""
     config = found.installation.config
     if not found.dcs and config and config.is_dir():
         # The delivered file supplies what a new Patroni lacks.
@@ -45,7 +45,10 @@ def has_scope(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
 
 
 def other_dcs(request: DeliveryRequest, found: ProgramConfiguration) -> str:
-    """Return why the program's DCS is not known to be our cluster; empty if it is or has none."""
+    """Return why the program's DCS is not known to be this cluster.
+
+    The result is empty if the DCS is this cluster, or if a new program has no DCS yet.
+    """
     installation = found.installation
     is_new = not installation.process and found.former_uid is None
     if found.dcs not in {"", ETCD3}:
@@ -92,10 +95,10 @@ def _fix_of_dcs(request: DeliveryRequest, found: ProgramConfiguration, *, is_new
 def leads_to_us(
     request: DeliveryRequest, account: UnixAccount, access: ConnectionSettings
 ) -> bool | None:
-    """Return whether endpoints are those of our cluster; None if they do not tell.
+    """Return whether the endpoints belong to this cluster; None if that is unknown.
 
-    One of our members may have the address of a former member of another etcd, so the other
-    endpoints are asked first.
+    A member of this cluster may have taken over the address of another etcd's member, so the other
+    endpoints are checked first.
     """
     others = access._replace(urls=tuple(url for url in access.urls if url not in urls(request)))
     if etcd_login.answers_without_tls(others):
@@ -112,7 +115,10 @@ def leads_to_us(
 
 
 def _rejects_ours(request: DeliveryRequest, access: ConnectionSettings) -> bool:
-    """Recognize an etcd with another CA or other users. A mismatch of names shows nothing."""
+    """Return whether the endpoints belong to an etcd with another CA or other users.
+
+    A host name mismatch proves nothing.
+    """
     with requested(request) as ours:
         try:
             etcd_login.read(accounts.own(), ours._replace(urls=access.urls), [])
@@ -124,9 +130,9 @@ def _rejects_ours(request: DeliveryRequest, access: ConnectionSettings) -> bool:
 
 
 def _was_here(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
-    """Return whether a program used our cluster, although none of its endpoints says so.
+    """Return whether a program has used this cluster, although none of its endpoints shows it.
 
-    A common CA alone shows nothing, because two clusters may share one.
+    A common CA alone proves nothing, because two clusters may share one.
     """
     account, keys = found.installation.account, found.keys or request.keys
     is_running = found.is_patroni and found.installation.process
@@ -146,7 +152,7 @@ def _was_here(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
     certificate = accounts.read_as(account, found.access.paths.cert)
     if certificate and certificate == request.files[CERTIFICATE_FILE]:
         return True
-    # Its password or certificate has ended meanwhile.
+    # The program's password or certificate may have been replaced since it last ran.
     return (
         not is_running
         and found.access.user.partition("+")[0] in {request.client, *request.former_names}
@@ -160,7 +166,7 @@ def _has_key(request: DeliveryRequest, key: str) -> bool:
 
 
 def value_of(request: DeliveryRequest, key: str) -> str | None:
-    """Return the value of a key in our cluster; None if it is missing or cannot be read."""
+    """Return the value of a key in this cluster; None if it is missing or cannot be read."""
     with contextlib.suppress(errors.ApiError), requested(request) as ours:
         return etcd_login.read(accounts.own(), ours, [key])[0]
     return None
@@ -168,7 +174,7 @@ def value_of(request: DeliveryRequest, key: str) -> str | None:
 
 @contextlib.contextmanager
 def requested(request: DeliveryRequest) -> Iterator[ConnectionSettings]:
-    """Yield the access of the request, with its files only in memory."""
+    """Yield the request's connection settings, with its TLS files in anonymous temporary files."""
     with contextlib.ExitStack() as stack:
         paths = []
         for name in (CA_FILE, CERTIFICATE_FILE, KEY_FILE):

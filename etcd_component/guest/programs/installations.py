@@ -17,7 +17,7 @@ from etcd_component.shared.protocol.delivery import DeliveryRequest
 PATRONI, VIP_MANAGER = "patroni", "vip-manager"
 ETC = Path("/etc")
 LINK = "zz-etcd.yml"
-"""Our entry in Patroni's configuration directory, where the last name wins."""
+"""The delivered entry in Patroni's configuration directory, where the last name wins."""
 
 
 class Installation(NamedTuple):
@@ -28,13 +28,13 @@ class Installation(NamedTuple):
     unit: Unit | None = None
     process: Process | None = None
     config: Path | None = None
-    """The file or directory that it is given."""
+    """The configuration file or directory that the program is started with."""
     is_user_assumed: bool = False
-    """Whether `account` is only the usual one, because no process or unit names Patroni's."""
+    """Whether `account` is only the default, because no process or unit names Patroni's user."""
 
     @property
     def environment(self) -> dict[str, str]:
-        """That of the process, else that of the next start."""
+        """The environment of the process, or else of the unit's next start."""
         start = self.process or self.unit
         return start.environment if start else {}
 
@@ -52,7 +52,7 @@ class Installation(NamedTuple):
 
     @property
     def unit_name(self) -> str:
-        """Empty if systemd does not run it."""
+        """The name of the unit; empty if systemd does not run the program."""
         return self.unit.name if self.unit else ""
 
     @property
@@ -62,7 +62,7 @@ class Installation(NamedTuple):
 
 
 def usual_owner(request: DeliveryRequest) -> str:
-    """Return the user that the client names, or that of its kind."""
+    """Return the client's `owner`, or else the default user for its kind."""
     return request.owner or ("postgres" if request.kind == PATRONI else "root")
 
 
@@ -71,7 +71,7 @@ def _usual_account(request: DeliveryRequest) -> UnixAccount:
 
 
 def find(request: DeliveryRequest) -> list[Installation]:
-    """Return all of the client's kind, whatever their scope. Raises Refusal."""
+    """Return all installations of the client's kind, whatever their scope. Raises Refusal."""
     named = [request.unit] if request.unit else []
     if request.kind not in {PATRONI, VIP_MANAGER}:
         units = systemd.units(named) if named else []
@@ -87,7 +87,10 @@ def find(request: DeliveryRequest) -> list[Installation]:
 
 
 def _unconfigured(request: DeliveryRequest, units: Sequence[Unit]) -> list[Installation]:
-    """Return a vip-manager that has only a unit. Beside another one, that unit is a leftover."""
+    """Return a vip-manager that has a unit but no configuration.
+
+    It counts only if no other vip-manager exists, because the unit is otherwise a leftover.
+    """
     if request.kind != VIP_MANAGER or processes.running(VIP_MANAGER, in_container=True):
         return []
     idle = [unit for unit in units if unit.argv and Path(unit.argv[0]).name == VIP_MANAGER]
@@ -116,7 +119,8 @@ def _running(
         unit = next((each for each in units if each.name == process.unit), None)
         if unit and not (unit.pid == process.pid or _is_of_kind(request, unit)):
             unit = None  # Such as that of cron or supervisord.
-        # Any user can give a process this name, even a setuid one, and would be given the files.
+        # Require a unit or the expected user. Any user can give a process this name, even a setuid
+        # one, and would then receive the client's files.
         if unit or process.account.uid in users:
             yield _installation(request, unit, process)
 
@@ -138,7 +142,7 @@ def _stopped(request: DeliveryRequest, units: Sequence[Unit]) -> Iterator[Instal
 
 
 def _without_unit(request: DeliveryRequest, found: Sequence[Installation]) -> list[Installation]:
-    """Return a stopped Patroni that only its files give away."""
+    """Return a stopped Patroni that has no unit, and is known only from its files."""
     is_linked = any((ETC / PATRONI / name).is_symlink() for name in (LINK, "etcd.yml"))
     if request.config and Path(request.config).exists():
         config = Path(request.config)

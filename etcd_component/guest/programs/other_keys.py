@@ -11,7 +11,7 @@ from etcd_component.guest.vip_manager.vip_settings import TRIGGER
 
 
 def describe(found: ProgramConfiguration, keys: str) -> str:
-    """Return which settings lead away from the client's `keys`, with the fix."""
+    """Describe the settings that give the program other keys than the client's, with the fix."""
     if defect := next(patroni_defects.find_unusable_names(found, keys), ""):
         return defect
     names = _find_differing_names(found, keys) if found.is_patroni else [TRIGGER]

@@ -16,11 +16,11 @@ from etcd_component.shared.protocol.delivery import DeliveryRequest
 
 
 class LeftAlone(NamedTuple):
-    """A program that gets no settings."""
+    """A program whose settings the delivery does not change."""
 
     installation: Installation
     found: ProgramConfiguration | None
-    """None if it cannot be read."""
+    """The program's configuration; None if it cannot be read."""
     problem: str
     is_foreign: bool = False
     has_other_scope: bool = False
@@ -32,7 +32,7 @@ class ProgramSurvey(NamedTuple):
     ours: list[ProgramConfiguration]
     others: list[LeftAlone]
     service: Installation | None = None
-    """The unit of a client whose configuration we do not know."""
+    """The unit of a client whose configuration format the guest does not know."""
 
 
 def take(request: DeliveryRequest) -> ProgramSurvey:
@@ -59,7 +59,7 @@ def _with_conflict(found: ProgramConfiguration, problem: str) -> str:
 
 
 def named_file(request: DeliveryRequest, found: ProgramConfiguration) -> Path | None:
-    """Return the file that the client names, as the program knows it."""
+    """Return the file in the client's `config`, under the path by which the program reads it."""
     same = (path for path in found.texts if safe_files.is_same(path, request.config))
     return next(same, None) if request.config else None
 

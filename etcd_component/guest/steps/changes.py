@@ -26,28 +26,28 @@ _GROUP_READS, _ALL_READ, _NOT_OWNER = 0o040, 0o044, 0o077
 
 
 class Changes(NamedTuple):
-    """The end state of a place, and the steps that are missing."""
+    """The desired state of a client's directory, and the writes that are still needed."""
 
     place: Placement
     wanted: ConnectionSettings
     files: dict[str, File]
     stale: tuple[str, ...]
-    """The names of those `files` that are not in place."""
+    """The names of the `files` that are missing or differ on disk."""
     edit: FileEdit | None = None
     link: Path | None = None
-    """A link to our file that Patroni's directory lacks."""
+    """The link to the delivered file that must be added to Patroni's directory."""
     result: ProgramConfiguration | None = None
     """What the program will read."""
 
     @property
     def paths(self) -> tuple[str, ...]:
-        """All that would be written."""
+        """All paths that would be written."""
         own = (self.place.directory / name for name in self.stale)
         return tuple(str(path) for path in (*own, self.edit and self.edit.path, self.link) if path)
 
 
 def wanted_access(request: DeliveryRequest, place: Placement) -> ConnectionSettings:
-    """Return what the request's files say in a place."""
+    """Return the connection settings that the request's files specify at a placement."""
     return ConnectionSettings(
         identity.urls(request),
         place.paths,
@@ -62,9 +62,9 @@ def decide(
     found: ProgramConfiguration | None,
     ours: Sequence[ProgramConfiguration],
 ) -> Changes:
-    """Compare a place and a program's files with the request. Raises Refusal, OSError.
+    """Return the changes that a placement and a program need. Raises Refusal, OSError.
 
-    `ours` are all programs of the client, which may read the same files.
+    `ours` holds all programs of the client, which may read the same files.
     """
     wanted = wanted_access(request, place)
     new = texts.rendered(request, place)
@@ -112,16 +112,16 @@ def decide(
 
 
 def may_have_proxies(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
-    """Return whether Patroni takes its endpoints for proxies, and none is a present member."""
+    """Return whether Patroni treats its endpoints as proxies, and none is a current member."""
     return found.uses_proxies and not {*found.access.endpoints} & {*request.endpoints}
 
 
 def _has_proxies(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
-    """Return whether Patroni's endpoints are working proxies, which are not ours to replace."""
+    """Return whether Patroni's endpoints are real proxies, which a delivery must keep."""
     if not may_have_proxies(request, found):
         return False
-    # Members that were all replaced do not answer either, but a delivery has recorded them.
-    # If one was interrupted before its edit, they are only in the former set.
+    # The endpoints may instead be members that have all been replaced. An earlier delivery has then
+    # recorded them in `etcdctl.env`, or in the previous set if it was interrupted before its edit.
     beside = Path(found.access.paths.cert).parent
     delivered = "".join(
         accounts.read_as(found.installation.account, each / placement.VARIABLES)
@@ -137,7 +137,7 @@ def _file(
     if present and name in place.names[:2]:
         return present._replace(text=text, uid=file.uid, mode=file.mode | present.mode & _ALL_READ)
     if present and request.kind != PATRONI and present.uid == file.uid:
-        # A program that we do not know may read them by its group, or by an ACL.
+        # An unknown program may read the file through its group or an ACL, so keep both.
         acl = b"" if present.mode & stat.S_IROTH else present.acl
         return present._replace(text=text, mode=file.mode | present.mode & _GROUP_READS, acl=acl)
     return file
@@ -152,7 +152,7 @@ def _is_in_place(name: str, file: File, present: File | None, place: Placement) 
 
 
 def file_to_edit(request: DeliveryRequest, found: ProgramConfiguration) -> Path | None:
-    """Return the file of the program that may take our keys."""
+    """Return the program's own file into which the delivered settings may be written."""
     if not found.is_patroni:
         return next(iter(found.texts), None)
     copies = (path for path in found.texts if path.name == LINK and not path.is_symlink())
@@ -208,7 +208,7 @@ def _missing_link(
 
 
 def _linked_text(found: ProgramConfiguration, link: Path, text: str) -> str:
-    """Return our file without a scope or namespace that would replace Patroni's own."""
+    """Return the delivered file without a scope or namespace that would replace Patroni's own."""
     if link.name == LINK and link in found.texts:
         return texts.with_settings(PATRONI_FILE, found.texts[link], text, link)
     ours = yaml_load.load(text, link)
@@ -220,12 +220,15 @@ def _linked_text(found: ProgramConfiguration, link: Path, text: str) -> str:
 
 
 def _kept(found: ProgramConfiguration, offered: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the settings that decide a Patroni's keys. Only a new one takes any that it lacks."""
+    """Return the settings that decide a Patroni's keys.
+
+    Only a new Patroni takes missing settings from `offered`.
+    """
     return found.values if found.dcs and found.keys else {**offered, **found.values}
 
 
 def _check_user(other: ProgramConfiguration, place: Placement) -> None:
-    """Refuse to give the key of another program to a user that is not its own."""
+    """Refuse to give another program's private key to a user that the program does not run as."""
     user = other.installation.account
     is_shared = safe_files.is_same(other.access.paths.key, place.paths.key)
     if is_shared and user.uid not in {0, place.owner.uid}:

@@ -1,7 +1,8 @@
-"""The steps that remove settings which beat the delivered ones.
+"""Advice on removing settings that override the delivered ones.
 
-An update writes no file with which the running program could not log in. So the file may still be
-wrong while a variable overrides it, and a program that restarts without the variable would exit.
+An update writes no file with which the running program could not log in. The file may therefore
+still be wrong while a variable overrides it, and a program that restarts without the variable would
+exit.
 """
 
 from __future__ import annotations
@@ -45,7 +46,7 @@ def _list_steps(found: ProgramConfiguration, overrides: Sequence[str]) -> list[s
         delete += f" and those settings in {', '.join(files)}"
     if installation.unit:
         delete += ", and run `systemctl daemon-reload`"
-    # A variable that the unit has got since the start is not in the process.
+    # A variable that was added to the unit after the start is not in the process.
     if not (installation.process and found.layers.keys() & variables):
         return [delete, "then update again before its next start, because its file may be wrong"]
     config = str(installation.config or "FILE")
@@ -61,7 +62,10 @@ def _list_steps(found: ProgramConfiguration, overrides: Sequence[str]) -> list[s
 
 
 def _build_commands(found: ProgramConfiguration, config: str) -> PatroniCommands:
-    """Pass the variables that name the scope, because a shell does not have those of the unit."""
+    """Build the commands for this Patroni.
+
+    They include the variables that name the scope, because a shell lacks the unit's environment.
+    """
     installation = found.installation
     variables = tuple(
         f"{name}={installation.environment[name]}"

@@ -38,11 +38,11 @@ _BY_HAND = {
 }
 """Where the manual has users copy the files, below /etc."""
 _SEPARATE_CA = "etcd-ca.crt"
-"""The name of our CAs beside another tool's `ca.crt`."""
+"""The file name for this cluster's CAs if another tool owns `ca.crt`."""
 
 
 class Placement(NamedTuple):
-    """The place of one set of files."""
+    """The directory, file names and owner of one set of files."""
 
     directory: Path
     names: TlsPaths
@@ -50,12 +50,12 @@ class Placement(NamedTuple):
 
     @property
     def paths(self) -> TlsPaths:
-        """Those of the CAs, the certificate and the key."""
+        """The paths of the CAs, the certificate and the key."""
         return TlsPaths(*(str(self.directory / name) for name in self.names))
 
 
 def marker(request: DeliveryRequest) -> str:
-    """Return the text that says whose a set is."""
+    """Return the text of the marker file, which names the client that owns a set."""
     return json.dumps({key: getattr(request, key) for key in ("cluster", "client", "kind", "keys")})
 
 
@@ -65,7 +65,7 @@ def choose(
     found: ProgramConfiguration | None,
     siblings: Collection[str],
 ) -> Placement:
-    """Return the place for one program or for none. Raises Refusal, OSError.
+    """Choose where the files go, for one program or for none. Raises Refusal, OSError.
 
     `siblings` are the other clients of this server.
     """
@@ -83,7 +83,7 @@ def choose(
         if not holder:
             return place
         if is_used and not program and _is_of_sibling(request, directory, siblings):
-            break  # Two clients would take turns in one program.
+            break  # Two clients would keep overwriting one program's settings.
     raise Refusal(
         f"{directory} has the files of {holder}. Fix: give this client another `directory` or other"
         " `hosts`, or delete that directory if nothing uses it"
@@ -161,7 +161,7 @@ def _names(directory: Path, found: ProgramConfiguration | None, *, is_used: bool
     ca = directory / names.ca
     if file_set.is_linked(ca):
         return names
-    # A program whose settings we cannot edit keeps reading the CAs that were copied for it.
+    # A program whose settings the guest cannot edit keeps reading the CAs that were copied for it.
     copied = access.of_variables(safe_files.text(directory / VARIABLES)).paths.ca
     is_needed = not found and Path(copied).name == ca.name
     is_shared = (
@@ -209,7 +209,10 @@ def _other_program(place: Placement, survey: ProgramSurvey) -> str:
 
 
 def _other_tool(place: Placement, found: ProgramConfiguration | None) -> str:
-    """Recognize a certificate that only has the name of ours, which names no host."""
+    """Return "another tool" if the certificate there only shares the usual file name.
+
+    A delivered client certificate names no host, so one that does is another tool's.
+    """
     cert = Path(place.paths.cert)
     if file_set.is_linked(cert) or (place.directory / VARIABLES).exists():
         return ""

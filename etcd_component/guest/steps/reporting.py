@@ -29,7 +29,7 @@ _CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----[\w+/=\s]+-----END CERTIF
 
 
 def of_directory(request: DeliveryRequest, changes: Changes) -> FoundSettings:
-    """Return what the delivered files say."""
+    """Return the report on the settings in the delivered files."""
     place = changes.place
     found = access.of_variables(accounts.read_as(place.owner, place.directory / VARIABLES))
     return _settings(request, place.owner, found._replace(paths=place.paths), request.keys)
@@ -51,7 +51,7 @@ def of_program(
         or vip_defect,
         overrides=_overrides(request, changes, result),
         keeps_login=_keeps_login(request, changes, result),
-        # A vip-manager that has only its package's unit needs no former login.
+        # A vip-manager that has only its package's unit does not depend on the previous login.
         is_foreign=not (found.is_patroni or process or result.texts or found.dcs),
     )
     in_effect = found.access
@@ -85,7 +85,7 @@ def of_program(
 
 
 def _unseen(found: ProgramConfiguration, in_effect: ConnectionSettings) -> dict[str, str]:
-    """Return the files that Patroni's mounts hide from it, each with what it therefore lacks."""
+    """Return the files that Patroni's mounts hide from it, each with the setting it affects."""
     parts = dict.fromkeys(map(str, found.texts), delivery.PASSWORD)
     parts.update(zip(in_effect.paths, (delivery.TRUST, delivery.CERTIFICATE, delivery.CERTIFICATE)))
     # The restart that vip-manager needs anyway mounts the new files.
@@ -96,12 +96,12 @@ def _unseen(found: ProgramConfiguration, in_effect: ConnectionSettings) -> dict[
 def of_service(
     request: DeliveryRequest, changes: Changes, service: Installation, settings: FoundSettings
 ) -> ClientProgram:
-    """Return the report on the unit of a client, which is taken to read the delivered files."""
+    """Return the report on a client's unit, which is assumed to read the delivered files."""
     return _with_age(request, changes, service, replace(_identified(service), settings=settings))
 
 
 def of_other(request: DeliveryRequest, other: LeftAlone) -> ClientProgram:
-    """Return the report on a program that gets no settings."""
+    """Return the report on a program whose settings the delivery does not change."""
     found = other.found.access if other.found else ConnectionSettings()
     settings = _settings(replace(request, tries_login=False), other.installation.account, found, "")
     program = _identified(other.installation, other.found)
@@ -124,7 +124,10 @@ def _identified(
 def _with_age(
     request: DeliveryRequest, changes: Changes, installation: Installation, program: ClientProgram
 ) -> ClientProgram:
-    """Compare the start of a process with the last delivery. A user's own edit restarts nothing."""
+    """Mark a program as needing a restart if it started before the last delivery.
+
+    A user's own edit of the configuration does not count.
+    """
     if not installation.process:
         return program
     paths = [*map(Path, changes.place.paths), changes.place.directory / file_set.CURRENT]
@@ -182,7 +185,7 @@ def _role(found: ProgramConfiguration, in_effect: ConnectionSettings) -> str:
 
 
 def _next_start(found: ProgramConfiguration) -> ProgramConfiguration:
-    """Return the configuration with the variables that the unit has got since its start."""
+    """Return the configuration with the variables added to the unit since the process started."""
     unit, process = found.installation.unit, found.installation.process
     if not (unit and process) or unit.environment.items() <= process.environment.items():
         return found
@@ -191,7 +194,7 @@ def _next_start(found: ProgramConfiguration) -> ProgramConfiguration:
 
 
 def _is_connected(request: DeliveryRequest, changes: Changes, result: ProgramConfiguration) -> bool:
-    """Return whether the program reads a file that has our keys."""
+    """Return whether the program reads a file that gets the delivered settings."""
     own = changes.place.directory / f"{request.kind}.yml"
     reads_own = own.name in changes.files and result.reads(own)
     return reads_own or bool(changes.link or file_to_edit(request, result))

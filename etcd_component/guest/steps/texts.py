@@ -18,7 +18,7 @@ from etcd_component.shared.protocol.delivery import DIRECTORY, DeliveryRequest
 
 PATRONI_FILE, VIP_FILE = "patroni.yml", "vip-manager.yml"
 RIVALS = ("url", "proxy", *DISCOVERY)
-"""The keys of Patroni that beat `hosts`. The first two also replace the login."""
+"""Patroni's settings that override `hosts`. The first two also replace the login."""
 _HEADER = "# Patroni uses keys "
 _OUR_LINE = re.compile(
     r"\s*(export |unset )?ETCDCTL_(ENDPOINTS|CACERT|CERT|KEY|USER|PASSWORD)\b"
@@ -43,7 +43,7 @@ def _placed(name: str, text: str, place: Placement) -> str:
 
 
 def is_patronis_own(text: str) -> bool:
-    """Return whether a `patroni.yml` is a whole configuration, and not one that we have written."""
+    """Return whether a `patroni.yml` is a whole configuration rather than a delivered file."""
     keys = ("postgresql", "restapi", "name")
     with contextlib.suppress(Refusal):
         return not yaml_load.load(text, "").keys().isdisjoint(keys)
@@ -53,7 +53,10 @@ def is_patronis_own(text: str) -> bool:
 def carried_over(
     request: DeliveryRequest, name: str, present: str, new: str, place: Placement
 ) -> str | None:
-    """Return the new text of a file in the set; None if it must start anew. Raises Refusal."""
+    """Return the new text of a file in the set, keeping what the user has added to it.
+
+    Return None if the existing file cannot be merged and must be replaced. Raises Refusal.
+    """
     path = place.directory / name
     if present == new or not present.strip() or name in place.names:
         return new
@@ -80,7 +83,10 @@ def carried_over(
 
 
 def with_settings(name: str, present: str, new: str, path: object) -> str:
-    """Return a configuration with our keys as the rendered file `name` has them. Raises Refusal."""
+    """Return the configuration `present` with the etcd settings from `new`. Raises Refusal.
+
+    `name` is the name of the rendered file whose text is `new`.
+    """
     wanted = yaml_load.load(new, name)
     if name == VIP_FILE:
         return vip_settings.edited(present, wanted, path)

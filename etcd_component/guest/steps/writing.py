@@ -26,10 +26,11 @@ def apply(
     found: ProgramConfiguration | None,
     affected: Sequence[tuple[ProgramConfiguration, ProgramConfiguration]],
 ) -> None:
-    """Write the set, and then what refers to it. Raises Refusal, OSError.
+    """Write the set of files, and then the settings that refer to it. Raises Refusal, OSError.
 
-    Between the two, a program has the new certificate with its former login, which etcd accepts.
-    `affected` has all programs of the client, before and after: they may share these files.
+    Between the two writes, a program has the new certificate with its old login, which etcd
+    accepts. `affected` holds each program of the client, before and after the change, because they
+    may share these files.
     """
     running = [
         (before, memory.recall(before, process), before.access.login != after.access.login)
@@ -66,7 +67,7 @@ def apply(
 def _test(
     request: DeliveryRequest, changes: Changes, found: ProgramConfiguration | None, staged: Path
 ) -> None:
-    """Refuse files that work less well than those in place."""
+    """Refuse the new files if their login fails, or a member accepts only the old ones."""
     place, result = changes.place, changes.result
     is_read = result is not None and (
         result is not found
@@ -75,12 +76,12 @@ def _test(
         )
     )
     if not (is_read or Path(place.paths.key).exists()):
-        return  # Nothing uses a first set yet, and the way to etcd may not be open.
+        return  # Nothing uses the first set yet, and etcd may not be reachable yet.
     account, keys, former = place.owner, request.keys, changes.wanted
     access = changes.wanted
     if found and result and is_read:
         account, keys, former = found.installation.account, result.keys or keys, found.access
-        # Endpoints or a login that are not ours to change must not hold up a certificate.
+        # Endpoints or a login that the delivery cannot change must not block a new certificate.
         if result.access != found.access:
             access = result.access._replace(urls=result.access.urls or access.urls)
     new = {os.path.realpath(path): str(staged / Path(path).name) for path in place.paths}

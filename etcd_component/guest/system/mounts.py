@@ -1,4 +1,7 @@
-"""Files that are mounted one by one, as in a container. Such a mount keeps a replaced file."""
+"""Files that are mounted individually, as in a container.
+
+Such a mount keeps showing the old file after the file is replaced.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,10 @@ from etcd_component.guest.system.processes import Process
 
 
 def is_mounted(file: Path) -> bool:
-    """Return whether any process has this file as a mount of its own. It must not be a link."""
+    """Return whether any process has this file as a mount of its own.
+
+    `file` must not be a link.
+    """
     namespaces = {}
     for at in Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):
@@ -22,7 +28,7 @@ def is_mounted(file: Path) -> bool:
     for at in namespaces.values():
         for line in _text(at / "mountinfo").split("\n")[:-1]:
             source, target = (Path(_unescaped(word)) for word in line.split(" ")[3:5])
-            # The names come first, because a look at a dead mount would hang.
+            # Compare the names first, because accessing a dead mount would hang.
             with contextlib.suppress(OSError):
                 if file.name in {source.name, target.name} and file.samefile(f"{at}/root{target}"):
                     return True
@@ -34,7 +40,7 @@ def _unescaped(word: str) -> str:
 
 
 def differing(process: Process | None, paths: Iterable[Path | str]) -> list[str]:
-    """Return the paths at which a process finds another text than this machine has."""
+    """Return the paths whose content differs between a process's view and the host's."""
     views = {str(path): seen_by(process, Path(path)) for path in paths if path}
     return [
         path for path, view in views.items() if view != Path(path) and _text(view) != _text(path)
@@ -42,7 +48,7 @@ def differing(process: Process | None, paths: Iterable[Path | str]) -> list[str]
 
 
 def seen_by(process: Process | None, path: Path) -> Path:
-    """Return a way to the file that a process finds at a path."""
+    """Return a path through which this process can read what `process` sees at `path`."""
     with contextlib.suppress(OSError):
         if process and not Path(f"/proc/{process.pid}/ns/mnt").samefile("/proc/self/ns/mnt"):
             root = f"/proc/{process.pid}/root"
@@ -59,7 +65,7 @@ def _text(path: Path | str) -> str:
 
 
 def advice(title: str, paths: Iterable[str], *, is_patroni: bool) -> str:
-    """Return the problem of a program that finds other texts at these paths."""
+    """Return the problem and fix for a program that sees other content at these paths."""
     when = f"while Patroni is paused. {BEFORE_RESTART}" if is_patroni else AFTER_LEADER
     return (
         f"{title} runs with its own mounts, as in a container, and does not see this server's"

@@ -22,7 +22,7 @@ class Process(NamedTuple):
     pid: int
     parent: int
     ticks: int
-    """Its start since the boot, which tells it from a later process with the same ID."""
+    """The start time in clock ticks since boot, which distinguishes a reused process ID."""
     account: UnixAccount
     argv: list[str]
     environment: dict[str, str]
@@ -33,7 +33,7 @@ class Process(NamedTuple):
 
     @property
     def started(self) -> float:
-        """Its start in seconds since 1970."""
+        """The start time as a Unix time."""
         boot = time.time() - time.clock_gettime(time.CLOCK_BOOTTIME)
         return boot + self.ticks / os.sysconf("SC_CLK_TCK")
 

@@ -44,7 +44,7 @@ def units(names: Iterable[str]) -> list[Unit]:
 
 
 def parsed(block: str) -> Unit:
-    """Return the unit that `systemctl show` describes."""
+    """Parse one unit's block of `systemctl show`."""
     values = dict(line.partition("=")[::2] for line in block.splitlines())
     environment = dict(word.partition("=")[::2] for word in _words(values.get("Environment", "")))
     for file in re.findall(r"(?m)^EnvironmentFiles?=/(.*) \(", block):
@@ -65,7 +65,10 @@ def parsed(block: str) -> Unit:
 
 
 def _environment_file(text: str) -> dict[str, str]:
-    """Unlike a shell, systemd ignores a line with `export`, and keeps quotes within a value."""
+    """Parse an `EnvironmentFile`.
+
+    Unlike a shell, systemd ignores a line with `export`, and keeps quotes within a value.
+    """
     return {
         name: single
         + re.sub(r'\\(?:\n|(["\\`$]))', r"\1", double)
@@ -75,7 +78,7 @@ def _environment_file(text: str) -> dict[str, str]:
 
 
 def variables(text: str) -> dict[str, str]:
-    """Return the assignments in a file for a shell."""
+    """Parse the variable assignments in a shell script."""
     found = re.findall(r"(?m)^[ \t]*(?:export )?(\w+)[ \t]*=(.*)", text)
     return {name: " ".join(_words(value)) for name, value in found}
 
@@ -87,7 +90,10 @@ def _words(text: str) -> list[str]:
 
 
 def restart(unit: str) -> None:
-    """Restart a unit if it runs, but none that requires it, as Patroni's may. Raises Refusal."""
+    """Restart a unit if it is running. Raises Refusal.
+
+    Units that require it, as Patroni's may, are not restarted.
+    """
     _systemctl("try-restart", "--job-mode=ignore-requirements", "--", unit, seconds=RELOAD_SECONDS)
 
 

@@ -1,4 +1,4 @@
-"""Settings of its own with which vip-manager cannot start, or watches a wrong key."""
+"""Settings with which vip-manager cannot start, or watches the wrong key."""
 
 from __future__ import annotations
 
@@ -12,7 +12,10 @@ from etcd_component.guest.vip_manager.vip_settings import ADDRESS, TRIGGER
 
 
 def first(found: ProgramConfiguration, trigger_key: str) -> str:
-    """Return a defect with its fix; empty if there is none. `trigger_key` is the client's key."""
+    """Describe all defects with their fixes; empty if there are none.
+
+    `trigger_key` is the client's key.
+    """
     if found.is_patroni:
         return ""
     defects = [*_find_missing(found), *_find_invalid(found), *_find_other_key(found, trigger_key)]
@@ -52,17 +55,23 @@ def _is_address(text: str) -> bool:
 
 
 def _is_prefix_length(text: str) -> bool:
-    """Accept any integer and an empty text, because vip-manager has a default for odd ones."""
+    """Return whether the text is an integer or empty.
+
+    The range is not checked, because vip-manager has a default for odd lengths.
+    """
     return bool(re.fullmatch(r"([+-]?\d+(\.0)?)?", text))
 
 
 def _is_interface(text: str) -> bool:
-    """Check only the form, because the interface may be created later, or in another namespace."""
+    """Return whether the text has the form of an interface name.
+
+    The interface need not exist, because it may be created later, or in another namespace.
+    """
     return bool(re.fullmatch(r"[^\s/{}\[\]]+", text))
 
 
 def _find_other_key(found: ProgramConfiguration, trigger_key: str) -> Iterator[str]:
-    """Report a variable or a flag, which beats the key that an update writes into the file."""
+    """Report a variable or flag that overrides the key which an update writes into the file."""
     source = found.source_of(TRIGGER)
     if source and Path(source) not in found.texts and found.keys != trigger_key:
         yield (

@@ -1,4 +1,4 @@
-"""What to change in a vip-manager that is as upstream's or Debian's package has installed it."""
+"""Advice for a vip-manager that is still as upstream's or Debian's package installed it."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _SAMPLE = {
 
 
 def sample_lines(found: ProgramConfiguration, trigger_key: str) -> str:
-    """Return which lines of upstream's sample must go; empty if its file has none."""
+    """Describe which lines of upstream's sample must be deleted; empty if the file has none."""
     keys = [key for key, value in _SAMPLE.items() if found.values.get(key) == value != trigger_key]
     if found.is_patroni or (found.installation.process and ENDPOINTS not in keys):
         return ""
@@ -38,7 +38,7 @@ def sample_lines(found: ProgramConfiguration, trigger_key: str) -> str:
 
 
 def drop_in(found: ProgramConfiguration, file: Path) -> str:
-    """Return how to make a vip-manager without a file read the delivered one."""
+    """Describe how to make a vip-manager that has no configuration file read the delivered one."""
     installation, unit = found.installation, found.installation.unit
     replaced = {*DELIVERED, "config", "consul-token"}
     kept = {key: text for key, text in installation.flags.items() if text and key not in replaced}

@@ -1,7 +1,7 @@
-"""How vip-manager reads its file, variables and flags, and how that file takes our keys.
+"""How vip-manager reads its file, variables and flags, and how the delivery edits that file.
 
-It ignores the case of keys. Releases before 5.0 also read former names, and end at their start if
-a former and a new name disagree.
+vip-manager ignores the case of keys. Releases before 5.0 also read deprecated names, and exit at
+startup if a deprecated name and its new name disagree.
 """
 
 from __future__ import annotations
@@ -44,14 +44,14 @@ class _Setting(NamedTuple):
     source: str
     """The file, variable or flag."""
     name: str
-    """As it is written there."""
+    """The name as it is written in the source."""
     key: str
     value: Any
     is_former: bool = False
 
 
 def key_of(name: object) -> str:
-    """Return the present name of a key."""
+    """Return the current name of a key, which may be given by a deprecated name."""
     return _FORMER.get(str(name).lower(), str(name).lower())
 
 
@@ -65,8 +65,9 @@ def layers(installation: Installation, texts: Mapping[Path, str]) -> dict[str, d
     """Return the settings of each source, under their present names. Raises Refusal."""
     settings = [*_settings(installation, texts)]
     ignored = [
-        # A process that runs with both names has the new one. For a stopped one, the former name
-        # says whose it is, because release 0.7 has added the new one without a look at that.
+        # A running process that has both names uses the new one. For a stopped one, the deprecated
+        # name shows which cluster it belongs to, because release 0.7 of this project added the new
+        # name without checking the deprecated one.
         former if installation.process or new.key not in {TYPE, TRIGGER, ENDPOINTS} else new
         for former, new in _conflicts(settings)
     ]
@@ -78,7 +79,7 @@ def layers(installation: Installation, texts: Mapping[Path, str]) -> dict[str, d
 
 
 def conflict(installation: Installation, texts: Mapping[Path, str]) -> str:
-    """Return which names vip-manager does not take together, with the fix; else empty."""
+    """Describe the names that vip-manager rejects together, with the fix; empty if none."""
     pairs = _conflicts([*_settings(installation, texts)])
     names = ", ".join(f"`{former.name}` beside `{new.name}`" for former, new in pairs)
     return names and (
@@ -88,7 +89,11 @@ def conflict(installation: Installation, texts: Mapping[Path, str]) -> str:
 
 
 def _conflicts(settings: list[_Setting]) -> list[tuple[_Setting, _Setting]]:
-    """It compares no variable that has the new name, and it crashes on two equal lists."""
+    """Return the pairs of a deprecated and a new setting that keep vip-manager from starting.
+
+    vip-manager does not compare a variable that has the new name, and crashes on two lists even if
+    they are equal.
+    """
     return [
         (former, new)
         for former in settings
@@ -100,7 +105,7 @@ def _conflicts(settings: list[_Setting]) -> list[tuple[_Setting, _Setting]]:
 
 
 def _settings(installation: Installation, texts: Mapping[Path, str]) -> Iterator[_Setting]:
-    """Yield the weakest first. An empty variable is not set, but an empty flag is."""
+    """Yield all settings, lowest precedence first. An empty flag counts, an empty variable not."""
     for path, text in texts.items():
         if path.suffix not in {".yml", ".yaml", ".json"}:
             raise Refusal(
