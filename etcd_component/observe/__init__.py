@@ -1,1 +1,1 @@
-"""What a preview or an update finds out before it registers anything: from machines and files."""
+"""Observations of machines and files that a preview or an update makes before it registers."""

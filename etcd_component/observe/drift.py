@@ -28,27 +28,27 @@ from etcd_component.status.results import Observation, Report
 from etcd_component.status.survey import query_members, ssh_ports
 
 SECONDS: Final = 4.0
-"""Limit of the observation if all members answer, unless the rest of the preview takes longer."""
+"""The observation's time limit if all members answer, unless the preview itself takes longer."""
 GRACE: Final = 0.3
-"""Added when the rest of the preview has taken longer than that."""
+"""The extra time if the rest of the preview has taken longer than `SECONDS`."""
 _CONNECT_SECONDS: Final = 2
-"""Limit of connecting to a node."""
+"""The timeout for connecting to a node."""
 _REQUEST_SECONDS: Final = 1.5
-"""Limit of a request to a member."""
+"""The timeout of a request to a member."""
 _RELAY_SECONDS: Final = 8.0
 """Time after the inspections for members that must be queried through a node."""
 _PROXY_SECONDS: Final = 6.0
-"""Further time for a login through a person's proxy, which may take seconds to start."""
+"""The extra time for a login through the user's SSH proxy, which may be slow to start."""
 _POLL_SECONDS: Final = 0.05
 """How often a wait checks whether the deadline applies and has passed."""
 _TIMED_OUT: Final = "timed out"
 
 
 class DriftObserver:
-    """Starts to observe when it is created. Uses the logins of the inventory."""
+    """A background observation that starts on creation, with the inventory's logins."""
 
     def __init__(self, clusters: Iterable[Cluster], previous: StackRecord) -> None:
-        """`previous` has what to compare with."""
+        """Start the threads. `previous` is the recorded state to compare with."""
         self._deadline = time.monotonic() + SECONDS
         # Private keys are written here; only the owner can read the directory.
         self._directory = tempfile.TemporaryDirectory(
@@ -76,9 +76,10 @@ class DriftObserver:
         self._members_thread = _start_thread(self._query_clusters, previous)
 
     def reports(self) -> list[Report]:
-        """A report for each cluster of the state, when all have answered or the time is over.
+        """Wait until all have answered or the time is up, and return a report per cluster.
 
-        It does not wait for nodes that are new. Call `clean_up` after the last report.
+        Only the clusters in the state are reported, and new nodes are not waited for. Call
+        `clean_up` after the last report.
         """
         self._allow(GRACE)
         self._is_awaited = True
@@ -155,7 +156,7 @@ class DriftObserver:
         try:
             tls = members.client_context(cluster, Path(self._directory.name))
             direct, status = query_members(cluster, tls, {}, _REQUEST_SECONDS)
-            # This observation counts if the nodes take too long.
+            # Keep this observation as the fallback, in case the nodes take too long.
             self._observations[cluster.name] = Observation(cluster, direct, status, {}, 0)
             unreached = {url: each for url, each in direct.items() if not each.reached}
             if unreached:
@@ -167,7 +168,8 @@ class DriftObserver:
                 for member in cluster.members
                 if member.client_url in unreached and (node := self._way_to(member.name, cluster))
             }:
-                # Those that answer are asked again, so that the positions in their logs compare.
+                # Query the reachable members again too, so that all Raft indexes are from about the
+                # same moment.
                 seen, status = query_members(cluster, tls, relays, _REQUEST_SECONDS, unreached)
                 self._observations[cluster.name] = Observation(cluster, seen, status, {}, 0)
         except WorkstationError as error:
@@ -187,7 +189,8 @@ class DriftObserver:
             if peer.name in self._node_threads:
                 self._wait_for(self._node_threads[peer.name])
         inspected = {each.name: self._facts.get(each.name, "") for each in cluster.members}
-        # A busy node answers without the links that it has not probed in time.
+        # A busy node omits the links that it has not probed in time, so such a peer may still reach
+        # the member.
         untried = (
             peer
             for peer, seen in inspected.items()

@@ -1,4 +1,4 @@
-"""Preview, update and preflight make these observations before they check an edit."""
+"""The observations that a preview, an update and a preflight make before they check an edit."""
 
 from dataclasses import replace
 

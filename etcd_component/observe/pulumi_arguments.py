@@ -15,18 +15,19 @@ class Invocation:
 
     line: PulumiCommandLine = field(default_factory=lambda: PulumiCommandLine.parse((), os.environ))
     directory: Path = Path()
-    """Where its relative paths begin."""
+    """The directory against which its relative paths are resolved."""
 
     def file(self, flag: str) -> Path | None:
-        """The file that a flag names; None without that flag."""
+        """Return the file that a flag names; None without that flag."""
         name = self.line.value(flag)
         return self.directory / name if name else None
 
 
 def invocation(project: Path, inline_stack: str = "") -> Invocation:
-    """Find it among the parent processes. Without /proc, it is taken to run in `project`.
+    """Find the `pulumi` that runs this program among the parent processes.
 
-    An inline program is the parent of its `pulumi` instead, and passes its stack's full name.
+    Without /proc, it is assumed to run in `project`. An inline program is the parent of its
+    `pulumi` instead, and passes its stack's full name as `inline_stack`.
     """
     processes = dict(children()) if inline_stack else {}
     arguments = _serving(inline_stack, processes.values()) if inline_stack else ()
@@ -39,22 +40,22 @@ def invocation(project: Path, inline_stack: str = "") -> Invocation:
 
 
 def pulumi_arguments() -> Sequence[str]:
-    """The arguments, `pulumi` itself first; empty if unknown."""
+    """Return the arguments of the running `pulumi`, its own name first; empty if unknown."""
     return nearest_pulumi(line for _, line in parents())
 
 
 def config_file(project: Path) -> Path | None:
-    """The file of `--config-file`; None without that option."""
+    """Return the file of `--config-file`; None without that option."""
     return invocation(project).file("config-file")
 
 
 def to_replace(arguments: Sequence[str], environment: Mapping[str, str]) -> tuple[str, ...]:
-    """The URNs, or patterns of URNs, to replace; the program of release 0.2 calls this."""
+    """Return the URNs, or URN patterns, to replace. The program of release 0.2 calls this."""
     return PulumiCommandLine.parse(arguments, environment).replaced
 
 
 def _serving(stack: str, command_lines: Iterable[Sequence[str]]) -> Sequence[str]:
-    """The command line that runs the inline program of a stack; empty unless it is the only one."""
+    """Return the command line that runs a stack's inline program; empty unless just one does."""
     organization, _, name = stack.split("/")
     names, found = {stack, name, f"{organization}/{name}"}, []
     for arguments in command_lines:

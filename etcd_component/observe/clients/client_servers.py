@@ -1,4 +1,4 @@
-"""A review's look at the servers of clients with `hosts`, which changes nothing there."""
+"""A review's read-only inspection of the servers of clients with `hosts`."""
 
 import threading
 import time
@@ -24,7 +24,7 @@ Seen = dict[str, dict[str, dict[str, DeliveryReport]]]
 
 
 def observed(stack: StackPlan) -> Seen:
-    """Look at the servers of those clusters whose edit the checks must compare with them."""
+    """Inspect the servers of the clusters whose edit the checks must compare with those servers."""
     if stack.configuration.unknown:
         return {}
     look = _Look(filter(early_edits.needs_look, stack.clusters), tries_login=True)
@@ -33,10 +33,10 @@ def observed(stack: StackPlan) -> Seen:
 
 
 class PreviewLook:
-    """A look at all other servers while a preview goes on, to find those that are behind."""
+    """A background inspection of the remaining servers in a preview, to find outdated ones."""
 
     def __init__(self, stack: StackPlan) -> None:
-        """Start to look."""
+        """Start the inspection."""
         plans = (
             each
             for each in stack.clusters
@@ -48,14 +48,15 @@ class PreviewLook:
         self._deadline = time.monotonic() + _PREVIEW_SECONDS
         self._waiting = deque(self._look.servers)
         self._local_error: WorkstationError | None = None
-        # Python waits for the threads of a pool before it exits, and so for a server that hangs.
+        # Use daemon threads. Python waits for a pool's threads before it exits, so a hanging server
+        # would block the exit.
         count = min(len(self._waiting), MOST_AT_ONCE)
         self._threads = [threading.Thread(target=self._run, daemon=True) for _ in range(count)]
         for thread in self._threads:
             thread.start()
 
     def seen(self) -> Seen:
-        """Return the reports when all servers have answered, or the time is over.
+        """Wait until all servers have answered or the time is up, and return the reports.
 
         Raises WorkstationError.
         """

@@ -1,4 +1,4 @@
-"""The question to the nodes since when Patroni could have learnt of their members."""
+"""Queries to the nodes about how long Patroni has been able to discover their members."""
 
 from collections.abc import Mapping, Sequence
 from concurrent.futures import Future
@@ -19,7 +19,10 @@ from etcd_component.shared.protocol.endpoint import Endpoint
 def for_preview(
     stack: StackPlan, patroni: Mapping[str, PatroniView]
 ) -> dict[str, dict[str, Endpoint]]:
-    """Return the answers by cluster and member, where a scope may need a wait."""
+    """Query the members in a preview, in each cluster where a scope may require a wait.
+
+    The answers are keyed by cluster, and then by member.
+    """
     found = {}
     for plan in stack.clusters if stack.run.is_preview else ():
         view = patroni.get(plan.cluster.name)
@@ -37,7 +40,10 @@ def for_preview(
 def wait_now(
     plan: ClusterPlan, before: Future[ScopesReading], departures: Sequence[Departure]
 ) -> Wait | None:
-    """Return the wait before departures that are due. `before` is from the update's start."""
+    """Return the wait that is needed before these departures, or None.
+
+    `before` is the reading from the start of the update.
+    """
     reading = before.result()
     if reading.error and not any(each.delays_recovery for each in departures):
         reading = scopes.read(plan.previous, plan.cluster, leases=False)

@@ -19,7 +19,7 @@ from etcd_component.status.discovery import patroni_scopes
 
 
 def observed(stack: StackPlan) -> dict[str, PatroniView]:
-    """Read the clusters that the stack manages already, except those that were read before."""
+    """Read Patroni's keys in the managed clusters that need it and were not read before."""
     seen = {**stack.observed.patroni}
     if stack.configuration.unknown:
         return seen

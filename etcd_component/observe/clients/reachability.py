@@ -1,4 +1,4 @@
-"""The last look before voters leave: which voters the database servers reach, and who leads."""
+"""The last check before voters leave: which voters the database servers reach, and who leads."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import replace
@@ -21,7 +21,10 @@ def check_removal(
     deliveries: Mapping[str, Delivery],
     read_scopes: Callable[[], ScopesReading],
 ) -> RemovalCheck:
-    """Have the servers of Patroni's clients try the voters. `deliveries` are by client."""
+    """Have the servers of Patroni clients test their connections to the voters.
+
+    `deliveries` is keyed by client name.
+    """
     voters = reachability.endpoints_before_removal(plan, removal)
     reports = _probe(plan, deliveries, tuple(voters.values()))
     # The keys are read last, because the primary may change while a silent server is tried.

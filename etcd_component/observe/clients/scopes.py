@@ -37,7 +37,10 @@ def view(
     with_alarms: bool = False,
     with_learners: bool = False,
 ) -> PatroniView:
-    """Do the same as `read`. `with_users` adds etcd's users and roles if a scope is in use."""
+    """Read the scopes like `read`, and optionally the alarms, learners, users and roles.
+
+    `with_users` adds etcd's users and roles only if a scope is in use.
+    """
     try:
         cluster = desired.formed(record)
     except ReportedError as error:

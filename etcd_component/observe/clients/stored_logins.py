@@ -1,4 +1,4 @@
-"""A review's trial of the logins that Patroni has stored, before an update ends its tokens."""
+"""A review's test of Patroni's stored logins, before an update invalidates its tokens."""
 
 import time
 from collections import defaultdict
@@ -26,11 +26,14 @@ from etcd_component.status.collect.scopes import ScopeReader
 from etcd_component.status.collect.visit import Visit, visit
 
 _CURE_SECONDS, _CURE_VISIT_SECONDS = 45, 20
-"""A cure of etcd waits this long for the trial, again for the correction, and less per visit."""
+"""The time limits in an update that fixes an alarm of etcd, in seconds.
+
+The first applies to the test, and again to the correction. The second applies to each visit.
+"""
 
 
 def observed(stack: StackPlan) -> dict[str, LoginsView]:
-    """Look at the clusters whose update may end the token of a Patroni in `hosts`."""
+    """Test the logins in clusters whose update may invalidate the token of a Patroni in `hosts`."""
     plans = [
         plan
         for plan in _with_patroni(stack)
@@ -41,7 +44,7 @@ def observed(stack: StackPlan) -> dict[str, LoginsView]:
 
 
 def restart_pending(stack: StackPlan) -> list[str]:
-    """Return the members that restart after an edit by hand, or after an unrecorded join."""
+    """Return the members that will restart because of a manual edit or an unrecorded join."""
     plans = {plan.cluster.name: plan for plan in _with_patroni(stack)}
 
     def is_pending(member: MemberPlan) -> bool:
@@ -73,7 +76,10 @@ def _with_patroni(stack: StackPlan) -> list[ClusterPlan]:
 
 
 def visitor(seen: LoginsView) -> Visit:
-    """Return the function that visits servers. In a cure, its time runs from now."""
+    """Return the function that visits servers.
+
+    In an update that fixes an alarm, its time limit starts with this call.
+    """
     end = time.monotonic() + _CURE_SECONDS
 
     def in_time(login: Login, requests: Sequence[DeliveryRequest]) -> list[DeliveryReport]:
@@ -124,7 +130,7 @@ def _view(stack: StackPlan, plan: ClusterPlan) -> LoginsView:
         return LoginsView(skipped="a recovery waits for no database server")
     if stack.configuration.unknown:
         return LoginsView(skipped="only the update knows all arguments, and may then reload it")
-    # The state has no way to the members of an adoption yet.
+    # During an adoption, the state has no credentials for the members yet.
     inspected = stack.observed.patroni.get(plan.cluster.name) if plan.adopting else None
     keys = inspected or scopes.view(plan.previous, plan.cluster, with_alarms=True)
     if keys.reading.error or keys.reading.is_stale:
@@ -156,7 +162,8 @@ def _down(plan: ClusterPlan) -> frozenset[str]:
     voters = [each for each in cluster.members if not each.learner]
     answers = zip(voters, for_each(is_down, voters), strict=True)
     down = frozenset(each.name for each, answer in answers if answer)
-    # A quorum has just answered the reading. If no voter takes a login now, they elect a leader.
+    # A quorum has just answered the reading, so if no voter accepts a login now, an election is in
+    # progress.
     return down if len(down) < len(voters) else frozenset()
 
 
@@ -171,7 +178,11 @@ def _working_bundle(plan: ClusterPlan, client: Client) -> ClientBundle | None:
 
 
 def _is_rejected(plan: ClusterPlan, user: str, password: str) -> bool:
-    """False if etcd does not answer, because a server tries each login before it stores it."""
+    """Return whether etcd rejects a password.
+
+    False if etcd does not answer. That is safe, because a server tests each login before it stores
+    it.
+    """
     with ignoring(ApiError, ReportedError):
         if cluster := desired.formed(plan.previous):
             with ScopeReader(cluster, _logins(plan)) as reader:

@@ -14,7 +14,7 @@ from etcd_component.ssh.errors import InspectionError
 
 
 def trusted_keys(known: Iterable[Login], trusted: Collection[str]) -> dict[tuple[str, int], str]:
-    """The host keys whose fingerprints are `trusted`, by the host and port that offers them."""
+    """Return the host keys whose fingerprints are `trusted`, by the offering host and port."""
     machines = [*dict.fromkeys(known)]
     keys = _offered([*{each.bastion for each in machines if each.bastion}], trusted)
 
@@ -32,7 +32,10 @@ def _offered(hops: list[Login], trusted: Collection[str]) -> dict[tuple[str, int
 
 
 def _current_key(hop: Login) -> str | None:
-    """Return the host's key. Try the login first: sshd counts a mere look as a failed login."""
+    """Return the host's current key, or None if it is unknown.
+
+    The login is tried first, because sshd counts a mere key scan as a failed login.
+    """
     if not hop.host_key or kind_of(logins.problem(replace(hop, sudo=False))) is not Kind.HOST_KEY:
         return hop.host_key
     try:

@@ -1,4 +1,4 @@
-"""Whether a login in the state still works, and which of today's takes its place.
+"""Tests of whether a recorded SSH login still works, and which current login replaces it.
 
 Pulumi runs a deletion with the login in the state, and a program cannot give it another.
 """
@@ -19,13 +19,13 @@ from etcd_component.ssh.sudo import sudoers
 from etcd_component.status.collect import nodes
 
 SECONDS = 9
-"""Limit of one attempt."""
+"""The timeout of one attempt."""
 _TICKS: Final = 100
-"""Per second, in the files of /proc."""
+"""The clock ticks per second in the files of /proc."""
 
 
 def problem(login: Login) -> str:
-    """Why a login or its sudo fails; empty if it works, or if that cannot be found out here.
+    """Return why a login or its sudo fails; empty if it works or cannot be tested here.
 
     Raises WorkstationError if this machine is the cause.
     """
@@ -45,7 +45,7 @@ def problem(login: Login) -> str:
 
 
 def went_away(login: Login, since: float) -> bool:
-    """Whether a machine that answered at `since`, a monotonic time, is silent or has booted."""
+    """Return whether a machine has gone silent or rebooted since the monotonic time `since`."""
     try:
         status, output, log = client.run_once(login, "cat /proc/uptime /proc/1/stat", b"", SECONDS)
     except InspectionError as error:
@@ -57,10 +57,11 @@ def went_away(login: Login, since: float) -> bool:
 
 
 def candidates(recorded: Login, today: Iterable[Login], state: Collection[Login]) -> list[Login]:
-    """The logins that may have replaced a recorded one. `state` are all recorded logins.
+    """Return the logins that may have replaced a recorded one.
 
-    Those of its own machine if that is still declared. Otherwise the user, key, bastion and port of
-    each declared machine, with the recorded host and host key.
+    `today` holds the currently declared logins, and `state` all recorded ones. If the recorded
+    machine is still declared, the candidates are its logins. Otherwise they combine the user, key,
+    bastion and port of each declared machine with the recorded host and host key.
     """
     logins = [each for login in today for each in (login, *login.alternatives)]
     place = recorded.host, recorded.port
@@ -77,21 +78,23 @@ def candidates(recorded: Login, today: Iterable[Login], state: Collection[Login]
 
 
 def successor(recorded: Login, today: Iterable[Login], state: Collection[Login]) -> Login | None:
-    """The first of the `candidates` that differs from the recorded login, and works."""
+    """Return the first of the `candidates` that differs from the recorded login and works."""
     others = (login for login in candidates(recorded, today, state) if login != recorded)
     return next((login for login in others if not problem(login)), None)
 
 
 def outdated(recorded: Login, today: Iterable[Login], state: Collection[Login]) -> str:
-    """Why a recorded login fails although its machine is up; empty otherwise.
+    """Return why a recorded login fails although its machine is up; empty otherwise.
 
-    It is a `Failure` if that has the cure, and a plain text if the state needs another login.
+    The result is a `Failure` if that failure's remedy applies, and a plain text if the state needs
+    another login.
     """
     reason = problem(recorded)
     if sudoers.is_of_password(reason):
         return reason
     kind = failures.kind_of(reason)
-    # With OpenSSH, the person's own keys cure a denial unless the stack's settings have changed.
+    # With OpenSSH, users fix a denial with their own keys, unless the stack's settings have
+    # changed.
     has_wrong_key = kind is Kind.DENIED and not recorded.uses_openssh
     if has_wrong_key or (reason and successor(recorded, today, state)):
         return reason.problem if isinstance(reason, failures.Failure) else reason

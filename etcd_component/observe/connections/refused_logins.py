@@ -18,8 +18,9 @@ from etcd_component.ssh.errors import InspectionError
 def observed(plan: StackPlan, names: Collection[str]) -> StackPlan:
     """Log in to the machines of these instances, or of the monitor, and record the failures.
 
-    A machine that does not answer has not refused: it may be back when Pulumi connects. Nor has one
-    that may still boot, of which `CheckStage.MACHINES` has warned.
+    A machine that does not answer does not count as refusing, because it may be back when Pulumi
+    connects. Nor does a machine that may still be booting, of which `CheckStage.MACHINES` has
+    warned.
     """
     nodes = plan.configuration.nodes
     tried = [name for name in names if not nodes[name].login.lacks_host_key]
@@ -28,7 +29,7 @@ def observed(plan: StackPlan, names: Collection[str]) -> StackPlan:
         name: failed
         for name, failed in zip(tried, reasons, strict=True)
         if isinstance(failed, Failure) and failed.remedy and failed.kind is not Kind.SLOW
-        # If another login works, the proxy is likely to work too, and this machine to be down.
+        # If another login works, the proxy probably works too, and this machine is probably down.
         if failed.kind is not Kind.UNCLEAR or all(reasons)
         if not any(each.name == name and _may_boot(each, failed) for each in machines.to_ask(plan))
     }
@@ -42,7 +43,7 @@ def observed(plan: StackPlan, names: Collection[str]) -> StackPlan:
 
 
 def _may_boot(machine: HostingMachine, failed: Failure) -> bool:
-    """Whether the failure may end by itself, because cloud-init sets up keys and sudo."""
+    """Return whether the failure may end by itself, once cloud-init sets up keys and sudo."""
     login = machine.node.login
     if not (machine.is_replaced or (machine.is_new and login.boot_seconds)):
         return False

@@ -1,8 +1,8 @@
-"""Detects SSH ports that accept a connection but never send a banner.
+"""Detection of SSH ports that accept a connection but never send a banner.
 
 This is how a machine hangs (out of memory, disk gone): the kernel accepts, and sshd never answers.
-The limits of the official provider cover connecting only, so it would wait for as long as the port
-is open. Ports that refuse or drop connections are left to the provider.
+The official provider's timeouts cover only the connect, so it would wait for as long as the port is
+open. Ports that refuse or drop connections are left to the provider.
 """
 
 from etcd_component.inventory import Configuration
@@ -10,7 +10,7 @@ from etcd_component.plan.observations import SilentPort
 from etcd_component.ssh import dial
 
 SECONDS = 8.0
-"""Limit for connecting and the banner, for which a busy SSH server needs seconds."""
+"""The timeout for the connect and the banner. A busy SSH server needs several seconds."""
 
 
 def silent_ports(configuration: Configuration) -> list[SilentPort]:

@@ -1,4 +1,4 @@
-"""Whether a machine's login of the other transport can take the place of the recorded one."""
+"""The test of whether a login with the other SSH transport can replace the recorded one."""
 
 from dataclasses import dataclass
 from typing import Final
@@ -29,7 +29,7 @@ class Comparison:
 
 
 def compared(recorded: Login, new: Login, *, is_server: bool = False) -> Comparison:
-    """Log in with both, and check that they reach the same machine, and the new one as root."""
+    """Try both logins, and check that they reach the same machine, the new one as root."""
     if is_server:
         recorded, new = sudo_password.on_server(recorded), sudo_password.on_server(new)
     # The built-in transport has no password for sudo, which may be the reason for the switch.

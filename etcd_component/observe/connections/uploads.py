@@ -33,13 +33,13 @@ class Upload:
 
     login: Login
     private: int
-    """The agent and a snapshot, which go into a directory that root creates."""
+    """The size of the agent and a snapshot, which go into a directory that root creates."""
     archive: int = 0
-    """etcd's archive, which goes into the home itself."""
+    """The size of etcd's archive, which goes into the home directory itself."""
 
     @property
     def size(self) -> int:
-        """0 if nothing is copied."""
+        """The total size; 0 if nothing is copied."""
         return self.private + self.archive
 
 
@@ -99,13 +99,14 @@ def trial(upload: Upload) -> UploadTrial:
 def _trial(node: SshClient, upload: Upload) -> UploadTrial:
     printed, seen = _look(node, upload)
     if seen["home"] and node.login.sudo and kind_of(logins.problem(node.login)) is Kind.SUDO:
-        return UploadTrial()  # It was not root who could not write there.
+        return UploadTrial()  # sudo fails, so the write was not tested as root.
     found = UploadTrial(seen["home"], seen["cure"]) if seen["home"] else UploadTrial()
     if node.login.uses_openssh:
         return replace(found, is_roots_home=bool(found.home_fault))
     if not (printed or seen["sftp"]):
         return found
-    # Only a trial is proof: `internal-sftp` needs no shell, and sshd runs no ~/.ssh/rc for SFTP.
+    # Only a real SFTP session is proof: `internal-sftp` needs no shell, and sshd runs no ~/.ssh/rc
+    # for SFTP.
     works, printed = client.try_sftp(node, _SECONDS)
     if printed:
         line = printed.strip().partition("\n")[0][:80]
@@ -114,6 +115,6 @@ def _trial(node: SshClient, upload: Upload) -> UploadTrial:
 
 
 def _look(node: SshClient, upload: Upload, printed: str = "") -> tuple[str, dict[str, str]]:
-    """What the login's start files print, and the answer of `first_contact/uploads.py`."""
+    """Return what the login's startup files print, and the answer of `first_contact/uploads.py`."""
     greeting, answer = calls.uploads(node, [upload.private, upload.archive], json.dumps(printed))
     return greeting, answer.document

@@ -35,7 +35,7 @@ _MEMBER_IS_DOWN = MachineFinding(
         ),
     ),
 )
-"""For one machine, while others have members."""
+"""The finding for a machine that runs no etcd while other machines do."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +43,7 @@ class Inspected:
     """A cluster that can be adopted as its inventory describes it."""
 
     cluster: Cluster
-    """With what its inventory leaves to the running members."""
+    """The cluster, with the settings that the inventory omits taken from the running members."""
     waiting: Mapping[str, Found]
     """The members that are known to be still to adopt, by instance."""
     stopped: tuple[str, ...] = ()
@@ -51,7 +51,7 @@ class Inspected:
 
 
 def inspected(plan: ClusterPlan, checksums: releases.Checksums) -> Inspected:
-    """Ask all nodes of a cluster with a pending adoption. Raises InvalidInventory."""
+    """Inspect all nodes of a cluster with a pending adoption. Raises InvalidInventory."""
     cluster, settings = plan.cluster, plan.cluster.settings
     has_begun = plan.adoption is not None and plan.adoption.has_begun
     # The update that began the adoption may have read root's password from a node.
@@ -104,9 +104,9 @@ def _first(
 
 
 def _resumed(plan: ClusterPlan, answers: Mapping[Instance, Inspection]) -> Inspected:
-    """Compare the inventory with the members that still run as before.
+    """Compare the inventory with the members that have not been taken over yet.
 
-    An interrupted update may have left a member down, which only the next one starts. So nothing
+    An interrupted update may have left a member down, which only the next update starts. So nothing
     else is refused here: each node checks the cluster's health before it stops its member.
     """
     cluster, to_adopt = plan.cluster, [member.instance for member in plan.joining]
@@ -140,7 +140,7 @@ def _member(cluster: Cluster, instance: Instance, answer: Inspection) -> Found |
 
 
 def _refuse(findings: Iterable[tuple[Instance, Iterable[MachineFinding]]]) -> None:
-    """Raises InvalidInventory if there are findings: each once, with all its machines."""
+    """Raise InvalidInventory if there are findings, listing each once with all its machines."""
     addresses: dict[MachineFinding, list[str]] = defaultdict(list)
     for instance, own in findings:
         for finding in own:

@@ -1,4 +1,7 @@
-"""Which adopted members were handed back. That is done on the nodes, so the state lacks it."""
+"""Detection of adopted members that were handed back.
+
+A hand-back is done on the nodes, so the state does not record it.
+"""
 
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, Facts
@@ -8,7 +11,10 @@ from etcd_component.status.collect import nodes
 
 
 def observed(previous: StackRecord) -> dict[str, bool]:
-    """Whether it was, for each instance that has a former unit and whose node answers."""
+    """Return whether each instance adopted from another tool was handed back.
+
+    Instances whose nodes do not answer are left out.
+    """
     asked = [
         each
         for each in previous.instances.values()
@@ -23,7 +29,7 @@ def observed(previous: StackRecord) -> dict[str, bool]:
 
 
 def facts_of(instance: InstanceRecord) -> Facts | str | None:
-    """Ask a node with its recorded login. A text or None means that it was not inspected."""
+    """Inspect a node with its recorded login. A text or None means that it was not inspected."""
     if login := instance.claimed_with:
         return nodes.inspect(instance.cluster, instance.data_dir, login)
     return None

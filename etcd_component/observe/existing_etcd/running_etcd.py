@@ -1,4 +1,4 @@
-"""Tells the preview of a new cluster that an etcd already runs in its place."""
+"""Detection, in the preview of a new cluster, of an etcd that already runs on its machines."""
 
 import socket
 
@@ -16,7 +16,10 @@ _CONNECT_SECONDS, _INSPECT_SECONDS = 0.5, 15
 
 
 def observed(plan: ClusterPlan) -> list[str]:
-    """Return the instances that meet a running etcd, if their cluster is new and adopts none."""
+    """Return the instances that conflict with a running etcd.
+
+    Only a new cluster that adopts nothing is checked.
+    """
     if plan.cluster.settings.adopt or not plan.previous.available or plan.previous.instances:
         return []
     present = plan.cluster.present
@@ -30,7 +33,10 @@ def observed(plan: ClusterPlan) -> list[str]:
 
 
 def _may_run(instance: Instance) -> bool:
-    """Whether a login is worth its time. A new machine refuses the connection at once."""
+    """Return whether an etcd may run on the machine, so that an SSH login is worth the time.
+
+    On a new machine, the client port refuses the connection at once.
+    """
     login = instance.node.login
     if not route.is_proxied(login):
         try:

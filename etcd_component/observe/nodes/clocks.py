@@ -11,7 +11,10 @@ from etcd_component.ssh.errors import InspectionError
 
 
 def observed(stack: StackPlan) -> dict[str, int]:
-    """Return the time on each member that answers, if its CA is invalid by this machine's clock."""
+    """Return the time on each member's node, if the CA is invalid by this machine's clock.
+
+    Nodes that do not answer are left out.
+    """
     asked = {
         each.name: each.instance.node.login
         for plan in stack.clusters

@@ -10,7 +10,10 @@ from etcd_component.state.records.stack import StackRecord
 
 
 def harmed(previous: StackRecord, reachable: Collection[str]) -> Iterator[tuple[str, Facts]]:
-    """The name and the facts of each of these instances, with only such units as dependents."""
+    """Yield the name and facts of each reachable instance.
+
+    The facts' `dependents` are reduced to the units that need etcd's unit.
+    """
     asked = [previous.instances[name] for name in sorted(previous.instances) if name in reachable]
     answers = for_each(facts_of, asked)
     for instance, facts in zip(asked, answers, strict=True):

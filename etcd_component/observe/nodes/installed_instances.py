@@ -16,7 +16,7 @@ from etcd_component.status.collect import nodes
 
 
 def observed(plan: StackPlan) -> Occupants:
-    """What the contested machines answer. Usually there are none, and nothing is asked."""
+    """Ask the contested machines which instance they hold. Usually there are none."""
 
     def occupant(instance: Instance) -> str:
         if not (owner := plan.previous.cluster(instance.cluster).owner):
@@ -33,7 +33,7 @@ def observed(plan: StackPlan) -> Occupants:
 
 
 def among(previous: StackRecord, facts: Mapping[str, Facts]) -> Occupants:
-    """The same from the facts of the machines of recorded instances, by their names."""
+    """Return the instance that each recorded machine holds, from `facts` by instance name."""
     return {
         (each.cluster, each.address): facts[name].instance
         for name, each in previous.instances.items()

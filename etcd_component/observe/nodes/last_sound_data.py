@@ -14,7 +14,7 @@ from etcd_component.status.collect import nodes
 
 
 def observed(stack: StackPlan) -> StackPlan:
-    """Return the plan with the voters whose data is damaged, and the sound members that leave."""
+    """Return the plan with the voters whose data is damaged, and the intact members that leave."""
     damaged: list[str] = []
     sound: list[str] = []
     for plan in stack.clusters:
@@ -26,7 +26,7 @@ def observed(stack: StackPlan) -> StackPlan:
 
 
 def _damaged_voters(plan: ClusterPlan) -> Iterator[str]:
-    """Ask one voter after another, until one may have sound data."""
+    """Yield the voters with damaged data, stopping at the first whose data may be intact."""
     for voter in plan.cluster.voters:
         member = plan.members[voter.name]
         # A voter that joins or rejoins has new data before any member leaves.

@@ -27,7 +27,10 @@ _PAUSE_SECONDS = 2.0
 
 
 def to_ask(plan: StackPlan) -> list[HostingMachine]:
-    """The machines that may boot, have moved, are trusted on first use, or come from Pulumi."""
+    """Return the machines to query before an update.
+
+    They are those that may be booting, have moved, are trusted on first use, or come from Pulumi.
+    """
     configuration, previous = plan.configuration, plan.previous
     instances = {
         each.name: each for cluster in configuration.clusters for each in cluster.instances
@@ -53,7 +56,7 @@ def ask(
     say: Callable[[str], None],
     stop: threading.Event,
 ) -> dict[HostingMachine, Answer]:
-    """Ask all machines, and those that boot again until their time is over or `stop` is set."""
+    """Query all machines, and retry the booting ones until their time is up or `stop` is set."""
     began, answers = time.monotonic(), dict[HostingMachine, Answer]()
     while True:
         answers |= zip(asked, for_each(partial(_ask, directory), asked), strict=True)
@@ -87,7 +90,7 @@ def _ask(directory: Path, machine: HostingMachine) -> Answer:
 
 
 def with_nodes(configuration: Configuration, nodes: Mapping[str, Node]) -> Configuration:
-    """The configuration with other nodes, by the name of their instance or of the monitor."""
+    """Return the configuration with nodes replaced, by the name of an instance or the monitor."""
 
     def moved(instance: Instance) -> Instance:
         return replace(instance, node=nodes.get(instance.name, instance.node))

@@ -14,7 +14,7 @@ from etcd_component.state.records.stack import StackRecord
 
 
 def script(instance: Instance) -> str:
-    """Prints the owner file of the member's data, if the directory has a WAL."""
+    """Return a script that prints the owner file of the member's data, if the data has a WAL."""
     data = shlex.quote(instance.data_dir)
     return (
         f"if [ -d {data}/member/wal ]; then"
@@ -23,7 +23,7 @@ def script(instance: Instance) -> str:
 
 
 def former_address(previous: StackRecord, monitor: Monitor, directory: Path) -> str:
-    """The recorded address of the monitor, if it is installed on the machine at its new one."""
+    """Return the monitor's recorded address if the machine at its new address has the monitor."""
     former, login = previous.monitor.displaced_by(monitor), monitor.node.login
     if not former:
         return ""

@@ -17,13 +17,14 @@ from etcd_component.ssh.sudo import sudoers
 from etcd_component.status.collect import nodes
 
 _NO_LOGIN = '{"name": "root"}\n'
-"""The command `space` does not log in."""
+"""A placeholder for the login, because the command `space` does not log in."""
 
 
 def with_absent_marked(plan: ClusterPlan) -> tuple[Cluster, Sequence[ObservedMember]]:
-    """Mark the instances that the update leaves out.
+    """Return the cluster with the instances marked that the update leaves out.
 
-    If the others must restart without them, also return all members as one of the others sees them.
+    If the other members must restart without them, also return all members as one of the others
+    sees them.
     """
     previous, cluster = plan.previous, plan.cluster
     if operations.only_removes_clients(plan):
@@ -42,12 +43,15 @@ def with_absent_marked(plan: ClusterPlan) -> tuple[Cluster, Sequence[ObservedMem
     if marked is cluster:
         return cluster, ()
     if reached == asked and unreachable.restart_decision(cluster, members).is_refused:
-        return cluster, ()  # The node refuses by itself, and names the mount.
+        return cluster, ()  # The node itself will refuse the update, and name the missing mount.
     return marked, members
 
 
 def with_kept_preferences(plan: ClusterPlan, cluster: Cluster) -> Cluster:
-    """Mark the members that cannot learn of other preferred leaders, after `with_absent_marked`."""
+    """Mark the members that are down, and so keep their old list of preferred leaders.
+
+    Call this after `with_absent_marked`.
+    """
     joined = {each.name for each in plan.staying}
     members = [each for each in cluster.present if each.name in joined and not each.is_absent]
     outdated = [each for each in members if each.name in plan.zones.outdated_nodes]
@@ -74,13 +78,19 @@ def _those(passes: Callable[[Instance], bool], instances: Sequence[Instance]) ->
 
 
 def _has_its_disks(instance: Instance) -> bool:
-    """True if unknown. Without a disk, a node refuses a new configuration."""
+    """Return whether the node's disks are mounted; True if unknown.
+
+    A node that lacks a disk refuses a new configuration.
+    """
     facts = nodes.inspect(instance.cluster, instance.data_dir, instance.node.login)
     return isinstance(facts, str) or not facts.missing_disk
 
 
 def _is_up(instance: Instance) -> bool:
-    """Whether a step could run on its machine. A wrong password for sudo leaves none out."""
+    """Return whether a step could run on the instance's machine.
+
+    A wrong sudo password counts as up, so that it does not get a machine left out.
+    """
     try:
         reason = nodes.login_failure(instance.node.login)
     except InspectionError:
@@ -90,7 +100,7 @@ def _is_up(instance: Instance) -> bool:
 
 
 def _members(owner: str, instances: Sequence[Instance]) -> list[ObservedMember]:
-    """All members, as the first of these instances that runs sees them; none if none does."""
+    """Return all members as the first answering instance sees them; empty if none answers."""
     for instance in instances:
         with ignoring(CallError):
             answer = Agent.of(instance, owner).call("space", stdin=_NO_LOGIN)

@@ -1,4 +1,4 @@
-"""The program reads the local snapshot of a pending restore before it uploads it."""
+"""The check of a pending restore's local snapshot file, before it is uploaded."""
 
 import os
 from dataclasses import replace

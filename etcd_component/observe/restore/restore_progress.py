@@ -1,6 +1,7 @@
-"""Asks the nodes whether they have done a restore that the state shows as pending.
+"""Queries to the nodes about whether they have already done a restore that is still pending.
 
-They have if an older state was imported, or if an update was killed before it recorded its steps.
+That happens if an older state was imported, or if an update was killed before it recorded its
+steps.
 """
 
 from collections.abc import Collection
@@ -19,9 +20,10 @@ from etcd_component.status.collect import nodes
 
 
 def with_progress(plan: ClusterPlan, directory: Path) -> tuple[Cluster, Collection[str]]:
-    """Return the cluster, whose restore names the nodes that have done it and begins with one.
+    """Return the cluster with the restore's progress, and the instances that still need it.
 
-    Also return the instances whose nodes have not done it. `directory` gets private keys.
+    If nodes have done the restore, the returned cluster's restore lists them, and names the seed.
+    Only instances whose nodes answer are returned. Private keys are written to `directory`.
     """
     cluster, owner = plan.cluster, plan.previous.owner
     if not (plan.restore and owner):

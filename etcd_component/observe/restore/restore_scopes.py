@@ -15,13 +15,13 @@ from etcd_component.shared.restore import patroni_keys
 from etcd_component.shared.values.sizes import MIB
 
 _LARGEST = 64 * MIB
-"""A node fetches the backup into its memory."""
+"""The largest backup that is searched for scopes, because a node fetches it into memory."""
 
 
 def with_scopes(plan: ClusterPlan, backup: FoundBackup | None) -> Cluster:
-    """The cluster, whose pending restore names the scopes in the current data and in its source.
+    """Return the cluster, with the scopes of the current data and the source in its restore.
 
-    What cannot be read is passed over: the restore itself looks again.
+    Anything that cannot be read is skipped, because the restore itself checks again.
     """
     cluster = plan.cluster
     wanted = plan.restore.wanted if plan.restore else None

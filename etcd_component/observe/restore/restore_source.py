@@ -38,7 +38,7 @@ class FoundBackup:
     instance: str
     entry: Entry
     found_at: float
-    """The time of the search, by most clocks of the nodes and this machine."""
+    """The time of the search, according to the majority of the nodes' and this machine's clocks."""
 
     def __str__(self) -> str:
         entry = self.entry
@@ -70,14 +70,17 @@ class _Answer:
     failure: str = ""
     """Why the node did not answer."""
     lead: float = 0
-    """The node's clock is this many seconds ahead of this machine's."""
+    """The seconds by which the node's clock is ahead of this machine's."""
 
 
 def locate(plan: ClusterPlan, directory: Path) -> tuple[Cluster, FoundBackup] | None:
-    """The cluster with the backup and the instance that its restore begins with.
+    """Find the backup of a pending restore, and the instance at which the restore begins.
 
-    None if there is none to be located. `directory` gets private keys.
-    Raises InvalidInventory if no node finds it, if it is ambiguous, or if it cannot be restored.
+    Return the cluster with both filled in, and the backup; None if there is nothing to locate.
+    Private keys are written to `directory`.
+
+    Raises InvalidInventory if no node finds the backup, if it is ambiguous, or if it cannot be
+    restored.
     """
     cluster = plan.cluster
     if not plan.restore:
@@ -122,7 +125,7 @@ def _ask(cluster: Cluster, wanted: Restore, voter: Instance, directory: Path) ->
 def _copies(
     previous: ClusterRecord, cluster: Cluster, wanted: Restore, answers: Sequence[_Answer]
 ) -> list[FoundBackup]:
-    """All whole copies of what `from` means. Raises InvalidValue without any."""
+    """Return all intact copies of the backup that `from` names. Raises InvalidValue if none."""
     if isinstance(failed := sudoers.first_of_password(each.failure for each in answers), Failure):
         raise InvalidValue(failed.problem, failed.remedy)
     now = agreed_time(time.time(), (answer.lead for answer in answers if not answer.failure))
@@ -138,7 +141,7 @@ def _copies(
     copies = [each for each in found if each.entry.name == name]
     if whole := [each for each in copies if not each.entry.fault]:
         return whole
-    # An older backup would silently lose more writes.
+    # Do not fall back to an older backup, which would silently lose more writes.
     reasons = join("; ", [*_faults(copies), *gaps]) or "no target has such a backup"
     raise InvalidValue(
         Text("no node can restore {name} ({reasons})", name=name, reasons=reasons),
@@ -152,7 +155,10 @@ def _faults(copies: Sequence[FoundBackup]) -> list[str]:
 
 
 def _gaps(cluster: Cluster, answers: Sequence[_Answer]) -> list[str]:
-    """The places that were not searched. One node is enough for a target off the nodes."""
+    """Describe the places that could not be searched.
+
+    A remote target counts as searched if any one node has read it.
+    """
     gaps: list[str] = [
         f"{answer.instance}: " + answer.failure
         if isinstance(answer.failure, Failure) and answer.failure.remedy
@@ -195,7 +201,11 @@ def _latest(
 
 
 def _newest_kept(name: str, found: Sequence[FoundBackup], gaps: Sequence[str]) -> list[FoundBackup]:
-    """Members stop one after another, or were down, so their copies differ."""
+    """Return the intact copies of kept data that have the highest revision.
+
+    The copies differ, because members stop one after another or were down. Raises InvalidValue if
+    there is no intact copy, or the name is ambiguous.
+    """
     named = re.compile(rf"{re.escape(name)}({TIME_SUFFIX})?")
     copies = [each for each in found if named.fullmatch(each.entry.name)]
     whole = [each for each in copies if not each.entry.fault]
@@ -229,7 +239,11 @@ def _other_kept(found: Sequence[FoundBackup]) -> str:
 
 
 def _on_seed(copies: Sequence[FoundBackup], seed: str, number: int) -> FoundBackup:
-    """The first copy. A restore that has begun stays on its node, which may have switched."""
+    """Return the first copy, or the seed's copy if the restore has begun. Raises InvalidValue.
+
+    A restore that has begun must stay on its node, which may already have switched to the restored
+    data.
+    """
     for copy in copies:
         if seed in {"", copy.instance}:
             return copy
