@@ -108,14 +108,18 @@ class Visit:
                 self._written += [path for path in missing.paths if path not in self._outdated()]
 
     def _remove_unused_sets(self) -> None:
-        """Delete old keys and passwords, including those that an interrupted visit has left."""
+        """Delete the replaced file sets, which hold old private keys and passwords.
+
+        This includes the sets that an interrupted visit has left.
+        """
         is_unfinished = self._outdated() or any(each.error for each in self._targets)
         in_doubt = any(changes.may_have_proxies(self._request, each) for each in self._survey.ours)
         if is_unfinished and in_doubt:
             return  # The next visit needs the former set to tell former members from proxies.
         for directory in (each.changes.place.directory for each in self._targets):
             if file_set.unused(directory):
-                # Patroni may read this very directory.
+                # If this is Patroni's configuration directory, the deletion changes its ctime. That
+                # must not count as a change of Patroni's login.
                 readers = (
                     each
                     for each in self._survey.ours

@@ -36,7 +36,7 @@ _CONNECT_SECONDS: Final = 2
 _REQUEST_SECONDS: Final = 1.5
 """The timeout of a request to a member."""
 _RELAY_SECONDS: Final = 8.0
-"""Time after the inspections for members that must be queried through a node."""
+"""The extra time, after the deadline, for members that must be queried through a node."""
 _PROXY_SECONDS: Final = 6.0
 """The extra time for a login through the user's SSH proxy, which may be slow to start."""
 _POLL_SECONDS: Final = 0.05
@@ -138,7 +138,8 @@ class DriftObserver:
         except InspectionError as error:
             self._facts[instance.name] = str(error)
         except OSError as error:
-            # The directory is removed when the time is over.
+            # This thread may outlive the deadline, and `clean_up` may have removed the key
+            # directory meanwhile.
             self._facts[instance.name] = error.strerror or str(error)
 
     def _query_clusters(self, previous: StackRecord) -> None:

@@ -67,7 +67,8 @@ def _rows(observation: Observation, sides: tuple[Side, ...]) -> tuple[Row, ...]:
     def row(name: str, member: DesiredMember | None, entry: ListedMember | None, url: str) -> Row:
         status = observation.members.get(url, ObservedMember())
         facts, answer = observation.inspected.get(name), observation.facts.get(name)
-        # A member that is missing in the list has left the cluster.
+        # The declared role counts only if no member list was read. A member that a list lacks has
+        # left the cluster, and is no voter.
         is_declared_voter = member is not None and not (member.learner or status.is_learner)
         observed = replace(
             status,
@@ -122,7 +123,8 @@ def _url_of(member: DesiredMember, entry: ListedMember | None, observation: Obse
 def _lag(status: ObservedMember, leader: int | None) -> int | None:
     """Return how many Raft entries a member is behind the leader, or None if that is unknown.
 
-    Members are not queried at the same instant, which explains a small lead.
+    Members are not queried at the same instant, so a member may seem to be slightly ahead of the
+    leader. That counts as no lag.
     """
     if leader is None or status.error or status.applied - leader >= LAG:
         return None

@@ -20,8 +20,8 @@ def with_postgres(
     etcd: Report, observation: Observation, reading: ScopesReading, stack: str
 ) -> Report:
     """Add PostgreSQL to the report on etcd, unless nothing suggests that Patroni uses it."""
-    # Unreadable keys may hide an undeclared scope, so a healthy etcd must not be all that is
-    # reported.
+    # If etcd is healthy but the keys could not all be read, add the section anyway, because those
+    # keys may belong to an undeclared scope.
     may_hide_scopes = reading.doubt and not etcd.exit
     if not (reading.scopes or etcd.cluster.patroni_clients or may_hide_scopes):
         return etcd

@@ -70,13 +70,19 @@ class Finding:
     note: bool = False
     """Whether the finding is only informational, and not a problem."""
     alternative: Remedy = NO_REMEDY
-    """The remedy that ends a half-done operation in the other direction."""
+    """Another way to end the problem, such as undoing a half-done operation.
+
+    For a silent scope, it is the deletion of the scope's keys.
+    """
     separator: str = "; "
     """The text between the problem and the remedy in the message."""
     explains: tuple[str, ...] = ()
     """For a cause, the members that it affects. Their symptoms get no remedy of their own."""
     trouble: Trouble | None = None
-    """For a cause, its trouble in the table of operations, which may block other remedies."""
+    """For a cause, the `Trouble` that it represents in the table of operations.
+
+    The table may refuse the remedies of other findings while that trouble lasts.
+    """
     is_held_back: bool = False
     """Whether the table of operations has replaced the remedy with one that must come first."""
     host: str = ""
@@ -100,7 +106,7 @@ class Finding:
 
     @property
     def steps(self) -> tuple[Step, ...]:
-        """The steps of the fix; empty if it needs a decision or another finding's fix."""
+        """The steps of the remedy, without checks, decisions and references to other findings."""
         return self.remedy.definite_steps
 
     @property
@@ -165,7 +171,7 @@ class Observation:
 
     @property
     def agreed_time(self) -> float:
-        """`time`, or the nodes' time if their clocks outvote this machine's."""
+        """The Unix time by the majority of clocks: `time`, unless most clocks are far from it."""
         return times.agreed_time(self.time, self.clock_leads)
 
 
@@ -183,11 +189,14 @@ class Row:
     is_ailing: bool = False
     """Whether the probes show a fault that affects the member, such as a network partition."""
     ssh_failure: Failure | None = None
-    """The failure that prevented the node's inspection; None if the machine may be down."""
+    """The known cause of a failed SSH inspection, such as a denied login.
+
+    None if the inspection has worked or was not tried, or if the machine may simply be down.
+    """
     reached_by: tuple[str, ...] = ()
     """The instances whose nodes can connect to the member."""
     ssh_port: int = DEFAULT_PORT
-    """The port on which the inspection of its node has failed."""
+    """The SSH port that a failed inspection of its node has used; otherwise the default port."""
 
     @property
     def name(self) -> str:
@@ -212,7 +221,8 @@ class Row:
     @property
     def next_rejoin(self) -> Edit:
         """The edit that makes this member rejoin."""
-        # A node that was wiped no longer knows the last number; the stack does.
+        # Use the higher of the node's and the stack's counters, because a wiped node has lost its
+        # own.
         used = max(
             self.facts.rejoin if self.facts else 0,
             self.declared.files.rejoin if self.declared and self.declared.files else 0,
@@ -468,7 +478,11 @@ class Report:
     situation: Situation = Situation()  # noqa: RUF009 - it is frozen
     """The operations that are in progress, and the cluster's troubles."""
     unreliable: frozenset[str] = frozenset()
-    """The healthy voters that depend on established connections, because new ones fail."""
+    """The fewest healthy voters without which the others could all connect to each other.
+
+    They may be healthy only because of established connections, so they do not count for the fault
+    tolerance.
+    """
     stack: str = ""
     """The stack to name in advised commands; empty for the selected stack."""
     sides: tuple[Side, ...] = ()
@@ -479,7 +493,7 @@ class Report:
     It never affects `findings` or `exit`.
     """
     clients: ClientsReport | None = None
-    """The report on clients; None unless a client has `hosts` or outdated files.
+    """The report on clients; None if no client has `hosts` and there are no findings on clients.
 
     It is None in a preview too, and never affects `findings` or `exit`.
     """

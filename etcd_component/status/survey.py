@@ -254,7 +254,8 @@ def query_members(
     listed = {member.id for member in cluster_status.members or ()}
     leaders = sum(status.is_leader for status in statuses.values())
     if listed and (leaders > 1 or any(statuses[url].id not in listed for url in voters)):
-        # The member that has answered may speak for only one side of a split brain.
+        # Ask each of the other voters too, because the first answer may describe only one side of a
+        # split brain.
         answers = [cluster_status, *for_each(ask, ([way] for way in ways[1:]))]
         told = {url: each for answer in answers for url, each in answer.memberships.items()}
         readings = {url: each for answer in answers for url, each in answer.readings.items()}
@@ -265,7 +266,8 @@ def query_members(
         if member.client_urls and not statuses.keys() & set(member.client_urls)
     ]
     statuses |= query_all(undeclared)
-    # Patroni may reach an undeclared learner whose port is closed to this machine.
+    # Query each undeclared learner through a voter's node if its port is closed to this machine,
+    # because Patroni may still reach it.
     voter_node = next((tunnels[url] for url in voters if url in tunnels), None)
     for learner in filter(is_visible_learner, cluster_status.members or ()):
         if (url := learner.client_url) in undeclared:

@@ -15,7 +15,10 @@ from etcd_component.guest.system import mounts
 from etcd_component.shared.io.output import Refusal
 
 COPY = ".before-etcd"
-"""The suffix of a file as it was before our first edit. Patroni reads no such name."""
+"""The suffix of the backup copy that is made before the first edit of a file.
+
+Patroni does not read files with this suffix.
+"""
 
 
 class FileEdit(NamedTuple):

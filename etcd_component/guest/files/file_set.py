@@ -38,7 +38,8 @@ def install(directory: Path, files: Mapping[str, File], test: Callable[[Path], N
         former = {name: file for name, file in found.items() if file}
         with _staged(inside, {**former, **files}) as new:
             test(directory / new)
-            # After a `chown -R`, root would not follow the links to the files of a new owner.
+            # Recreate the links that root does not own, as after a `chown -R`. `safe_files` would
+            # refuse to follow them to files of another owner.
             own = {name for name in linked if (inside / name).lstat().st_uid == os.getuid()}
             if unlinked := sorted(files.keys() - own):
                 # A plain file becomes a link to its own content first, which no reader notices.
@@ -75,7 +76,8 @@ def _write(path: Path, files: Mapping[str, File]) -> None:
 def _activate(inside: Path, name: str) -> None:
     current = inside / CURRENT
     if current.is_dir() and not current.is_symlink():
-        # `scp -r` from another server turns every link into a copy.
+        # `.current` is a real directory if the files were copied with `scp -r`. Move it aside,
+        # because a link cannot replace a directory.
         current.rename(inside / f"{name}-copied")
     safe_files.replace(current, Path(name))
 

@@ -112,7 +112,8 @@ def create(path: Path, file: File) -> None:
             os.setxattr(stream.fileno(), _ACL, file.acl)
         os.fchmod(stream.fileno(), file.mode)
         if file.label:
-            # A file system that is mounted with one context takes no other.
+            # Ignore a failure: a file system that is mounted with a fixed SELinux context accepts
+            # no other context.
             with contextlib.suppress(OSError):
                 os.setxattr(stream.fileno(), _LABEL, file.label)
         os.fsync(stream.fileno())

@@ -70,7 +70,8 @@ def edited(text: str, path: Sequence[str], values: Mapping[str, Any], name: obje
     if not changes:
         return text
     stuck = []
-    # The text of an error may quote a password.
+    # Suppress all errors and raise the Refusal below instead, because the text of an error may
+    # quote a password.
     with contextlib.suppress(Exception):
         new = text
         if document(text, name) is None:
@@ -125,7 +126,8 @@ def _with_key(text: str, path: Sequence[str], value: Any) -> str:
             text = _without_aliases(text, root, old)
             if value is not None:
                 return _with_comments(text, _replaced(text, key, old, value), key)
-            # The key may be there twice.
+            # Delete the key, and then repeat the deletion, because the mapping may have the key
+            # twice.
             text = _with_comments(text, _deleted(text, mapping, key, old), key)
             return _with_key(text, path, None)
         if isinstance(old.event, MappingStartEvent):

@@ -82,9 +82,11 @@ def note_start(found: ProgramConfiguration) -> None:
 
 @contextlib.contextmanager
 def keeping_proofs(programs: Iterable[ProgramConfiguration]) -> Iterator[None]:
-    """Keep the writes in this block from counting as a change, unless they change the login.
+    """Keep each Patroni recorded as having loaded its login, despite the writes in this block.
 
-    The caller holds the lock. Raises Refusal, OSError.
+    The writes change file times, which would otherwise mean that a reload is needed. A Patroni
+    whose login the block changes is not recorded again. The caller holds the lock. Raises Refusal,
+    OSError.
     """
     running = [
         (each, recall(each, process))
@@ -109,7 +111,11 @@ def _birth(path: Path) -> int:
 def remember(
     found: ProgramConfiguration, paths: TlsPaths, loaded: list[float] | None, *, due: bool
 ) -> None:
-    """Record a process's TLS paths, and the `change_times` of the files whose login it has."""
+    """Write the note for a Patroni process.
+
+    `paths` are the TLS paths that it has loaded. `loaded` holds the `change_times` of its files
+    when it had their login, or None if that is unknown. `due` says whether it needs a reload.
+    """
     process, lookup = found.installation.process, sorted(_lookup_times(found.installation.config))
     assert process
     text = json.dumps({"paths": paths, "loaded": loaded, "lookup": lookup, "due": due})

@@ -73,7 +73,8 @@ def _missing(found: ProgramConfiguration, keys: str) -> Iterator[str]:
         if namespace:
             lines = f"`scope: {json.dumps(scope)}` and `namespace: {json.dumps(namespace)}`"
         yield f"{title} cannot start without a scope. Fix: add {lines} at the top level of {config}"
-    # A directory may have only the delivered file yet.
+    # Require a name only beside `postgresql`. A configuration directory may so far hold only the
+    # delivered file, which has neither.
     if not found.name and "postgresql" in found.values:
         yield f"{title} cannot start without a name. Fix: add `name` at the top level of {config}"
 

@@ -29,7 +29,10 @@ from etcd_component.shared.protocol.delivery import RELOAD_SECONDS
 from etcd_component.shared.values.json_object import json_object
 
 SETTLE_SECONDS = 1.5
-"""Patroni sleeps for a second between PostgreSQL's reload and storing the login."""
+"""The wait after the files were read.
+
+Patroni sleeps for a second between reloading PostgreSQL and storing the login.
+"""
 _FREE_BYTES = 256 * 1024
 _FAILED = re.compile("Failed to reload config_file|Exception when reloading local configuration")
 _REJECTED = 3
@@ -93,7 +96,8 @@ def _obstacle(found: ProgramConfiguration, process: Process) -> str:
 def _is_rejected(found: ProgramConfiguration, process: Process) -> bool:
     """Return whether Patroni's own code, run as its user, rejects the configuration.
 
-    This is tested beforehand, because a real reload continues after that error.
+    This is tested beforehand, because a real reload continues after that error, and could look
+    successful.
     """
     if "python" not in Path(process.argv[0]).name:
         return False

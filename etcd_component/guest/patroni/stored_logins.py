@@ -41,7 +41,8 @@ def tried(request: DeliveryRequest) -> Iterator[StoredLogin]:
                 yield _try(request, key, found, loaded)
             elif not loaded.has_login or identity.has_scope(request, found):
                 renamed.append((found, loaded))
-    # A process keeps the key that it was started with, whatever its files say now.
+    # A process keeps the member key that it was started with, whatever its files say now. So assign
+    # the keys that no file names to the processes whose files are unreadable or name another key.
     unclaimed = iter(sorted(missing))
     for login, key in zip(unreadable, unclaimed):
         yield replace(login, member=key)
@@ -71,8 +72,9 @@ def _try(
             # proxy.
             is_rejected = not loaded.has_login
         elif isinstance(error, errors.PermissionDenied):
-            # For the same user, the current token has no more rights than a new one, and the update
-            # may restore them.
+            # A denial counts as a rejection only for a user other than the client's. For the
+            # client's user, a new token has the same rights as the current one, and the update may
+            # restore the missing rights.
             is_rejected = access.user != request.user
         elif isinstance(error, errors.ConnectionLost):
             is_rejected = _closes_again(account, access)

@@ -47,7 +47,8 @@ def log_in(account: UnixAccount, access: ConnectionSettings, kind: str, keys: st
         if kind == VIP_MANAGER:
             call("kv/range", {"key": _encoded(keys)})
         if kind == PATRONI:
-            # etcd checks the rights for both branches. Without a comparison, `failure` never runs.
+            # Test the right to write without writing. etcd checks the rights for both branches of a
+            # transaction, but never runs `failure` if there is no comparison.
             end = prefix_end(keys.encode()).decode()
             scope = {"key": _encoded(keys), "range_end": _encoded(end), "count_only": True}
             write = {"request_delete_range": {"key": _encoded(f"{keys}no-such-key")}}
@@ -181,7 +182,8 @@ def _logged_in(
         token = connection.log_in(login, _SECONDS) if access.password else ""
         return question(lambda method, body: connection.call(method, body, token, _SECONDS))
 
-    with contextlib.suppress(errors.TokenInvalid):  # Users or roles have just changed.
+    # Try a second time if the token is invalid, as after a change of users or roles.
+    with contextlib.suppress(errors.TokenInvalid):
         return attempt()
     return attempt()
 

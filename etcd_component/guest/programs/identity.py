@@ -36,7 +36,8 @@ def has_scope(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
     """Return whether the program's keys are within the client's prefix, or are not set yet."""
     config = found.installation.config
     if not found.dcs and config and config.is_dir():
-        # The delivered file supplies what a new Patroni lacks.
+        # A new Patroni takes a missing namespace or scope from the delivered file, so compute its
+        # prefix with those.
         namespace, _, scope = request.keys.strip("/").rpartition("/")
         values = {"namespace": namespace or scope, "scope": scope, **found.values}
         if configuration.prefix(values).startswith(request.keys):

@@ -17,7 +17,10 @@ from etcd_component.shared.protocol.delivery import DeliveryRequest
 PATRONI, VIP_MANAGER = "patroni", "vip-manager"
 ETC = Path("/etc")
 LINK = "zz-etcd.yml"
-"""The delivered entry in Patroni's configuration directory, where the last name wins."""
+"""The name of the delivered link in Patroni's configuration directory.
+
+Patroni reads the files in the order of their names, and later ones win, so this name sorts last.
+"""
 
 
 class Installation(NamedTuple):
@@ -118,7 +121,7 @@ def _running(
     for process in running:
         unit = next((each for each in units if each.name == process.unit), None)
         if unit and not (unit.pid == process.pid or _is_of_kind(request, unit)):
-            unit = None  # Such as that of cron or supervisord.
+            unit = None  # The unit belongs to a parent, such as cron or supervisord.
         # Require a unit or the expected user. Any user can give a process this name, even a setuid
         # one, and would then receive the client's files.
         if unit or process.account.uid in users:
@@ -153,7 +156,8 @@ def _without_unit(request: DeliveryRequest, found: Sequence[Installation]) -> li
     stopped = Installation(PATRONI, _usual_account(request), config=config, is_user_assumed=True)
     if any(_covers(each, stopped) for each in found):
         return []
-    # The paths of this machine mean nothing in a container.
+    # A Patroni in a container may be reading these files under other paths, so they do not prove
+    # that there is a stopped Patroni.
     return [] if processes.running(PATRONI, in_container=True) else [stopped]
 
 

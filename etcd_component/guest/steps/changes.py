@@ -37,7 +37,7 @@ class Changes(NamedTuple):
     link: Path | None = None
     """The link to the delivered file that must be added to Patroni's directory."""
     result: ProgramConfiguration | None = None
-    """What the program will read."""
+    """The configuration that the program will read after the changes; None without a program."""
 
     @property
     def paths(self) -> tuple[str, ...]:
@@ -186,7 +186,8 @@ def _predicted(
     after = dict(found.texts)
     if text is not None:
         config = found.installation.config
-        # A link that dangles now will be read too.
+        # Include links that dangle now, because the program reads them once the delivered file
+        # exists.
         entries = [*configuration.entries(config), config, config / own.name] if config else []
         after.update({path: text for path in entries if safe_files.is_same(path, own)})
         if link:

@@ -36,7 +36,7 @@ _BY_HAND = {
     VIP_MANAGER: "vip-manager",
     "kubernetes": "kubernetes/pki/etcd",
 }
-"""Where the manual has users copy the files, below /etc."""
+"""The directory below /etc into which the manual tells users to copy the files, by client kind."""
 _SEPARATE_CA = "etcd-ca.crt"
 """The file name for this cluster's CAs if another tool owns `ca.crt`."""
 
@@ -197,7 +197,8 @@ def _other_program(place: Placement, survey: ProgramSurvey) -> str:
     for other in survey.others:
         copied = place.directory / f"{other.installation.kind}.yml"
         if not other.found and copied.exists() and not (place.directory / file_set.MARKER).exists():
-            # Its scope and its DCS are unknown, and may come from this file.
+            # Overwrite nothing. The other program's configuration cannot be read, and its scope and
+            # DCS may come from the file that was copied here.
             raise Refusal(other.problem)
         ours = (*place.paths, copied)
         theirs = [*other.found.access.paths, *map(str, other.found.texts)] if other.found else []

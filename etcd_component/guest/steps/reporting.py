@@ -88,7 +88,7 @@ def _unseen(found: ProgramConfiguration, in_effect: ConnectionSettings) -> dict[
     """Return the files that Patroni's mounts hide from it, each with the setting it affects."""
     parts = dict.fromkeys(map(str, found.texts), delivery.PASSWORD)
     parts.update(zip(in_effect.paths, (delivery.TRUST, delivery.CERTIFICATE, delivery.CERTIFICATE)))
-    # The restart that vip-manager needs anyway mounts the new files.
+    # Check only Patroni. vip-manager needs a restart anyway, which mounts the new files.
     process = found.installation.process if found.is_patroni else None
     return {path: parts[path] for path in mounts.differing(process, parts)}
 

@@ -1,4 +1,4 @@
-"""Carrying out changes, after a login with their result has worked."""
+"""The writing of the changes, which happens only after a test login with the new files."""
 
 from __future__ import annotations
 

@@ -17,7 +17,7 @@ from etcd_component.shared.io import files
 
 
 class Process(NamedTuple):
-    """A process with what it was started with."""
+    """A process, with the arguments, environment and user that it was started with."""
 
     pid: int
     parent: int

@@ -57,7 +57,8 @@ def _is_address(text: str) -> bool:
 def _is_prefix_length(text: str) -> bool:
     """Return whether the text is an integer or empty.
 
-    The range is not checked, because vip-manager has a default for odd lengths.
+    The range is not checked, because vip-manager replaces a length that is out of range with a
+    default.
     """
     return bool(re.fullmatch(r"([+-]?\d+(\.0)?)?", text))
 

@@ -37,7 +37,7 @@ _FORMER = {
     "iface": "interface",
 }
 ADDRESS = ("ip", "netmask", "interface")
-"""What vip-manager needs besides the delivered settings."""
+"""The settings of the virtual IP, which vip-manager needs besides the delivered settings."""
 
 
 class _Setting(NamedTuple):

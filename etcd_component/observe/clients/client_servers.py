@@ -24,7 +24,7 @@ Seen = dict[str, dict[str, dict[str, DeliveryReport]]]
 
 
 def observed(stack: StackPlan) -> Seen:
-    """Inspect the servers of the clusters whose edit the checks must compare with those servers."""
+    """Inspect the servers of the clusters whose edit may invalidate what those servers use."""
     if stack.configuration.unknown:
         return {}
     look = _Look(filter(early_edits.needs_look, stack.clusters), tries_login=True)

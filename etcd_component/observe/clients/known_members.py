@@ -40,9 +40,10 @@ def for_preview(
 def wait_now(
     plan: ClusterPlan, before: Future[ScopesReading], departures: Sequence[Departure]
 ) -> Wait | None:
-    """Return the wait that is needed before these departures, or None.
+    """Return how long to wait for Patroni to discover the remaining members; None for no wait.
 
-    `before` is the reading from the start of the update.
+    `departures` are the members that are about to leave, and `before` is the reading of the scopes
+    from the start of the update.
     """
     reading = before.result()
     if reading.error and not any(each.delays_recovery for each in departures):

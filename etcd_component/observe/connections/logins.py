@@ -50,7 +50,8 @@ def went_away(login: Login, since: float) -> bool:
         status, output, log = client.run_once(login, "cat /proc/uptime /proc/1/stat", b"", SECONDS)
     except InspectionError as error:
         return isinstance(error.__context__, TimeoutExpired) and not failures.kind_of(str(error))
-    # A container has the uptime of its host. With `hidepid`, its init process is not shown.
+    # Subtract the start time of the init process, because a container has the uptime of its host.
+    # With `hidepid`, that process is not shown, and the uptime alone is used.
     if times := re.search(r"(?s)(\d+\.\d+) \d+\.\d+\n(?:.*?\) (?:\S+ ){19}(\d+))?", output):
         return float(times[1]) - int(times[2] or 0) / _TICKS < time.monotonic() - since
     return status == client.UNREACHABLE and not failures.of_login(login, log)
@@ -67,7 +68,8 @@ def candidates(recorded: Login, today: Iterable[Login], state: Collection[Login]
     place = recorded.host, recorded.port
     found = [login for login in logins if (login.host, login.port) == place]
     if not found:
-        # Behind NAT, another port of the same host is another machine.
+        # Skip the ports that other recorded logins use on this host. Behind NAT, they lead to other
+        # machines.
         taken = {login.port for login in state if login.host == recorded.host}
         found = [
             replace(login, host=recorded.host, port=port, host_key=recorded.host_key)

@@ -1,8 +1,8 @@
 """Detection of SSH ports that accept a connection but never send a banner.
 
 This is how a machine hangs (out of memory, disk gone): the kernel accepts, and sshd never answers.
-The official provider's timeouts cover only the connect, so it would wait for as long as the port is
-open. Ports that refuse or drop connections are left to the provider.
+The timeouts of Pulumi's command provider cover only the connect, so it would wait for as long as
+the port is open. Ports that refuse or drop connections are left to the provider.
 """
 
 from etcd_component.inventory import Configuration

@@ -11,7 +11,8 @@ from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.settings import route
 from etcd_component.ssh.sudo import sudo_password, sudoers
 
-# Containers share the boot ID of their host, but not its network namespace.
+# Identify a machine by its boot ID and its network namespace, because containers share the boot ID
+# of their host.
 _SCRIPT: Final = (
     b'echo "etcd-machine: $(id -u) $(cat /proc/sys/kernel/random/boot_id)'
     b' $(readlink /proc/self/ns/net)"\n'
@@ -32,7 +33,8 @@ def compared(recorded: Login, new: Login, *, is_server: bool = False) -> Compari
     """Try both logins, and check that they reach the same machine, the new one as root."""
     if is_server:
         recorded, new = sudo_password.on_server(recorded), sudo_password.on_server(new)
-    # The built-in transport has no password for sudo, which may be the reason for the switch.
+    # If the new login has a sudo password, try the recorded login without sudo. The built-in
+    # transport cannot pass that password, which may be the reason for the switch.
     before, _ = _machine(recorded, as_root=not sudo_password.is_usable(new))
     after, problem = _machine(new, as_root=True)
     if is_server and sudoers.is_of_password(problem):

@@ -44,7 +44,10 @@ class Upload:
 
 
 def observed(stack: StackPlan) -> dict[str, UploadTrial]:
-    """Try each machine that gets an upload. A preview waits for no new machine."""
+    """Test the upload on each machine that gets one, and return the results by name.
+
+    A preview skips the machines that are not claimed yet, so that it does not wait for them.
+    """
     uploads = {
         name: upload
         for name, record, upload in _planned(stack)

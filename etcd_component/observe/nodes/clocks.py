@@ -1,4 +1,4 @@
-"""The clocks of the nodes, which must confirm that a CA is out of date."""
+"""The nodes' clocks, which must confirm that a CA is invalid. This machine's may be wrong."""
 
 from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import Login

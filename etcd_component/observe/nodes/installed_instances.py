@@ -16,7 +16,10 @@ from etcd_component.status.collect import nodes
 
 
 def observed(plan: StackPlan) -> Occupants:
-    """Ask the contested machines which instance they hold. Usually there are none."""
+    """Ask which instance a machine holds, if a new instance has a recorded member's address.
+
+    Usually there is no such machine.
+    """
 
     def occupant(instance: Instance) -> str:
         if not (owner := plan.previous.cluster(instance.cluster).owner):

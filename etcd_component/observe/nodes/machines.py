@@ -29,7 +29,8 @@ _PAUSE_SECONDS = 2.0
 def to_ask(plan: StackPlan) -> list[HostingMachine]:
     """Return the machines to query before an update.
 
-    They are those that may be booting, have moved, are trusted on first use, or come from Pulumi.
+    They are those that may be booting, have moved, have a host key that is trusted on first use, or
+    are Pulumi resources themselves.
     """
     configuration, previous = plan.configuration, plan.previous
     instances = {
@@ -72,7 +73,8 @@ def ask(
 
 
 def _ask(directory: Path, machine: HostingMachine) -> Answer:
-    # cloud-init may still install Python, or mount the data disk.
+    # Test whether cloud-init is still running, because it may have yet to install Python or mount
+    # the data disk.
     tests = {CLOUD_INIT: RUNS_CLOUD_INIT}
     if instance := machine.instance:
         tests[NO_CLAIM] = f"! -e {Paths(instance.cluster).claim}"

@@ -21,16 +21,17 @@ _NO_LOGIN = '{"name": "root"}\n'
 
 
 def with_absent_marked(plan: ClusterPlan) -> tuple[Cluster, Sequence[ObservedMember]]:
-    """Return the cluster with the instances marked that the update leaves out.
+    """Return the cluster, with each instance that the update leaves out marked as absent.
 
-    If the other members must restart without them, also return all members as one of the others
-    sees them.
+    If the other members must restart without the absent ones, the second value lists all members as
+    a reachable member sees them. Otherwise it is empty.
     """
     previous, cluster = plan.previous, plan.cluster
     if operations.only_removes_clients(plan):
         reached = _those(_is_up, cluster.present)
         down = [each for each in cluster.present if each not in reached]
-        # The first voter deletes the users. If it seems down, the fault may be in `ssh` here.
+        # The first voter deletes the users, so it cannot be left out. If it seems down, mark no
+        # instance, because the fault may be in this machine's `ssh`.
         return (unreachable.without(cluster, down) if cluster.voters[0] in reached else cluster), ()
     asked = unreachable.to_ask(plan)
     reached = _those(_is_up, asked)
@@ -55,7 +56,8 @@ def with_kept_preferences(plan: ClusterPlan, cluster: Cluster) -> Cluster:
     joined = {each.name for each in plan.staying}
     members = [each for each in cluster.present if each.name in joined and not each.is_absent]
     outdated = [each for each in members if each.name in plan.zones.outdated_nodes]
-    # If none answers, the fault may be in `ssh` here, which the provider does not use.
+    # If no member answers, mark none. The fault may be in this machine's `ssh`, which Pulumi's
+    # provider does not use.
     if not outdated or not any(answers := for_each(_is_up, members)):
         return cluster
     down = [each for each, is_up in zip(members, answers, strict=True) if not is_up]

@@ -39,7 +39,8 @@ def with_progress(plan: ClusterPlan, directory: Path) -> tuple[Cluster, Collecti
     if not done:
         return cluster, answered
     highest = max(facts.restored for facts in done.values())
-    # A node that was only reset has no data yet.
+    # Prefer a node that has joined as the seed, because a node that the restore has only reset has
+    # no data yet.
     serving = min(done, key=lambda name: done[name].stage != JOINED)
     seed = wanted.survivor or plan.restore.begun_at or serving
     known = replace(wanted, seed=seed, done_on=tuple(done), last_on_nodes=highest)

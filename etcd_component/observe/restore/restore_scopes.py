@@ -1,4 +1,7 @@
-"""Finding the scopes of Patroni that a pending restore does not take back, for its preview."""
+"""The search for Patroni's scopes in the current data and in the source of a pending restore.
+
+The preview names these scopes, because a restore does not roll their keys back.
+"""
 
 import json
 from dataclasses import replace
@@ -19,9 +22,10 @@ _LARGEST = 64 * MIB
 
 
 def with_scopes(plan: ClusterPlan, backup: FoundBackup | None) -> Cluster:
-    """Return the cluster, with the scopes of the current data and the source in its restore.
+    """Return the cluster with `restore.scopes` filled in.
 
-    Anything that cannot be read is skipped, because the restore itself checks again.
+    The scopes are those in the members' current data and in the source of the restore. Anything
+    that cannot be read is skipped, because the restore itself checks again.
     """
     cluster = plan.cluster
     wanted = plan.restore.wanted if plan.restore else None

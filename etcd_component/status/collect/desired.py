@@ -34,7 +34,7 @@ from etcd_component.status.collect.servers import HostedClient, hosted_clients
 
 @dataclass(frozen=True, slots=True)
 class Files:
-    """The files on a node, and the login to inspect them."""
+    """The files that the stack has sent to a node, and the login to inspect them."""
 
     login: Login
     program: str
@@ -58,7 +58,7 @@ class Files:
     rejoin: int = 0
     """The applied value of `etcd_rejoin`."""
     is_kept: bool = False
-    """Whether the certificate is from before an adoption, so that no update renews it."""
+    """Whether the member has kept its certificate from before an adoption. No update renews it."""
     defrag: str = ""
     """The rule of `etcd_defrag` as JSON; empty without one."""
     missed_revocations: tuple[str, ...] = ()
@@ -66,7 +66,7 @@ class Files:
     services: tuple[str, ...] = ()
     """The optional services for which the state has a step."""
     hold: Hold = field(default_factory=Hold)
-    """What the cluster's unfinished credential rotations keep valid."""
+    """The former logins and certificates that unfinished credential rotations keep valid."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,10 +79,13 @@ class DesiredMember:
     version: str
     learner: bool
     files: Files | None = None
-    """None until an update has installed them, and after a destroy has deleted their steps."""
+    """The files on its node.
+
+    None until an update has installed them, and after a destroy has deleted their steps.
+    """
     data_dir: str = ""
     login: Login | None = field(default=None, repr=False)
-    """None if its node is not claimed."""
+    """The SSH login for its node; None if the node is not claimed."""
     is_installed: bool = True
     """Whether its node is claimed."""
     is_changing: bool = False
@@ -114,13 +117,20 @@ class DesiredCluster:
     terms: Terms = field(default=Terms.INVENTORY, kw_only=True)
     """The wording for messages about the cluster: inventory parameters or program arguments."""
     missing: tuple[tuple[str, str], ...] = ()
-    """Member and message for each missing step; if there is any, the cluster is not formed."""
+    """An instance name and a message for each step that no update has completed.
+
+    If there is any such step, the cluster is not formed, and its members are not queried.
+    """
     restored: int = 0
     """The number of the last restore."""
     restoring: int = 0
     """The number of a restore that an update began and did not finish; 0 without one."""
     left_behind: tuple[FormerMember, ...] = ()
-    """The instances that are marked lost, if the cluster was ever restored."""
+    """The former members that may still run with the data from before a restore.
+
+    They are the machines that the state records as left behind and, once a restore has begun or
+    finished, the instances that are marked lost.
+    """
     former_outputs: bool = False
     """Whether `status --json` has the keys and values of release 0.1."""
     adopting: bool = False
@@ -139,7 +149,10 @@ class DesiredCluster:
     patroni_clients: Mapping[str, str] = field(default_factory=dict)
     """The key prefix of each declared client of the kind `patroni`."""
     remains: Remains | None = None
-    """None unless an unfinished destroy has uninstalled members."""
+    """The members that an unfinished destroy has uninstalled, and those that are left.
+
+    None if no destroy has uninstalled any.
+    """
     outdated_files: Mapping[str, former_files.OutdatedFiles] = field(default_factory=dict)
     """The outdated files that each client without `hosts` may still have, by client name."""
     hosted: tuple[HostedClient, ...] = field(default=(), repr=False)
@@ -218,8 +231,8 @@ def _situation(record: ClusterRecord) -> Situation:
         return replace(record.situation, under_way=record.under_way - {Operation.DESTROY})
     is_moving = any(each.is_moving for each in _instances(record))
     if is_moving and Operation.DESTROY not in record.under_way:
-        # The plan counts a move from the node's claim onwards, but the machine has already moved by
-        # then.
+        # Report the move early. The plan counts a move only once the node is claimed at its new
+        # address, but the machine's address has changed before that.
         under_way = (record.under_way - {Operation.RESTART}) | {Operation.MOVE}
         return replace(record.situation, under_way=under_way)
     return record.situation
@@ -239,12 +252,13 @@ def formed(record: ClusterRecord) -> DesiredCluster | None:
         for each in record.instances.values()
         if each.config is not None and not each.is_removed_as_lost
     ]
-    # A destroy deletes the steps that hold files and logins while the members still serve.
+    # During a destroy, use all declared instances. Pulumi deletes the steps that hold their files
+    # and logins while the members still serve.
     is_destroying = Operation.DESTROY in _situation(record).under_way
     instances = _instances(record) if is_destroying else configured
     members = tuple(_member(record, each) for each in instances)
     passwords = next((each.root_passwords for each in instances if each.root_passwords), ())
-    # During a CA rotation the bundles differ.
+    # Trust the CAs of all members, because their bundles differ during a CA rotation.
     ca = "".join(dict.fromkeys(member.files.ca for member in members if member.files))
     if is_destroying:
         newest_first = sorted(record.access.root_passwords.items(), reverse=True)

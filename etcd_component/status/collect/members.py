@@ -76,7 +76,7 @@ class ClusterStatus:
 
 
 _HEALTH = "/health?exclude=NOSPACE&exclude=CORRUPT"
-"""The health check of whether a member can read through a quorum.
+"""The path of the health check, which tests whether a member can read through a quorum.
 
 Alarms are excluded, because they make all members unhealthy. They are listed separately.
 """
@@ -127,7 +127,8 @@ def query_member(
         version = _object(session, "/version", seconds)
         health = _object(session, _HEALTH, seconds)
     except Unreachable as error:
-        # With TLS 1.3 the server rejects a client certificate only after the client's handshake.
+        # A certificate error also proves that the member was reached. With TLS 1.3, the server
+        # rejects a client certificate only after the client has finished its handshake.
         reached = bool(der) or isinstance(error, CertificateRefused | CertificateUntrusted)
         return ObservedMember(
             error=_reason(error),

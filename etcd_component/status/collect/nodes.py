@@ -24,7 +24,7 @@ def inspect(
 ) -> Facts | str:
     """Return the facts about an instance, or the reason why the inspection failed.
 
-    The node may be a new machine.
+    The node need not have the instance's configuration: it may be a new or a wiped machine.
     """
     # The data directory is an argument, because a wiped node has no configuration that names it.
     options = ["--data", data_dir, *(["--brief"] if is_brief else [])]

@@ -1,7 +1,7 @@
 """Connections to a member through a node, for client ports that are closed to this machine.
 
-A script of the agent is sent along and copies the bytes, so the installed agent does not matter.
-TLS runs from here to etcd: the script sees neither the client's key nor a password.
+Each connection sends a small script to the node, which copies the bytes, so no installed agent is
+needed. TLS runs from here to etcd: the script sees neither the client's key nor a password.
 """
 
 import socket

@@ -1,4 +1,4 @@
-"""Patroni's last keys, read from the nodes' disks while etcd has no quorum."""
+"""Patroni's last known keys, read from the nodes' disks while etcd has no quorum."""
 
 from collections.abc import Mapping
 from functools import partial

@@ -31,8 +31,8 @@ def visit(
 
     A failure is recorded in the reports, and not raised.
     """
-    # `relogin` also replaces the host key of a new server, so the advice need not mention
-    # known_hosts files.
+    # Clear `known_in`, so that the advice for a changed host key does not mention known_hosts
+    # files. The command `relogin` replaces the host key even of a server that no stack has yet.
     login = replace(sudo_password.on_server(login), known_in=())
     seconds = sum(_SECONDS.get(request.mode, _WRITE_SECONDS) for request in requests)
     try:

@@ -19,13 +19,13 @@ class ScopeMove:
     old: Sequence[Scope]
     """The scope in the old etcd. There is at least one, since its keys may exist in both APIs."""
     new: Scope
-    """The scope in the new cluster; nothing but its prefix if that cluster lacks it."""
+    """The scope in the new cluster. It has only its prefix if that cluster has no keys for it."""
     expected: int | None = None
     """The number of its members, if the user has given it; 0 for a scope that is out of use."""
     missing_client: str = ""
     """The prefix that the scope needs, if no declared user may write there."""
     elsewhere: Sequence[str] = ()
-    """Prefixes that only the new cluster has, with the same PostgreSQL."""
+    """The prefixes that only the new cluster has, and whose keys belong to the same PostgreSQL."""
 
     @property
     def arrived(self) -> set[str]:
@@ -34,7 +34,7 @@ class ScopeMove:
 
     @property
     def left(self) -> set[str]:
-        """The names of the members that have a key in the old etcd."""
+        """The names of the members that still have a key in the old etcd."""
         names = {server.name for scope in self.old for server in scope.servers}
         return names | {scope.leader for scope in self.old if scope.leader}
 

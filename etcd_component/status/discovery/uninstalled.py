@@ -64,8 +64,8 @@ def _snapshot(answer: Inspection, member: Member) -> str:
 
 def _finding(gone: dict[Member, Inspection], running: Sequence[Found]) -> MachineFinding:
     names = tuple(sorted(member.name for member in gone))
-    # The recovery advice copies the data of the last member in `left`, so put the members that were
-    # seen last.
+    # The recovery advice copies the data of the last member in `left`. So end `left` with the
+    # members that were inspected, whose data directories are known.
     seen = {each.name: each.data_dir for each in running}
     others = (each.name for each in running[0].members if each.started)
     left = {name: "" for name in others if name not in {*names, *seen}} | seen
@@ -76,7 +76,8 @@ def _finding(gone: dict[Member, Inspection], running: Sequence[Found]) -> Machin
     else:
         found = Remains(names, left, Kept.UNKNOWN)
         problem = f"a destroy or a reinstallation {found.loss}; a final snapshot is missing"
-    # Logins are only tried while the cluster has a quorum.
+    # The inspection tries logins only while the cluster has a quorum, so a working login shows that
+    # the remaining members still serve.
     if not any(each.access.login == ACCEPTED or each.access.has_backup_login for each in running):
         return MachineFinding(problem, data_recovery(found))
     removals = (Command(f"etcdctl member remove {member.id:x}") for member in gone)

@@ -62,26 +62,27 @@ class FinderStage(Enum):
     # The report on PostgreSQL. `status/postgres.py` passes the scope, if the stage has one, and
     # then a `PostgresView`.
     POSTGRES = auto()
-    """Once, for what concerns all scopes."""
+    """The stage that runs once, for findings that concern all scopes."""
     SCOPE = auto()
-    """For each scope whose keys are current. A new function on PostgreSQL usually belongs here.
+    """The stage for each scope whose keys are current. Most new finders on PostgreSQL go here.
 
-    A problem with the urgency CAUSE explains the scope's outage, which then has no remedy.
+    If the stage reports a problem with the urgency CAUSE, that problem explains the scope's outage,
+    and the finding about the outage loses its own remedy.
     """
     SCOPE_IN_FAULT = auto()
     """The stage that replaces SCOPE while etcd is split or has no quorum."""
     UNUSED_PREFIX = auto()
-    """For an empty scope at each declared prefix that has no keys."""
+    """The stage for each declared prefix that has no keys. It receives an empty scope."""
 
     # The report on clients. `status/clients.py` passes a `ClientsView` last, except to COPIES.
     COPIES = auto()
-    """Once, for the clients without `hosts`, which are known only from the state."""
+    """The stage that runs once, for the clients without `hosts`, which only the state describes."""
     SERVER = auto()
-    """For each server of a client. A problem here makes that server unhealthy."""
+    """The stage for each server of a client. A problem here makes that server unhealthy."""
     CLIENT = auto()
-    """For each client whose servers were asked."""
+    """The stage for each client whose servers were queried."""
     CREDENTIAL_ROTATIONS = auto()
-    """Once, and last, because its advice refers to the other findings."""
+    """The stage that runs once and last, because its advice refers to the other findings."""
 
 
 FINDERS: Mapping[FinderStage, tuple[Callable[..., Iterable[Finding]], ...]] = {

@@ -10,7 +10,11 @@ from etcd_component.status.results import Finding, Report
 
 
 def without_repeats(findings: Sequence[Finding], listed: Sequence[Step] = ()) -> Iterator[Finding]:
-    """Merge equal findings if their type asks for that, and omit a remedy that is `listed`."""
+    """Merge equal findings whose type has the trait `PRINTED_ONCE`, and yield the others as is.
+
+    A merged finding loses its remedy if the remedy's only step is among `listed`, the steps of the
+    closing "Fix".
+    """
     alike = [each for each in findings if Trait.PRINTED_ONCE in each.type.traits]
     shared = merged(MachineFailure(e.member, e.host, e.message) for e in alike)
     by_first = {(each.names[0], each.words): each for each in shared}

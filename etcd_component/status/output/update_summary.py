@@ -111,7 +111,8 @@ def _joined(plan: ClusterPlan, members: _Results, rollouts: _Results) -> Iterato
             yield f"{join_words(adopted)} {'were' if adopted[1:] else 'was'} taken over"
         return
     joined = [name for name, result in members.items() if result.member == "joined"]
-    # Only members are rolled out, so a waiting founder that has a rollout has joined since.
+    # A member of a new cluster reports "waiting" until enough others have started. If it has a
+    # rollout, it has joined since, because only members are rolled out.
     founded = [
         name
         for name, result in members.items()

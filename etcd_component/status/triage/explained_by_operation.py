@@ -23,7 +23,11 @@ def hide_by_pending_restarts(view: ClusterView) -> Iterator[Finding]:
 
 
 def hide_by_restore(view: ClusterView) -> Iterator[Finding]:
-    """Omit what a restore causes or will fix, and the findings of members that missed one."""
+    """Omit what a restore causes or will fix, and the findings of members that missed one.
+
+    If a declared member has missed a restore and any member runs with the former data, omit all
+    findings.
+    """
     if view.cluster.restoring:
         yield from (
             finding
@@ -33,7 +37,8 @@ def hide_by_restore(view: ClusterView) -> Iterator[Finding]:
         )
         return
     missed = missed_restore(view.observation)
-    # With declared members on both sides, the member list may be that of the former cluster.
+    # If declared members may run in both the former and the restored cluster, no finding can be
+    # trusted, because the member list may have come from the former cluster.
     if not (missed and any(former_cluster(view.observation, missed))):
         yield from (finding for finding in view.findings if finding.member not in missed)
 
@@ -78,7 +83,8 @@ def _is_of_update(finding: Finding, row: Row, recorded: frozenset[Operation]) ->
     if finding.type is DATA_LOST and finding.kind is RemedyKind.MANUAL and finding.steps:
         return False  # No rejoin can fix the lost data now.
     if Condition.CHANGING_MEMBERSHIP in finding.type.hidden_by:
-        # A destroy stops no member before it uninstalls it.
+        # A destroy stops no member before it uninstalls it. So a destroy explains these findings
+        # only for a member that has left the member list.
         return row.is_changing and (Operation.DESTROY not in recorded or row.is_unlisted)
     files = row.declared.files if row.declared else None
     return Condition.CHANGING_FILES in finding.type.hidden_by and not (files and files.rolled_out)

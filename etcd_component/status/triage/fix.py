@@ -71,7 +71,10 @@ def _is_on_node(step: Step) -> bool:
 
 
 def _is_silent(member: str, report: Report) -> bool:
-    """Return whether SSH to a member has failed too, at an address known to be current."""
+    """Return whether the inspection of a member's node has failed, at its current address.
+
+    The result is false for a moving member, because the state may have only its old login.
+    """
     has_failed = any(
         each.type is NOT_INSPECTED and each.member == member for each in report.findings
     )

@@ -17,7 +17,8 @@ def refusal_first(view: ClusterView) -> list[Finding]:
     if first is None or index is None or found[index].remedy.steps != (UP,):
         return found
     remedy = Remedy("{first}; then run {up}", first=first, up=UP)
-    # A repair or a rejoin may be the correction, so the closing Fix must keep it.
+    # A partial remedy counts as manual, and the closing "Fix" then leaves out repairs and rejoins.
+    # So keep the remedy complete if one is advised, because it may be the needed correction.
     if view.observation.refusals and not any(each.kind in _WITH_COUNTER for each in found):
         remedy = remedy.as_partial()
     found[index] = replace(found[index], remedy=remedy)

@@ -36,7 +36,7 @@ def situation_of(observation: Observation, rows: tuple[Row, ...]) -> Situation:
         each.trouble for each in hide_by_missing_mounts(causes) if each.is_cause and each.trouble
     }
     if any(alarm.kind == NOSPACE for alarm in observation.status.alarms):
-        # Only a compaction tells live data from history.
+        # Assume that history fills the quota. Only a compaction would show whether live data does.
         troubles.add(Trouble.NOSPACE_HISTORY)
     if any(facts.has_full_disk for facts in observation.inspected.values()):
         troubles.add(Trouble.DISK_FULL)
@@ -66,7 +66,8 @@ def decision_on(remedy: Remedy, situation: Situation, rows: tuple[Row, ...]) -> 
     asked = table.asked_by(remedy)
     if asked is not Operation.CONTINUE:
         return table.decide(situation, asked) if asked else table.Decision()
-    # The update itself brings back the members that it has stopped, and those that wait for others.
+    # Recount the quorum as if the members that the update has stopped, and those that only wait for
+    # others, were up. Continuing the update brings them back.
     troubles = situation.troubles - _of_quorum(rows, lambda row: row.is_up)
     has_quorum = any(row.observed.healthy for row in rows)
     troubles |= _of_quorum(rows, lambda row: row.is_up or _comes_back(row, has_quorum=has_quorum))
@@ -148,7 +149,8 @@ def _decision_for(
     decision = decision_on(finding.remedy, situation, rows)
     if decision.is_refused or Trait.FIXED_BY_RESTART not in finding.type.traits:
         return decision
-    # The same update first brings back the members that it repairs or lets rejoin.
+    # Decide on the restart as if the members with a repair or a rejoin were up, because the same
+    # update brings them back first.
     back = {each.member for each in findings if each.kind in {RemedyKind.REPAIR, RemedyKind.REJOIN}}
     troubles = situation.troubles - _of_quorum(rows, lambda row: row.is_up)
     troubles |= _of_quorum(rows, lambda row: row.is_up or row.name in back)

@@ -34,7 +34,11 @@ class Members:
     def handshakes(
         self, names: Sequence[str], hosts: Collection[str], action: str = LOOK
     ) -> dict[str, Handshakes]:
-        """Run an action on these members in parallel, and return their handshakes with `hosts`."""
+        """Return what these members have seen of the TLS handshakes of `hosts`, by member name.
+
+        The members are queried in parallel. With the `action` RECONNECT or DIVERT, each member also
+        resets the connections of those hosts.
+        """
         request = json.dumps({"hosts": sorted(hosts), "action": action})
         seen = for_each(lambda name: self._ask(name, "handshakes", request, Handshakes), names)
         return dict(zip(names, seen, strict=True))

@@ -31,15 +31,16 @@ from etcd_component.status.trust_change.outcomes import (
 )
 
 _ROUNDS = 4
-"""How often connections are diverted.
+"""The maximum number of times that a member resets the connections of a host.
 
-One diversion may come too late for a handshake, and Patroni picks the next member at random.
+Once is not enough: a reset may come too late for a handshake, and Patroni picks the next member at
+random.
 """
 _LONGEST_WAIT = 120
 
 
 class TrustChangeWatch:
-    """The watch over one change, from member to member."""
+    """The checks during one change of TLS, which the members undergo one after another."""
 
     def __init__(
         self,
@@ -70,7 +71,7 @@ class TrustChangeWatch:
     def of(
         cls, plan: ClusterPlan, members: Members, *, restarts: bool, proven: Collection[str]
     ) -> Self:
-        """Return the watch over the change of an update."""
+        """Return the watch for the change of TLS that this plan makes."""
         suffices = partial(invalidations.pause_suffices, plan)
         return cls(members, restarts=restarts, proven=proven, pause_suffices=suffices)
 
@@ -143,7 +144,7 @@ class TrustChangeWatch:
         if found.reading.error or found.reading.is_stale:
             raise UnprovenError(self._doubt)
         if found.has_alarm:
-            # The update may be what brings the writes back.
+            # Let the update go on without proof, because it may be what ends the alarm.
             raise UnprovenError("etcd has an alarm")
         unproven = (each for each in found.reading.scopes if each.prefix not in self._proven)
         for scope in (each for each in unproven if each.is_live):
@@ -209,8 +210,8 @@ class TrustChangeWatch:
         self._move(self._hosts - primaries)
         moved = self._move(primaries)
         if unseen := [each.name for each in leaders if moved.isdisjoint(each.hosts)]:
-            # A connection shows only its host, so the one that came back may belong to another
-            # program.
+            # Do not stop the update. A connection reveals only its host, so one that returned to
+            # the unchanged member may belong to a program other than Patroni.
             raise UnprovenError(f"it is unknown which member Patroni on {unseen[0]} uses")
 
     def _move(self, hosts: set[str]) -> set[str]:

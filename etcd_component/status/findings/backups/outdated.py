@@ -74,7 +74,7 @@ def _merged(backups: list[BackupFacts], now: float) -> BackupFacts:
 
 
 def backup_findings(view: ClusterView) -> Iterator[Finding]:
-    """Report on the backup targets, by the newest backups that any node knows."""
+    """Report failing or outdated backup targets, judged by the newest backups on any node."""
     now, unseen = view.observation.agreed_time, unseen_voters(view.rows)
     # Skip unmanaged timers. They fail once their user is deleted, and the fix is to remove them.
     nodes = [row.facts for row in view.rows if row.facts and BACKUP.name not in unmanaged(row)]

@@ -64,7 +64,7 @@ def is_cut_off_by_network(row: ServerRow, view: ClientsView) -> bool:
 
 
 def _judge_probes(row: ServerRow, view: ClientsView) -> list[_Reach]:
-    """Judge the probes that say something about the network."""
+    """Return what each probe shows about the network, leaving out failures with other causes."""
     if not view.has_quorum:
         return []  # Even a proxy may then refuse connections.
     probes = row.report.probes

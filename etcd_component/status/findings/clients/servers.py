@@ -82,7 +82,11 @@ _TYPES = {
 def server_findings(
     row: ServerRow, obstacles: Sequence[ServerObstacle], view: ClientsView
 ) -> Iterator[Finding]:
-    """Report what is wrong on one server. `obstacles` are those of its client."""
+    """Report what is wrong on one server.
+
+    `obstacles` are the reasons why the servers of its client are not verified, as
+    `ClientsView.obstacles` returns them.
+    """
     drift = [*_drift(row, view)]
     own = [
         each
@@ -99,7 +103,7 @@ def server_findings(
         if view.has_quorum and not is_cut_off_by_network(row, view):
             yield from _failed_login(row, view)
         yield from _expiry(row, view)
-        if not (drift or own):  # A reload would load the wrong settings.
+        if not (drift or own):  # Else the advised reload would load wrong settings.
             yield from _changed_files(row, obstacles)
         for note in row.report.notes:
             yield Finding(
@@ -126,8 +130,8 @@ def _applies(obstacle: ServerObstacle, row: ServerRow, *, has_drift: bool) -> bo
     if obstacle.reason is Reason.NEEDS_RESTART:
         return not has_drift  # A restart would load the overwritten settings.
     if obstacle.reason is Reason.NOT_RELOADED:
-        # If no reload is due, only the proof of a reload is missing, and no update reloads Patroni
-        # for that.
+        # Report this only if a reload is due. Otherwise nothing but the proof of a reload is
+        # missing, and an update would not reload Patroni for that.
         return any(each.reload_is_due for each in row.programs)
     return _TYPES.get(obstacle.reason) is not None
 

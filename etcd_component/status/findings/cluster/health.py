@@ -167,7 +167,8 @@ def _corrupt_finding(member_id: int, rows: tuple[Row, ...], *, alone: bool) -> F
     if row.declared is None:
         remedy = by_hand(Action.REFER, "remove that member first")
         return Finding(ALARM, "alarm CORRUPT", remedy, row.name)
-    # The member itself may be down; after a start the version is "not_decided".
+    # Use the cluster versions that all members report, because the corrupt member may be down. Skip
+    # "not_decided", which a member reports just after its start.
     versions = filter(numbers, (row.observed.cluster_version for row in rows))
     if not alone or not alarm_names_corrupt_member(min(versions, key=numbers, default="")):
         others = "" if alone else ", which is not the only one"

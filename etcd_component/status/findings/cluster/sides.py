@@ -41,7 +41,8 @@ def _may_have_data(observation: Observation, member: DesiredMember) -> bool:
         return False
     if not _status(observation, member).error:
         return True
-    # A member that has left may have stopped before it learned of its removal.
+    # Skip a silent member that a shrink removes. It may have stopped before it learned of its
+    # removal, and its outdated member list would look like another side.
     if member.is_changing and Operation.SHRINK in observation.cluster.situation.under_way:
         return False
     return facts is None or facts.stage == "joined"

@@ -15,7 +15,8 @@ def networks(rows: tuple[Row, ...]) -> dict[str, Network]:
     members = [row for row in rows if not (row.is_unlisted or (row.facts and row.facts.is_fenced))]
     names = {row.name for row in members}
     certified = {row.name for row in members if _has_sound_certificates(row)}
-    # Until a move is announced, the others still call the former address.
+    # Ignore links to the former address of a member that moves. The other members keep dialling
+    # that address until its peer URL is updated in etcd.
     new_hosts = {
         row.name: urlsplit(row.declared.peer_url).hostname
         for row in members

@@ -169,7 +169,8 @@ def member_findings(view: ClusterView) -> Iterator[Finding]:
             message = "the last `pulumi up` ended before this member was complete"
             yield Finding(NOT_FINISHED, message, RUN_UPDATE, row.name)
         elif facts is not None:
-            # A repair needs a connection to etcd, and a new CA restarts the member anyway.
+            # While the CA is invalid, omit a stopped unit that is only a symptom. Its repair would
+            # need a connection to etcd, and the update with a new CA restarts the member anyway.
             now = observation.agreed_time
             is_locked_out = _has_expired_ca(member, now) or _has_postdated_ca(member, now)
             for finding in node_findings(row, member.version, member.files, facts, rows):

@@ -114,8 +114,8 @@ def node_findings(
     """Report on an inspected node, which should have this version and these files."""
     # An instance that is not in the member list has lost nothing: it never joined, or was removed.
     is_member = row.observed.listed.started if row.observed.listed else not row.is_unlisted
-    # A repair may have reinstalled the files after the node was wiped, so only the data may be
-    # missing.
+    # Also treat the node as wiped if it has the stack's claim but no data. A repair may have
+    # reinstalled the files after the wipe.
     lacks_data = facts.stage in {NO_CONFIGURATION, "not-joined"} and facts.data in {"none", "part"}
     is_refitted = facts.owner == files.owner and lacks_data and not row.is_changing
     if is_member and (is_refitted or (row.is_bare and facts.data)):

@@ -149,7 +149,8 @@ def _unit_down(row: Row, facts: Facts, *, has_drift: bool) -> Finding:
         )
     # systemd keeps restarting an etcd that crashes, so a unit in these states was stopped.
     is_stopped = not crash and facts.unit in {"inactive", "failed"}
-    # A repair also gives the data back to etcd's user.
+    # A repair fixes a denied access to the data directory, because it makes etcd's user the owner
+    # again.
     is_denied = "ermission denied" in crash and bool(
         row.declared and row.declared.data_dir in crash
     )

@@ -9,8 +9,8 @@ from etcd_component.status.results import Row
 def correction(rows: tuple[Row, ...]) -> Remedy | None:
     """Return the edit that corrects a version or quota which the nodes refuse, or None.
 
-    The state records the version and the quota of the last update, even if that update applied
-    neither.
+    The state records the version and the quota of the last update even if that update applied
+    neither, so the refused values can be compared with the running ones.
     """
     return _of_version(rows) or _of_quota(rows)
 

@@ -145,8 +145,8 @@ def _where_to_look(kind: FindingType, scope: Scope, view: PostgresView) -> str:
     if kind is NO_MEMBERS:
         verb = "start Patroni if it is stopped and the scope was not renamed or retired, and read"
     look = f"on the servers of {scope.name}, {verb} {database_servers.LOG}"
-    # Patroni's version is unknown once the member keys have expired, and etcd does not log this
-    # cause.
+    # Mention that Patroni may be too old, because nothing else would show it: its version is
+    # unknown once the member keys have expired, and etcd does not log this cause.
     versions = filter(None, (row.observed.version for row in view.etcd.rows))
     is_strict = view.observation.status.rbac and not all(map(lists_members_without_login, versions))
     if kind is NO_MEMBERS and is_strict:

@@ -83,5 +83,5 @@ class PostgresView:
         return f"run `{command}`{later} ({WITH_CONFIGURATION})"
 
     def command(self, line: str) -> Step:
-        """Return a local command that reaches this cluster and no other."""
+        """Return a local command with the options that select this stack and cluster."""
         return runnable(Command(line), self.etcd.cluster, self.etcd.stack)
