@@ -70,7 +70,7 @@ class Configuration:
 
     @property
     def nodes(self) -> dict[str, Node]:
-        """The machines that an update reaches, by the name of their instance or of the monitor."""
+        """The machines that an update connects to, keyed by instance name or the monitor's name."""
         present = (each for cluster in self.clusters for each in cluster.present)
         nodes = {each.name: each.node for each in present if not each.is_absent}
         if self.monitor and not self.monitor.lost:
@@ -213,7 +213,7 @@ def _parse(settings: StackSettings, config_file: str, diagnostics: Diagnostics) 
 def build(
     settings: StackSettings, groups: Iterable[Group], diagnostics: Diagnostics
 ) -> tuple[list[ClusterBuilder], MonitorBuilder | None]:
-    """Make the clusters and the monitor, with the SSH login of each machine."""
+    """Build the clusters and the monitor, with the SSH login of each machine."""
     clusters = [build_cluster(group, settings.context, diagnostics) for group in groups]
     look_up_logins(clusters, settings.context, diagnostics)
     servers.add_to(clusters, settings.context, diagnostics)
@@ -249,7 +249,7 @@ def look_up_logins(
 def _add_new_machines(
     builders: Sequence[InstanceBuilder], pinned: tuple[KnownMachine, ...]
 ) -> None:
-    """Let each login also recognise the machines that the state does not have yet."""
+    """Give every login the known machines: those in the state, and those new in this update."""
     known, names = pinned, {each.name for each in pinned}
     for instance in (each.instance for each in builders if each.instance.name not in names):
         known += instance.node.login.as_known(instance.name)

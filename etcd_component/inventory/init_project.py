@@ -1,4 +1,4 @@
-"""The projects that `etcd-cluster init` has written, and in which it can run again."""
+"""Recognises projects that `etcd-cluster init` has written, and in which it can run again."""
 
 import shlex
 from pathlib import Path
@@ -8,19 +8,22 @@ from etcd_component.model.stack_name import StackName
 
 
 def is_written(folder: Path) -> bool:
-    """Tell whether the folder has such a project."""
+    """Return whether the folder holds a project that `etcd-cluster init` has written."""
     is_required = "etcd-component" in read(folder / "requirements.txt")
     return is_required and "virtualenv: venv" in read(folder / "Pulumi.yaml")
 
 
 def is_typed(folder: Path) -> bool:
-    """Tell whether its program declares its cluster in Python."""
+    """Return whether the project declares its cluster in Python rather than in an inventory."""
     program = read(folder / "__main__.py")
     return "run_stack" not in program and "ReviewedStack" not in program
 
 
 def command(folder: Path, stack: str) -> str:
-    """Return the command that asks for the host keys of a stack; empty if it would not."""
+    """Return the `init` command that asks for a stack's host keys.
+
+    Return an empty string if `init` would not ask for them in this folder.
+    """
     file = folder / "stacks" / f"Pulumi.{StackName.parse(stack).name}.yaml"
     if not (stack and read(file) and is_written(folder)) or is_typed(folder):
         return ""

@@ -26,9 +26,9 @@ _FIELDS = frozenset(declaration.name for declaration in DECLARED)
 
 
 def plaintext_warnings(settings: Mapping[str, Any]) -> list[str]:
-    """A warning for each unencrypted secret of the stack file, without its value.
+    """Return a warning for each unencrypted secret in the stack file, without its value.
 
-    `settings` are those of `stack_file.settings`, where an encrypted value is a mapping.
+    `settings` come from `stack_file.settings`, where an encrypted value is a mapping.
     """
     paths = [key for key in _KEYS if isinstance(settings.get(key), str | int) and settings[key]]
     for key in ("inventory", "secrets"):
@@ -46,7 +46,7 @@ def plaintext_warnings(settings: Mapping[str, Any]) -> list[str]:
 
 
 def _secret_paths(value: Any, path: str) -> Iterator[str]:
-    """The paths of all secrets in an object, as `pulumi config set --path` takes them."""
+    """Yield the paths of the plain secrets in an object, for `pulumi config set --path`."""
     if not isinstance(value, Mapping):
         return
     for name, child in value.items():

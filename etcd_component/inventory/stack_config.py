@@ -45,7 +45,7 @@ _CONFIGURATION: Final = "PULUMI_CONFIG"
 _IN_INVENTORY: Final = "it is a parameter, so move it below the vars of a group, or to a host"
 
 MAX_CHECKSUMS_BYTES: Final = 4 * 1024**2
-"""Of `checksumsFile`. That of one release has about 1 KiB."""
+"""The size limit of `checksumsFile`. The file of one release has about 1 KiB."""
 _MAX_FAULTS: Final = 10
 
 GetSetting = Callable[[str], Any | None]
@@ -63,30 +63,33 @@ class BuildContext:
     base: Path = field(default_factory=Path)
     """The directory that relative paths of the inventory start from."""
     is_valid: bool = True
-    """False if a setting is invalid. Then no login is looked up: it might be a wrong one."""
+    """False if a setting is invalid. No login is looked up then, since it might be wrong."""
     runbook_url: str = RUNBOOK_URL
     """The page that alerts link to."""
     has_monitor: bool = False
     """Whether the stack has a monitor; nodes then open the port of their metrics."""
     previous: StackRecord = field(default_factory=lambda: UNAVAILABLE, repr=False)
-    """The last update, whose clusters keep their version and their CA."""
+    """The record of the last update, from which clusters keep their version and their CA."""
     needs_ca: bool = True
     """False for a task that works with an expired CA, whatever the state is."""
     knows_ca: bool = True
     """False if a preview only assumes the external CA's certificate or key."""
     offline: bool = False
-    """Under mocks files need not exist, and no login is looked up."""
+    """True under mocks: files need not exist, and no login is looked up."""
     derived_keys: dict[str, AgeKey] = field(default_factory=dict, repr=False)
-    """Those of this load, by passphrase: clusters often share one."""
+    """A cache of this load's age keys by passphrase, since clusters often share one."""
 
     def age_key(self, passphrase: str | None) -> AgeKey | None:
-        """The key pair of a passphrase, if there is one."""
+        """Return the key pair derived from a passphrase; None if there is no passphrase."""
         if passphrase and passphrase not in self.derived_keys:
             self.derived_keys[passphrase] = age_keys.derive(passphrase)
         return self.derived_keys[passphrase] if passphrase else None
 
     def login(self, address: str, instance: Instance | None, **options: Any) -> ssh.Login:
-        """The login on the machine of an instance, or else of the monitor. Raises LoginError."""
+        """Look up the SSH login for an instance's machine. Raises LoginError.
+
+        `instance` is None for the monitor.
+        """
         settings, known = self.login_settings, self.previous.known_machines
         if self.offline:
             return replace(settings.as_given(options), known_machines=known)
@@ -108,7 +111,7 @@ class BuildContext:
         return {"host": address, **options}
 
     def resolve(self, path: str) -> Path:
-        """A path of the inventory, with `~` expanded and relative to `base`."""
+        """Return a path from the inventory, with `~` expanded and relative to `base`."""
         return _resolve(path, self.base, self.login_settings.home)
 
     def key_file(self, path: str) -> Path:
@@ -119,13 +122,13 @@ class BuildContext:
 
 
 class FlagPath(str):
-    """The path of a flag for one command. A relative one starts from the current directory."""
+    """A path from a command-line flag. A relative one starts from the current directory."""
 
     __slots__ = ()
 
 
 def _as_stored(path: str, base: Path, home: Path) -> Path:
-    """Return a key's path for OpenSSH's transport: a relative one must start from the project."""
+    """Return a key's path for OpenSSH's transport, where relative paths start at the project."""
     if path.startswith(("/", "~/")):
         return Path(path)
     project = paths.program_directory()
@@ -421,7 +424,7 @@ class StackSettings:
     secrets: Located | None = field(default=None, repr=False)
     """The mapping `secrets`."""
     site_secrets: Located | None = field(default=None, repr=False)
-    """That of the site file, also if the stack's replaces it."""
+    """The site file's `secrets`, even if the stack's own mapping replaces it."""
     vars_folders: bool = True
     own: Mapping[str, Any] = field(default_factory=dict, repr=False)
     """The values that the stack itself sets, without those of the site file."""
@@ -437,8 +440,8 @@ def parse_settings(
 ) -> StackSettings:
     """Parse the settings of a stack and its site file. Invalid ones are reported and left out.
 
-    `context` has the fields of `BuildContext` that are not settings. `stack` is the name of
-    the stack whose own inventory is loaded, if there is one.
+    `context` has the fields of `BuildContext` that are not settings. `stack` is the name of the
+    stack whose own inventory is loaded, if there is one.
     """
     _check_stack_keys(get, environ, diagnostics)
     site = _read_site_file(environ, diagnostics)
@@ -457,7 +460,8 @@ def parse_settings(
     directory = paths.program_directory() if uses_openssh else Path.cwd()
     if uses_openssh:
         bases = {key: site[key][1] if located[key] is site.get(key) else directory for key in valid}
-        # A dead agent stops only the built-in client.
+        # Pass no environment, which skips the check of the SSH agent: a dead agent stops only the
+        # built-in client.
         for_logins = settings | _key_files(valid, bases, home, diagnostics)
         login_settings = _login_settings(for_logins, {}, home, diagnostics)
     else:
@@ -498,7 +502,7 @@ def parse_settings(
 def _merge_layers(
     get: GetSetting, site: Mapping[str, tuple[Located, Path]], diagnostics: Diagnostics
 ) -> dict[str, tuple[Located, Path]]:
-    """The value of each key, from the stack or the site file, with the base of relative paths."""
+    """Return each key's value from the stack or site file, with the base of relative paths."""
     directory = Path.cwd()
     stack = {
         key: (Located(value, f"{NAMESPACE}:{key}"), directory)
@@ -561,7 +565,10 @@ def _read_site_file(
 
 
 def with_configuration(environ: Mapping[str, str], values: Mapping[str, str]) -> dict[str, str]:
-    """The environment with a stack's values by full key, as the engine passes them to a program."""
+    """Return the environment with a stack's values, as Pulumi passes them to a program.
+
+    `values` are keyed by full key, with the namespace.
+    """
     return {**environ, _CONFIGURATION: json.dumps({**_configuration(environ), **values})}
 
 
@@ -576,7 +583,10 @@ def _configuration(environ: Mapping[str, str]) -> dict[str, str]:
 def _check_stack_keys(
     get: GetSetting, environ: Mapping[str, str], diagnostics: Diagnostics
 ) -> None:
-    """Report unknown keys of the stack, and ours in another namespace. The engine ignores both."""
+    """Report unknown keys of the stack, and this program's keys in another namespace.
+
+    Pulumi reports neither.
+    """
     for key, text in _configuration(environ).items():
         namespace, _, name = key.partition(":")
         if namespace == NAMESPACE:

@@ -1,8 +1,9 @@
-"""The scalars of the stack's file as they are written there.
+"""Reads the scalars of the stack's file as they are written there.
 
 Pulumi's YAML parser turns `010` into 8, `1e3` into 1000, `3.10` into 3.1 and `2024-01-02` into
 `2024-01-02 00:00:00 +0000 UTC`, in keys too, and passes only the result to the program. In an
-inventory file these stay text. Reading the stack's file again gives the same result for both.
+inventory file these values stay text. The stack's file is read again so that both kinds of file
+behave alike.
 """
 
 import re
@@ -51,9 +52,10 @@ def as_written(get: GetSetting, stack: str, project: Path, file: Path | None = N
 
 
 def warnings(stack: str, project: Path, file: Path | None = None) -> list[str]:
-    """Warnings about our scalars that Pulumi replaces by its own reading when it saves the file.
+    """Return warnings about misplaced keys, secrets without a value, and ambiguous scalars.
 
-    They name the line only, since the scalar may be a password.
+    Pulumi rewrites an ambiguous scalar when it saves the file. The warning names only the line,
+    since the scalar may be a password.
     """
     file = file or default_file(stack, project)
     found = [
@@ -83,9 +85,9 @@ def warnings(stack: str, project: Path, file: Path | None = None) -> list[str]:
 def empty_secrets(
     get: GetSetting, stack: str, project: Path, file: Path | None = None
 ) -> list[str]:
-    """Warnings about secrets that were set to an empty text, as by an unset variable of a shell.
+    """Return warnings about secrets set to an empty string, as by an unset shell variable.
 
-    Only the file tells them from those that are not set, which Pulumi passes as empty too.
+    Pulumi passes unset secrets as empty too, so only the file shows the difference.
     """
     return [
         f"{NAMESPACE}:{key} is empty, so it counts as unset. Set it again, or delete it"
@@ -95,7 +97,7 @@ def empty_secrets(
 
 
 def _our_scalars(node: yaml.Node, *, is_ours: bool) -> Iterator[yaml.Node]:
-    """The keys and values below all `etcd_*` and `ansible_*`; all of them with `is_ours`."""
+    """Yield the keys and values below each `etcd_*` and `ansible_*`; with `is_ours`, all."""
     if isinstance(node, yaml.MappingNode):
         for key, child in node.value:
             if is_ours:
@@ -110,9 +112,9 @@ def _our_scalars(node: yaml.Node, *, is_ours: bool) -> Iterator[yaml.Node]:
 
 
 def settings(stack: str, project: Path, file: Path | None = None) -> Mapping[str, Any]:
-    """The project's settings in the stack file, by key without its namespace; secrets encrypted.
+    """Return the project's settings in the stack file, by key without its namespace.
 
-    Empty without a readable stack file, which the engine reports.
+    Secrets stay encrypted. The result is empty if the file is unreadable, which Pulumi reports.
     """
     nodes = _setting_nodes(file or default_file(stack, project))
     try:
@@ -123,19 +125,19 @@ def settings(stack: str, project: Path, file: Path | None = None) -> Mapping[str
 
 
 def top_level(stack: str, project: Path, file: Path | None = None) -> Mapping[str, str]:
-    """Return the stack file's own keys, with the text of each scalar; none if it is unreadable."""
+    """Return the stack file's top-level keys, with each scalar's text; empty if unreadable."""
     nodes = _document(file or default_file(stack, project))
     return {key: n.value if isinstance(n, yaml.ScalarNode) else "" for key, n in nodes.items()}
 
 
 def _setting_nodes(file: Path) -> Mapping[str, yaml.Node]:
-    """The YAML nodes of the project's settings, by key without its namespace."""
+    """Return the YAML nodes of the project's settings, by key without its namespace."""
     config = _document(file).get("config")
     return {key.removeprefix(f"{NAMESPACE}:"): node for key, node in _children(config).items()}
 
 
 def default_file(stack: str, directory: Path) -> Path:
-    """Where Pulumi looks: beside the nearest project file, or in its `stackConfigDir`."""
+    """Return the stack's file: beside the nearest project file, or in its `stackConfigDir`."""
     candidates = (
         folder / f"Pulumi.{suffix}"
         for folder in (directory, *directory.parents)
@@ -149,7 +151,7 @@ def default_file(stack: str, directory: Path) -> Path:
 
 def _document(file: Path) -> Mapping[str, yaml.Node]:
     try:
-        # The engine has emptied a pipe, and to open one may block.
+        # Skip a pipe: Pulumi has already drained it, and opening it may block.
         text = decode(file.read_bytes()) if file.is_file() else ""
         return _children(yaml_nodes.compose(text))
     except (OSError, UnicodeDecodeError, yaml.YAMLError, yaml_nodes.Unreadable):
@@ -158,7 +160,7 @@ def _document(file: Path) -> Mapping[str, yaml.Node]:
 
 
 def _children(node: yaml.Node | None) -> dict[str, yaml.Node]:
-    """The nodes of a mapping by key; empty for other nodes."""
+    """Return the child nodes of a mapping by key; empty for other nodes."""
     if not isinstance(node, yaml.MappingNode):
         return {}
     try:
@@ -181,7 +183,8 @@ def _as_written(value: Any, node: yaml.Node, *, is_text: bool = False) -> Any:
         }
         if PARAMETERS.keys().isdisjoint(nodes):
             return result
-        # Pulumi sorts keys, but only their order shows that a comma has cut a value.
+        # Restore the file's key order, which Pulumi has sorted. Only that order shows that a comma
+        # has cut a value short.
         return {key: result[key] for key in nodes if key in result} | result
     if isinstance(value, list) and isinstance(node, yaml.SequenceNode):
         if len(value) != len(node.value):
@@ -191,7 +194,8 @@ def _as_written(value: Any, node: yaml.Node, *, is_text: bool = False) -> Any:
     if is_tagged and node.tag != "!unsafe" and (value or "") == node.value:
         # Pulumi drops the tag, which may be the first word of a password.
         return Foreign(node.tag)
-    # Another value comes from elsewhere, such as `pulumi up -c`.
+    # Use the file's text only if it matches Pulumi's value. A different value comes from elsewhere,
+    # such as `pulumi up -c`.
     if _is_ambiguous(node, is_text=is_text) and _reading(str(value)) == _reading(node.value):
         return node.value
     return value
@@ -202,7 +206,7 @@ def _is_plain(node: yaml.Node) -> bool:
 
 
 def _is_ambiguous(node: yaml.Node, *, is_text: bool) -> bool:
-    """Whether Pulumi passes something else than an inventory file would have for a scalar."""
+    """Return whether Pulumi reads a scalar differently than an inventory file's parser does."""
     if not _is_plain(node) or node.value in _NULLS or _reading(node.value) == node.value:
         return False
     if is_text:
@@ -211,14 +215,17 @@ def _is_ambiguous(node: yaml.Node, *, is_text: bool) -> bool:
 
 
 def _reading(text: str) -> Hashable:
-    """What Pulumi reads from a plain scalar: the same for the text that it makes of that."""
+    """Return the value that Pulumi reads from a plain scalar, in comparable form.
+
+    The scalar and the text that Pulumi passes for it give the same result.
+    """
     if text in _NULLS or text == "<nil>":
         return None
     if text in _BOOLEANS:
         return (text.lower(),)
     if date := _DATE.fullmatch(text):
         return tuple(int(part or 0) for part in date.groups())
-    with expecting(ValueError, OverflowError):  # An address or a version is no number.
+    with expecting(ValueError, OverflowError):  # An address or a version is not a number.
         return _parse_go_number(text) if re.match(r"[-+]?\.?[0-9]", text) else text
     return text
 

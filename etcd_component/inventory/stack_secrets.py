@@ -1,6 +1,7 @@
 """`etcd:secrets`: the secrets of an inventory file, which Pulumi can only encrypt in the stack.
 
-It has the names of clusters as keys. Below each, a secret has the same path as below `vars`.
+The setting's keys are the names of clusters. Below each, a secret has the same path as below
+`vars`.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -43,14 +44,14 @@ _SHAPE: Final[_Shape] = {
 
 
 def path_text(start: str, *names: object) -> str:
-    """A path as `pulumi config set --path` takes it. Keys with a dot are in brackets."""
+    """Format a path for `pulumi config set --path`. Keys with a dot are put in brackets."""
     return start + "".join(f'["{name}"]' if "." in str(name) else f".{name}" for name in names)
 
 
 def warn_of_plain_text(groups: Sequence[Group], diagnostics: Diagnostics) -> None:
-    """Warn of each secret that the files of an inventory have, without its value."""
+    """Warn of each plain-text secret in the files of an inventory, without its value."""
     for group in groups:
-        # Pigsty's own playbooks read root's password from the same file.
+        # Except root's password: Pigsty's own playbooks read it from the same file.
         for name in (_SHAPE.keys() & group.vars.keys()) - {"etcd_root_password"}:
             located = group.vars[name]
             for path, _ in _plain_secrets(located.value, _SHAPE[name], ()):
@@ -87,10 +88,10 @@ def _is_for_ansible(value: Any) -> bool:
 
 
 def applied(secrets: Located, groups: Sequence[Group], diagnostics: Diagnostics) -> list[Group]:
-    """The groups with these secrets, which replace what the inventory has in their place.
+    """Return the groups with these secrets, which replace the inventory's values.
 
-    A secret without such a place is an error: with a misspelt name, backups would lack their
-    passphrase.
+    A secret whose cluster or entry is not in the inventory is an error. Otherwise a misspelt name
+    could leave backups without their passphrase.
     """
     names = [_cluster_name(group) for group in groups]
     for name in secrets.value.keys() - set(names) if groups else ():
@@ -122,7 +123,7 @@ def applied(secrets: Located, groups: Sequence[Group], diagnostics: Diagnostics)
 def _warn_of_replaced(
     start: str, before: Sequence[Group], after: Sequence[Group], diagnostics: Diagnostics
 ) -> None:
-    """Warn of each secret in the inventory that has another value in every cluster."""
+    """Warn of each secret in the inventory that `etcd:secrets` overrides in every cluster."""
     replaced, kept = {}, set()
     for old, new in zip(before, after, strict=True):
         for name in _SHAPE.keys() & old.vars.keys():
@@ -141,9 +142,9 @@ def _warn_of_replaced(
 def check_site(
     site: Located, own: Located, clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics
 ) -> None:
-    """Report each secret of the site file that is lost, because the stack has `secrets` too.
+    """Report each secret of the site file that the stack's own `secrets` hides.
 
-    A lost passphrase is an error, unless the last update has left the backups unencrypted too.
+    A hidden backup passphrase is an error, unless the last update left the backups unencrypted too.
     """
     by_name = {cluster.name: cluster for cluster in clusters}
     shape = dict.fromkeys(by_name, _SHAPE)
@@ -175,7 +176,7 @@ def check_site(
 
 
 def _has_place(cluster: ClusterBuilder, path: _Path) -> bool:
-    """Whether the inventory has the user, the target or whatever else a secret belongs to."""
+    """Return whether the inventory has the user, target or other entry that owns a secret."""
     entry = {name: located.value for name, located in cluster.group.vars.items()}
     entry["etcd_backup"] = _backup_fields(entry.get("etcd_backup", False))
     for key in path[:-1]:
@@ -203,7 +204,7 @@ class _Merger:
         self._location, self._diagnostics = location, diagnostics
 
     def merged(self, written: Mapping[Any, Any], secrets: Any, shape: _Shape, path: _Path) -> Any:
-        """`written` with the valid ones of `secrets`; the others are reported."""
+        """Return `written` with the valid `secrets` merged in, and report the invalid ones."""
         result = dict(written)
         if not _is_set(path[-1], secrets):
             return result
@@ -222,7 +223,7 @@ class _Merger:
         return result
 
     def _child(self, written: Mapping[Any, Any], secret: Any, shape: _Shape, path: _Path) -> Any:
-        """The new value of the last key of `path`. Raises InvalidValue."""
+        """Return the new value of the last key of `path`. Raises InvalidValue."""
         key = path[-1]
         if not (inner := shape.get(_ANY) or shape.get(key)):
             fix = hint(key, shape, f"only {join_words(shape)} can be set here")
@@ -243,7 +244,10 @@ class _Merger:
 
 
 def _backup_fields(value: Any) -> Any:
-    """`etcd_backup` as a mapping, also for `true` and an interval; None if it is off or invalid."""
+    """Return `etcd_backup` as a mapping, also for `true` and for an interval.
+
+    Return False if backups are off, and None if the value is invalid.
+    """
     try:
         fields = parameters.read(PARAMETERS["etcd_backup"], value)
     except InvalidValue:
@@ -252,7 +256,11 @@ def _backup_fields(value: Any) -> Any:
 
 
 def _is_set(key: str, value: Any) -> bool:
-    """`pulumi config rm --path` leaves empty mappings, and `{passphrase:x}` is only a key."""
+    """Return whether an entry of `etcd:secrets` sets anything.
+
+    Empty mappings do not, because `pulumi config rm --path` leaves them behind. A key such as
+    `passphrase:x` does: it is a secret that lacks the space after its colon.
+    """
     if isinstance(value, Mapping):
         return any(_is_set(*entry) for entry in value.items())
     return value is not None or any(joint in str(key) for joint in ":= ")
@@ -266,7 +274,10 @@ def _removal(path: _Path) -> str:
 
 
 def _cluster_name(group: Group) -> str:
-    """An invalid name is reported when the cluster is built."""
+    """Return the name of a group's cluster, or the default if the name is unset or invalid.
+
+    An invalid name is reported when the cluster is built.
+    """
     parameter = PARAMETERS["etcd_cluster"]
     written = group.vars[parameter.name].value if parameter.name in group.vars else None
     try:

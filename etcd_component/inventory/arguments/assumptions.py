@@ -1,6 +1,7 @@
-"""What a preview assumes for inputs that are not known yet: the recorded value, or a placeholder.
+"""The values that a preview assumes for unknown inputs: recorded values, or placeholders.
 
-The review gets recorded values. The resources get placeholders, which Pulumi sees as unknown.
+The review uses the values recorded in the state. The resources get placeholders, which Pulumi sees
+as unknown.
 """
 
 import re
@@ -17,7 +18,7 @@ from etcd_component.state.records.stack import StackRecord
 
 PLACEHOLDER: Final = "not-known-before-the-update"
 _IDENTITY: Final = "AGE-SECRET-KEY-1QQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQ8H00W3"
-"""A key of age that is all zeros."""
+"""An age private key that is all zeros."""
 _TARGET: Final = {
     **{name: argument.declaration.example for name, argument in TARGET.arguments.items()},
     **dict.fromkeys(
@@ -35,16 +36,17 @@ _IDENTIFYING: Final = re.compile(
 
 
 def is_left_open(place: str) -> bool:
-    """Whether resources get an unknown input as unknown, even if the state has its last value.
+    """Return whether resources get this input as unknown, even if the state has its last value.
 
-    That holds for all but those that identify a machine or the cluster. A change of these needs
-    other resources, which a plan cannot leave open; see `plan.engine.saved_plan`.
+    That holds for all inputs except those that identify a machine or the cluster. Changing such an
+    input needs different resources, and a saved plan must list its resources; see
+    `plan.engine.saved_plan`.
     """
     return not _IDENTIFYING.fullmatch(place)
 
 
 def has_placeholder(value: object) -> bool:
-    """Whether a value is a text that was made from a placeholder."""
+    """Return whether a value is a string that contains a placeholder."""
     return isinstance(value, str) and (PLACEHOLDER_DOMAIN in value or PLACEHOLDER in value)
 
 
@@ -54,11 +56,11 @@ class Assumptions:
 
     previous: StackRecord
     for_resources: bool = False
-    """Whether all that `is_left_open` gets a placeholder."""
+    """Whether each input that `is_left_open` gets a placeholder instead of its recorded value."""
     placeholders: set[str] = field(default_factory=set)
-    """The places that got no recorded value."""
+    """The paths of the arguments that got a placeholder instead of a recorded value."""
     filled: set[str] = field(default_factory=set)
-    """All places that got a value."""
+    """The paths of all arguments that got a value, such as `nodes[0].address`."""
 
     def _assumes(self, place: str) -> bool:
         return not (self.for_resources and is_left_open(place))
@@ -74,7 +76,10 @@ class Assumptions:
                 self.placeholders.add(place)
 
     def fill_cluster(self, name: str, values: dict[str, Any]) -> None:
-        """Give every input a value, except those of logins. `restore_secrets` completes it."""
+        """Replace UNKNOWN in a cluster's arguments, except in those of SSH logins.
+
+        Some secrets get a placeholder here, and their recorded value later from `restore_secrets`.
+        """
         for index, node in enumerate(values.get("nodes", ())):
             recorded = self.previous.instances.get(f"{name}-{node.get('seq')}")
             # The name is unique and valid even if `seq` is neither.
@@ -90,7 +95,7 @@ class Assumptions:
         self._fill_zones(name, values)
         self._fill_ca(name, values)
         self._fill_cert_names(name, values)
-        # The results of steps have only its digest.
+        # The state has only a digest of this URL, so there is no recorded value to use.
         self._fill(values, "archive_url", None, f"https://archive{PLACEHOLDER_DOMAIN}/etcd.tar.gz")
         self._fill_backup(name, values)
         self._fill_proxy(name, values)
@@ -114,7 +119,7 @@ class Assumptions:
 
     def _fill_ca(self, name: str, values: dict[str, Any]) -> None:
         if UNKNOWN in (values.get("ca_cert"), values.get("ca_key")):
-            # The import takes a tenth of a second.
+            # Imported here because the import takes a tenth of a second.
             from etcd_component.render import sample_ca
 
             certificate, key = sample_ca.generate(for_logins=bool(values.get("cert_logins")))
@@ -135,7 +140,10 @@ class Assumptions:
     def _fill_names(
         self, name: str, entry: dict[str, Any], place: str, instances: list[str]
     ) -> None:
-        """Take the unknown names to be those that the certificates have besides the known ones."""
+        """Replace unknown `cert_names` with the other names in the recorded certificates.
+
+        Add placeholders if the certificates have too few other names.
+        """
         names = entry.get("cert_names")
         names = [UNKNOWN] if names is UNKNOWN else names
         if not isinstance(names, list) or UNKNOWN not in names:
@@ -173,12 +181,15 @@ class Assumptions:
 
     @property
     def derived_keys(self) -> dict[str, AgeKey]:
-        """A key for the placeholder of a passphrase, which is not worth a derivation."""
+        """A fixed age key for the placeholder passphrase, which avoids deriving one."""
         is_used = self.filled & {"backup.passphrase", "restore.passphrase"}
         return {PLACEHOLDER: age_keys.from_identity(_IDENTITY)} if is_used else {}
 
     def restore_secrets(self, name: str, settings: Settings) -> Settings:
-        """The settings with those recorded secrets that depend on other settings."""
+        """Return the settings with the recorded root password and backup key, if unknown.
+
+        Choosing these values needs other settings, so `fill_cluster` cannot do it.
+        """
         passwords = self.previous.cluster(name).access.root_passwords
         if "root_password" in self.filled and settings.root_password_generation in passwords:
             self.placeholders.remove("root_password")
@@ -186,19 +197,22 @@ class Assumptions:
             settings = replace(settings, root_password=password)
         backup = settings.backup
         if "backup.passphrase" in self.filled and backup and backup.key:
-            # The state has the passphrase's public key alone, after all other recipients.
+            # The state has only the passphrase's public key, as the last recipient.
             recipients = self.previous.cluster(name).installed_backup.get("recipients", ())
             key = AgeKey(PLACEHOLDER, PLACEHOLDER)
             is_recorded = recipients and recipients[-1] not in backup.recipients
             if is_recorded and self._assumes("backup.passphrase"):
-                if settings.restore is None:  # That needs the private key.
+                if settings.restore is None:  # A restore needs the private key.
                     self.placeholders.remove("backup.passphrase")
                 key = replace(key, recipient=recipients[-1])
             settings = replace(settings, backup=replace(backup, key=key))
         return self._marked(settings)
 
     def _marked(self, settings: Settings) -> Settings:
-        """Let `has_placeholder` see those that had to be valid keys or numbers."""
+        """Mark the made-up CA key and backup targets so that `has_placeholder` finds them.
+
+        Their placeholders had to be valid keys or numbers, which cannot contain the usual text.
+        """
         if "ca_key" in self.placeholders:
             # PEM may begin with any text.
             settings = replace(settings, ca_key=f"{PLACEHOLDER}\n{settings.ca_key}")
@@ -211,7 +225,7 @@ class Assumptions:
         return settings
 
     def fill_monitor(self, values: dict[str, Any]) -> None:
-        """Give every input of the monitor a value, except those of its login."""
+        """Replace UNKNOWN in the monitor's arguments, except in those of its SSH login."""
         address = self.previous.monitor.address
         self._fill(values, "host", address, resource_names.MONITOR + PLACEHOLDER_DOMAIN)
         url = self.previous.monitor.url
@@ -219,9 +233,10 @@ class Assumptions:
         self._fill(values, "listen", listen and listen[1], "0.0.0.0:8428")
 
     def login(self, owner: str, place: str, unknown: list[str], known: Login) -> Login | None:
-        """The login of the machine at `place`; None if no part of it is among `unknown`.
+        """Return the login to assume for the machine at `place`, or None if it is fully known.
 
-        `owner` is the name of its instance or monitor, and `known` has the parts that are known.
+        `owner` is the name of the machine's instance or monitor. `unknown` lists the paths of all
+        unknown arguments, and `known` has the known parts of the login.
         """
         parts = rf"ssh(\..*)?|{re.escape(place)}\.?(address|host|{LOGIN})"
         places = {each for each in unknown if re.fullmatch(parts, each)}
@@ -237,6 +252,6 @@ class Assumptions:
 
 
 def _entries(by_name: Any) -> Iterator[tuple[str, dict[str, Any]]]:
-    """The entries that are mappings; the validation reports all else."""
+    """Yield the entries that are mappings. The validation reports the other entries."""
     if isinstance(by_name, Mapping):
         yield from ((name, entry) for name, entry in by_name.items() if isinstance(entry, dict))

@@ -61,12 +61,12 @@ def load_arguments(
     get: GetSetting = lambda _: None,
     for_resources: bool = False,
 ) -> Configuration:
-    """The configuration with the one cluster `name`. Raises InvalidInventory with all errors.
+    """Load the arguments of the cluster `name`. Raises InvalidInventory with all errors.
 
     `values` are `EtcdClusterArgs` as dicts and lists, with UNKNOWN for what is not known yet.
-    `offline` is for mocks: no file is read, no program is run, and no login is looked up.
-    `get` has the stack's `etcd:` settings, which do not apply and so get a warning.
-    For `for_resources`, see `Assumptions`.
+    `offline` is for mocks: no file is read, no program is run, and no login is looked up. `get`
+    returns the stack's `etcd:` settings, which do not apply and so get a warning. For
+    `for_resources`, see `Assumptions`.
     """
     load = _Load(CLUSTER, values, environ, previous, offline=offline)
     values = load.values
@@ -106,7 +106,7 @@ def load_servers(
     previous: StackRecord,
     offline: bool,
 ) -> tuple[dict[str, Delivery], list[str]]:
-    """Return a cluster's deliveries once `values` has the Outputs in `hosts`, and warnings.
+    """Return a cluster's deliveries and warnings, once the Outputs in `hosts` have resolved.
 
     The update is under way by then, so an invalid server is left out with a warning.
     """
@@ -135,7 +135,10 @@ def load_monitor(
     previous: StackRecord,
     offline: bool = False,
 ) -> Configuration:
-    """The result with the monitor of `clusters`, and no cluster. Otherwise as `load_arguments`."""
+    """Load the arguments of the monitor of `clusters`, as `load_arguments` does for a cluster.
+
+    The returned configuration has the monitor and no clusters.
+    """
     load = _Load(MONITOR, values, environ, previous, offline=offline)
     values = load.values
     load.assumptions.fill_monitor(values)
@@ -166,7 +169,7 @@ def load_monitor(
 
 
 class _Load:
-    """What the loads of a cluster and of a monitor share."""
+    """The state and steps that are common to loading a cluster and loading a monitor."""
 
     def __init__(
         self,
@@ -180,7 +183,7 @@ class _Load:
         self.own = Diagnostics()
         """Errors that only arguments can have."""
         self.shared = Diagnostics()
-        """Those of the inventory's validation, with its locations."""
+        """Errors and warnings of the validation shared with inventories, with its locations."""
         self._tree = TreeReader(self.own, offline)
         self.values: dict[str, Any] = self._tree.read(shape, values)
         if not self._tree.is_usable:
@@ -227,14 +230,18 @@ class _Load:
         return replace(self.context, is_valid=self.context.is_valid and is_known)
 
     def report_empty(self) -> None:
-        """Report the entries that are None. Released programs may leave entries out that way."""
+        """Warn of entries that are None.
+
+        They are not errors, because programs written for earlier releases may omit entries that
+        way.
+        """
         for place in self._tree.empty:
             self.shared.warn(f"{place} is None, so it is left out; pass a value, or omit it")
 
     def keys(
         self, declarations: Iterable[Declaration], values: Mapping[str, Any], place: str
     ) -> dict[str, Any] | None:
-        """The known keys, by the names of `ssh.LoginSettings`; None if one is invalid."""
+        """Read the known SSH keys, named as in `ssh.LoginSettings`; None if one is invalid."""
         keys, errors = {}, len(self.own.errors)
         for declaration in declarations:
             name = declaration.name
@@ -253,14 +260,14 @@ class _Load:
         return keys if len(self.own.errors) == errors else None
 
     def assumed_login(self, owner: str, place: str, options: Mapping[str, Any]) -> ssh.Login | None:
-        """The login of a machine of which a part is not known; None for any other."""
+        """Return the login to assume for a machine, or None if its login is fully known."""
         known = self.context.login_settings.as_given(options)
         return self.assumptions.login(owner, place, self._tree.unknown, known)
 
     def configuration(
         self, clusters: tuple[Cluster, ...] = (), monitor: Monitor | None = None
     ) -> Configuration:
-        """The result. Raises InvalidInventory."""
+        """Return the configuration, with messages worded for arguments. Raises InvalidInventory."""
         reported = {error.location for error in self.own.errors}
         shared = (replace(error, location=_place(error.location)) for error in self.shared.errors)
         errors = (*self.own.errors, *(e for e in shared if e.location not in reported))
@@ -278,7 +285,7 @@ class _Load:
 
 
 def _log_in(load: _Load, cluster: ClusterBuilder, nodes: Mapping[str, Mapping[str, Any]]) -> None:
-    """Give each instance its login; `nodes` are the arguments by place."""
+    """Give each instance its SSH login. `nodes` maps paths such as `nodes[0]` to arguments."""
     keys = {place: load.keys(MACHINE_KEYS, node, place) for place, node in nodes.items()}
     for builder in cluster.instances:
         place, instance = builder.location.removesuffix(".address"), builder.instance
@@ -305,7 +312,7 @@ def _add_servers(load: _Load, cluster: ClusterBuilder) -> None:
 
 
 def _declared(shape: Shape, values: Mapping[str, Any]) -> dict[str, Any]:
-    """The known values, by the names that an inventory has for them."""
+    """Return the known values, keyed by their names in an inventory."""
     return {
         shape.arguments[name].declaration.name: value
         for name, value in values.items()
@@ -322,7 +329,7 @@ def _variables(shape: Shape, values: Mapping[str, Any], place: str) -> dict[str,
 
 
 def _place(location: str) -> str:
-    """The argument at a location that the inventory's validation has composed."""
+    """Convert a location from the inventory's validation to the path of an argument."""
     starts = rf"etcd:|{_GROUP}\.vars\.|{_MONITOR}\.|(nodes\[\d+\]\.)address\."
     if match := re.fullmatch(rf"(?:{starts})(\w+)", location):
         return (match[1] or "") + argument_name(match[2])

@@ -1,7 +1,8 @@
-"""From the configuration that a preview has reviewed to the one that it registers.
+"""Converts the configuration that a preview has reviewed into the one that it registers.
 
-The review assumes the last values of unknown inputs, so that it can ask the machines and reports
-nothing that is made up. The resources must not assume them, or a saved plan would demand them.
+The review assumes the last values of unknown inputs, so that it can query the machines and reports
+nothing that is made up. The resources must not assume these values, or a saved plan would require
+the update to use them.
 """
 
 from dataclasses import fields, is_dataclass, replace
@@ -11,10 +12,10 @@ _T = TypeVar("_T")
 
 
 def left_open(reviewed: _T, assumed: Any, opened: Any) -> _T:
-    """`reviewed`, with the parts of `opened` that differ from `assumed`.
+    """Return `reviewed`, with each part taken from `opened` where that differs from `assumed`.
 
     `assumed` was loaded with recorded values, and `opened` with placeholders in their place.
-    `reviewed` is `assumed` with what the review has found.
+    `reviewed` is `assumed` with the review's findings applied.
     """
     if assumed == opened:
         return reviewed

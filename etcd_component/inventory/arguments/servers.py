@@ -34,7 +34,7 @@ def with_servers(
     context: BuildContext,
     diagnostics: Diagnostics,
 ) -> Delivery:
-    """Return the delivery with those of its servers whose logins are known."""
+    """Return the delivery with the servers in `hosts` whose logins are known."""
     nodes = with_logins([*_known_entries(hosts, diagnostics)], members, context, diagnostics)
     known = (each for each in nodes if context.is_valid and not has_placeholder(each.login.host))
     servers = tuple(known)

@@ -30,11 +30,11 @@ class Argument:
     declaration: Declaration
     is_required: bool = False
     is_input: bool = False
-    """Whether a preview can do without its value, or without items of its list."""
+    """Whether its value, or items of its list, may be unknown during a preview."""
     shape: "Shape | None" = None
     """The class of its value, or of the entries of its `containers`."""
     containers: tuple[Container, ...] = ()
-    """From the outside in: roles are a map of lists of permissions."""
+    """The nesting, outermost first. For example, roles are a map of lists of permissions."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,7 +47,7 @@ class Shape:
 
 
 SHAPES: Final[list[Shape]] = []
-"""All classes, each after those that it contains."""
+"""All argument classes. Each is listed after the classes that it contains."""
 
 
 def _shape(
@@ -59,7 +59,10 @@ def _shape(
     inputs: str = "",
     nested: Mapping[str, tuple[Shape, *tuple[Container, ...]]] | None = None,
 ) -> Shape:
-    """`required` and `inputs` are patterns of names. Every secret is an input."""
+    """Define a class of arguments and add it to `SHAPES`.
+
+    `required` and `inputs` are regular expressions for argument names. Every secret is an input.
+    """
     arguments = {}
     for declaration in declarations:
         key = argument_name(declaration.name).removeprefix("ssh.")
@@ -73,7 +76,7 @@ def _shape(
 
 
 def _host_key(value: Any) -> str:
-    """Type and key, from a `.pub` file or lines of known_hosts; the best one of several."""
+    """Extract the preferred host key, as type and key, from a `.pub` file or known_hosts lines."""
     lines = value.splitlines() if isinstance(value, str) else []
     marked = {line: match[1] if (match := re.match(r"\s*(@\S+)", line)) else "" for line in lines}
     for marker, key_types in (
@@ -85,7 +88,7 @@ def _host_key(value: Any) -> str:
         for key_type in key_types:
             if found := re.search(rf"(?<!\S){key_type}[ \t]+([A-Za-z0-9+/]+=*)(?!\S)", text):
                 return f"{marker}{key_type} {found[1]}"
-    # It may be the private key, so the message does not repeat it.
+    # The value may be the private key, so the message does not repeat it.
     raise InvalidValue(
         "it is not a public Ed25519, ECDSA or RSA key in OpenSSH's format",
         "pass the text of the machine's /etc/ssh/ssh_host_ed25519_key.pub: ssh-ed25519 AAAA...",
@@ -93,7 +96,10 @@ def _host_key(value: Any) -> str:
 
 
 def _keys(whose: str, host_key: str, private_key: str) -> tuple[Declaration, Declaration]:
-    """Keys as text, for which an inventory has files."""
+    """Declare the arguments that take a host key and a private key as text.
+
+    An inventory reads these keys from files.
+    """
     return (
         Declaration(
             host_key,
@@ -116,13 +122,17 @@ _SETTINGS: Final = {setting.name: setting for setting in SETTINGS}
 MACHINE_KEYS: Final = _keys("machine", "host_key", "ssh_private_key")
 BASTION_KEYS: Final = _keys("bastion", "bastion_host_key", "bastion_private_key")
 LOGIN: Final = r"ssh(_\w+)?|host_key"
-"""The names of the arguments that say how to log in."""
+"""A regular expression for the names of the arguments that configure an SSH login."""
 
 WITHOUT_ARGUMENT: Final = frozenset(
     {"etcd_cluster", "etcd_init", "etcd_monitor"}
     | {"inventory", "inventoryFile", "varsFolders", "secrets"}
 )
-"""A cluster has the name of its resource, `etcd_init` is ignored, the monitor is a component."""
+"""The parameters and settings that have no argument.
+
+A cluster is named after its resource, `etcd_init` is ignored, and the monitor is a component. The
+others concern only an inventory.
+"""
 
 SSH: Final = _shape(
     "SshArgs",

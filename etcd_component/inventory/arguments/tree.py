@@ -30,28 +30,28 @@ class UnknownArgument(enum.Enum):
 
 
 UNKNOWN: Final = UnknownArgument.VALUE
-"""In place of an output of a resource that has yet to be created or updated."""
+"""The stand-in for an output of a resource that has yet to be created or updated."""
 
 _OWN: Final = frozenset(shape.name for shape in (CLUSTER, NODE, SSH, MONITOR))
-"""The other classes have the fields of an inventory, and its readers check them."""
+"""The classes whose structure is checked here. The inventory's readers check the others."""
 
 
 @dataclass(slots=True)
 class TreeReader:
-    """Copies arguments without what is unset, and reports errors in their structure."""
+    """Copies arguments, omitting unset ones, and reports errors in their structure."""
 
     diagnostics: Diagnostics
     offline: bool
-    """Mocks give None for outputs that they do not define; these get placeholders."""
+    """Whether None counts as UNKNOWN for inputs. Mocks give None for undefined outputs."""
     unknown: list[str] = field(default_factory=list)
-    """The places of the inputs that are UNKNOWN."""
+    """The paths of the inputs that are UNKNOWN."""
     empty: list[str] = field(default_factory=list)
-    """The places of the entries that are None, such as `clients.app`. They are left out."""
+    """The paths of the entries that are None, such as `clients.app`. They are left out."""
     is_usable: bool = True
-    """False if a part is missing whose absence would cause false errors in the rest."""
+    """False if a part is unreadable, so that validating the rest would report false errors."""
 
     def read(self, shape: Shape, given: Any, place: str = "") -> Any:
-        """The arguments of one class, as a dict. UNKNOWN is left only where it is allowed."""
+        """Return the arguments of one class as a dict. Report UNKNOWN where it is not allowed."""
         is_own = shape.name in _OWN
         if not isinstance(given, Mapping):
             if is_own or given is UNKNOWN:
@@ -91,9 +91,9 @@ class TreeReader:
         return self._plain(value, place)
 
     def _servers(self, hosts: Any, place: str) -> list[Any]:
-        """Return a client's `hosts` as a list, with UNKNOWN for each that is not wholly known.
+        """Return a client's `hosts` as a list, with UNKNOWN for each host not fully known.
 
-        These do not count as `unknown`, because nothing of the cluster depends on them.
+        These hosts are not added to `unknown`, because nothing in the cluster depends on them.
         """
         missing = (UNKNOWN, None) if self.offline else (UNKNOWN,)
 
@@ -157,7 +157,7 @@ class TreeReader:
 
 
 def _hint(key: str, shape: Shape) -> str:
-    """The fix for an unknown argument, which may be misspelt, misplaced, or an inventory's name."""
+    """Suggest a fix for an argument that is misspelt, misplaced, or named as in an inventory."""
     name = argument_name(key).replace(".", "_")
     bare = name.removeprefix("ssh_")
     for candidate in (name, f"ssh_{name}", bare if shape is SSH else ""):

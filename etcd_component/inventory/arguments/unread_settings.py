@@ -51,7 +51,10 @@ def _at(arguments: Any, place: str) -> Any:
 
 
 def _is_passed(key: str, value: Any, argument: Any) -> bool:
-    """Other values than secrets may have been converted, such as to a number."""
+    """Return whether the program has passed a setting on as an argument.
+
+    Only secrets are compared by value. Other values may have been converted, such as to a number.
+    """
     if key in SECRET_SETTINGS and argument is not UNKNOWN:
         return str(argument).strip() == str(value).strip()
     return argument is not None

@@ -1,1 +1,1 @@
-"""From the variables of a group to the model: clusters, their sections, and the monitor."""
+"""Builds the model from the variables of groups: clusters, their sections, and the monitor."""

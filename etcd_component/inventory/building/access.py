@@ -24,18 +24,24 @@ from etcd_component.remote_agent.command_line import command_line
 from etcd_component.render import access as declared
 
 MAX_ENTRIES: Final = 1000
-"""Of each of `etcd_roles`, `etcd_users` and `etcd_clients`."""
+"""The limit on the entries in each of `etcd_roles`, `etcd_users` and `etcd_clients`."""
 MAX_GRANTS: Final = 5000
-"""Permissions of all roles, and roles of all users. More never fit into `MAX_COMMAND_BYTES`."""
+"""The limit on all permissions and role grants. More never fit into `MAX_COMMAND_BYTES`."""
 MAX_COMMAND_BYTES: Final = 130_000
-"""One command line declares them all. Linux passes at most 128 KiB to the login shell."""
+"""The size limit of the one command line that declares all roles and users.
+
+Linux passes at most 128 KiB to the login shell.
+"""
 _MAX_HINTS: Final = 20
-"""Each suggestion compares a name with all roles."""
+"""The number of errors after which role names are no longer suggested.
+
+Each suggestion compares a name with all roles, which is slow.
+"""
 _SPLIT: Final = "use fewer or shorter ones, or a second cluster"
 
 
 def read(settings: dict[str, Any], vars_: Mapping[str, Located], diagnostics: Diagnostics) -> None:
-    """Replace the mappings of roles, users and clients in `settings` by those of the model."""
+    """Replace the mappings of roles, users and clients in `settings` with model objects."""
     readers = {"roles": _role, "users": _user, "clients": read_client}
     given = {
         field: Located(settings.pop(field), vars_[f"etcd_{field}"].location)
@@ -59,7 +65,7 @@ def read(settings: dict[str, Any], vars_: Mapping[str, Located], diagnostics: Di
 
 
 def _check_counts(given: Mapping[str, Located]) -> None:
-    """Refuse too many entries before any is read: aliases make millions from a small file."""
+    """Refuse too many entries before reading any: YAML aliases can expand to millions."""
     if (count := max(len(located.value) for located in given.values())) > MAX_ENTRIES:
         raise InvalidValue(f"it has {count} entries, and the limit is {MAX_ENTRIES}", _SPLIT)
     bodies = (body for located in given.values() for body in located.value.values())

@@ -47,13 +47,13 @@ _CREDENTIALS: Final[Mapping[str, tuple[frozenset[str], frozenset[str]]]] = {
     "instance_role": (frozenset(), frozenset({"metadata_url"})),
     "process": (frozenset({"credential_process"}), frozenset()),
 }
-"""The same for each source of credentials for S3."""
+"""The required and the optional fields of each source of S3 credentials."""
 
 
 def read(
     settings: dict[str, Any], vars_: Vars, context: BuildContext, diagnostics: Diagnostics
 ) -> None:
-    """Replace the backup and the restore in `settings` by those of the model, or remove them."""
+    """Replace the backup and the restore in `settings` with model objects, or remove them."""
     if (backup := settings.pop("backup", False)) is not False:
         located = Located({} if backup is True else backup, vars_["etcd_backup"].location)
         with diagnostics.at(located.location):
@@ -104,7 +104,7 @@ def _target(name: str, located: Located, diagnostics: Diagnostics) -> BackupTarg
 
 
 def _credential_source(fields: Mapping[str, Any], present: set[str]) -> str:
-    """The value of `credentials`. Raises InvalidValue for the fields of another source."""
+    """Return the value of `credentials`. Raises InvalidValue for fields of another source."""
     if "credentials" in present - fields.keys():
         raise AlreadyReportedError
     source: str = fields.get("credentials", "keys")
@@ -122,14 +122,14 @@ def _complete_s3(fields: dict[str, Any], location: str, diagnostics: Diagnostics
     """Take the region from an endpoint of AWS, and check the fields against each other."""
     url, bucket = fields.get("url", ""), fields.get("bucket")
     if amazon := s3_endpoint.parse(url):
-        # A VPC endpoint answers to any first label, so that need not be a bucket.
+        # A VPC endpoint accepts any first label, so that label need not be a bucket.
         if amazon.bucket and not amazon.private:
             diagnostics.error(
                 f"{location}.url",
                 "it is the URL of a bucket, not of its server",
                 f"write url: https://{amazon.server} and bucket: {amazon.bucket}",
             )
-        # The agent's default stays unwritten, so that the settings on nodes do not change.
+        # Do not write the agent's default region, so that the settings on nodes do not change.
         if amazon.region not in {"", "us-east-1"}:
             fields.setdefault("region", amazon.region)
     if fields.get("credentials") == "keys":
@@ -167,5 +167,6 @@ def _restore(
         return replace(restore, kept=name)
     if _INSTANCE_NAME.fullmatch(source):
         return replace(restore, survivor=source)
-    # Whether it is there matters until the restore is done: see `observe.restore.restore_file`.
+    # The file must exist only until the restore is done; `observe.restore.restore_file` checks
+    # that.
     return replace(restore, file=str(context.resolve(source)), keys=keys)

@@ -71,12 +71,12 @@ class ClusterBuilder:
         return promoted.path_of(key, self.settings.minor, self.group.vars)
 
     def option_location(self, key: str) -> str:
-        """Where the inventory sets a key of `Settings.options`."""
+        """Return where the inventory sets a key of `Settings.options`."""
         name, dot, entry = self.option_path(key).partition(".")
         return self.group.vars[name].location + dot + entry
 
     def cluster(self) -> Cluster:
-        """The cluster, with its instances sorted by `seq`."""
+        """Return the cluster, with its instances sorted by `seq`."""
         instances = sorted(
             (builder.instance for builder in self.instances), key=lambda instance: instance.seq
         )
@@ -213,7 +213,8 @@ def _read_options(
     """Merge `etcd_options` with the parameters that stand for an option, popped from `values`.
 
     The result is sorted by the keys as written, and such a parameter sorts as its option does. So
-    replacing one with the other does not change etcd's configuration file, and restarts nothing.
+    replacing an option with its parameter does not change etcd's configuration file, and restarts
+    nothing.
     """
     minor = minor_of(values["version"])
     merged: dict[str, Any] = {}
@@ -242,7 +243,7 @@ def _read_options(
 def _checksums(
     location: str, settings: Settings, vars_: Vars, context: BuildContext, diagnostics: Diagnostics
 ) -> Mapping[str, str]:
-    """The checksums of the release by architecture; empty unless an archive is installed."""
+    """Return the release's checksums by architecture; empty unless an archive is installed."""
     if settings.install not in {"archive", "upload"}:
         return MappingProxyType({})
     if "etcd_archive_sha256" in vars_:
@@ -261,7 +262,10 @@ def _checksums(
 
 def _check_times(settings: Settings, vars_: Vars, diagnostics: Diagnostics) -> None:
     def location_of(*names: str) -> str:
-        """The location of the first of these parameters that is set. The defaults are valid."""
+        """Return the location of the first of these parameters that is set.
+
+        The defaults are valid, so an error implies that at least one is set.
+        """
         return next(vars_[name].location for name in names if name in vars_)
 
     ticks = TICKS_PER_ELECTION
@@ -326,7 +330,8 @@ def _build_instance(
         node = Node(node_address, bare)
         instance = Instance(cluster=cluster, node=node, **values)
         if context.has_monitor and "exporter_port" not in values:
-            # Two clusters on one machine have different peer ports, so these differ too.
+            # Two clusters on one machine have different peer ports, so their exporter ports differ
+            # too.
             instance = replace(instance, exporter_port=min(instance.peer_port + 1, MAX_PORT))
         valid_options = login_options if login_is_valid else None
         return InstanceBuilder(host.location, instance, valid_options, vars_)

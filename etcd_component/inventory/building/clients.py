@@ -33,11 +33,11 @@ _PATRONI_FIELDS: Final = tuple(
     replace(each, type=replace(each.type, read=rbac.directory)) if each.name == "prefix" else each
     for each in access_fields.OF_CLIENT
 )
-"""The prefix of these kinds needs a slash at both ends."""
+"""The fields of Patroni and vip-manager clients, whose prefix needs a slash at both ends."""
 
 
 def check_password(located: Located) -> None:
-    """Raises InvalidValue if a user or a client has both a given and a generated password."""
+    """Raise InvalidValue if a user or client has both `password` and `password_generation`."""
     if {"password", "password_generation"} <= located.value.keys():
         raise InvalidValue(
             "it has password and password_generation",
@@ -46,10 +46,11 @@ def check_password(located: Located) -> None:
 
 
 def read_client(name: str, located: Located, diagnostics: Diagnostics) -> Client:
-    """The client of an entry. Raises InvalidValue or AlreadyReportedError."""
+    """Read an entry of `etcd_clients`. Raises InvalidValue or AlreadyReportedError."""
     written = located.value.get("kind") if isinstance(located.value, Mapping) else None
     is_for_patroni = any(means(written, each) for each in _OF_PATRONI)
-    # With a kind such as `Patroni`, release 0.4 took any prefix, so that only gets a warning.
+    # Release 0.4 accepted any prefix if the kind was spelt like `Patroni`, so in that case an
+    # invalid prefix gets only a warning.
     is_lenient = written not in _OF_PATRONI and str(written).strip().lower() in _OF_PATRONI
     declared = _PATRONI_FIELDS if is_for_patroni and not is_lenient else access_fields.OF_CLIENT
     fields = read_fields(located, declared, diagnostics)
@@ -115,7 +116,10 @@ def _delivery(name: str, kind: Kind, located: Located, fields: dict[str, Any]) -
 
 
 def _client_permission(kind: Kind, located: Located, fields: dict[str, Any]) -> Permission:
-    """The least permission that this kind of client needs. Removes its fields from `fields`."""
+    """Return the least permission that this kind of client needs.
+
+    Removes the permission's fields from `fields`.
+    """
     prefix, key = fields.pop("prefix", None), fields.pop("key", None)
     access: PermissionType = fields.pop("permission", "readwrite")
     if "prefix" in located.value and "key" in located.value:
@@ -134,7 +138,10 @@ def _client_permission(kind: Kind, located: Located, fields: dict[str, Any]) -> 
 
 
 def _as_kubernetes(located: Located, fields: dict[str, Any]) -> None:
-    """An API server has no setting for a password, and it compacts, which only root may do."""
+    """Set certificate login and the role root in `fields`, and refuse conflicting fields.
+
+    A Kubernetes API server has no setting for a password, and it compacts, which only root may do.
+    """
     for field in ("prefix", "roles"):
         if field in located.value:
             raise InvalidValue(
@@ -166,7 +173,7 @@ def _check_cert_login(name: str, kind: Kind, located: Located) -> None:
 
 
 def require_cert_logins(client: Client, *, setting: bool | str | None) -> None:
-    """Raises InvalidValue if the client logs in by certificate, and its cluster forbids that."""
+    """Raise InvalidValue if the client logs in by certificate but its cluster forbids that."""
     if client.login != "certificate" or setting is True:
         return
     later = Text(

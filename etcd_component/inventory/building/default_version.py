@@ -10,7 +10,7 @@ from etcd_component.model.errors import Diagnostics
 
 
 def choose(cluster: str, location: str, context: BuildContext, diagnostics: Diagnostics) -> str:
-    """The version for a cluster whose inventory names none."""
+    """Return the version for a cluster whose inventory sets none."""
     if kept := context.previous.cluster(cluster).release:
         with diagnostics.at(f"{location}.vars.etcd_version"):
             return releases.supported(kept.version)
@@ -31,7 +31,7 @@ def choose(cluster: str, location: str, context: BuildContext, diagnostics: Diag
 
 
 def is_adopted(cluster: str, settings: Settings, context: BuildContext) -> bool:
-    """Whether the version is one that an adoption has found, or is about to check."""
+    """Return whether the version is one that an adoption has found, or is about to check."""
     if settings.adopt and not context.previous.cluster(cluster).adoption.is_finished:
         return True
     recorded = context.previous.cluster(cluster).adoption.found
@@ -45,6 +45,7 @@ def with_recorded_checksums(cluster: str, context: BuildContext) -> BuildContext
         return context
     known = context.checksums.get(kept.version)
     if kept.version in releases.second_hand() and known == releases.published()[kept.version]:
-        # The project's table must not replace those of an archive that the user has built.
+        # The user may have built the running archive. If its recorded checksums differ from those
+        # in the project's table, keep the recorded ones.
         known = known if kept.checksums.items() <= known.items() else None
     return replace(context, checksums={**context.checksums, kept.version: known or kept.checksums})

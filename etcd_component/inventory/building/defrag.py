@@ -1,4 +1,4 @@
-"""`etcd_defrag`: its fields, and the model's rule from them."""
+"""`etcd_defrag`: its fields, and how they become the model's `Defrag`."""
 
 import re
 import zoneinfo
@@ -51,7 +51,7 @@ def _time_zone(value: Any) -> str:
     name = trimmed(str(value))
     if name.upper() == "UTC":
         return "UTC"
-    # A machine without a database of zones leaves the check to the nodes.
+    # If this machine has no time zone database, only the nodes check that the zone exists.
     known = zoneinfo.available_timezones() - {"localtime"}
     name = {each.lower(): each for each in known}.get(name.lower(), name)
     if not re.fullmatch(r"[A-Z][\w+-]*(/[\w+-]+)*", name, re.ASCII) or (
@@ -113,7 +113,10 @@ TYPE: Final = types.ValueType(
 
 
 def read(settings: dict[str, Any], location: str, diagnostics: Diagnostics) -> None:
-    """Replace `defrag` in `settings` by the model's, or remove it. Users must be read before."""
+    """Replace `defrag` in `settings` with a `Defrag`, or remove it.
+
+    The users and clients in `settings` must have been read already.
+    """
     if (value := settings.pop("defrag", False)) is False:
         return
     with diagnostics.at(location):

@@ -1,4 +1,4 @@
-"""One error for each reason why nodes have no login, however many nodes it concerns."""
+"""Reports SSH login errors once for each cause, however many nodes have that cause."""
 
 from collections.abc import Iterable
 

@@ -24,7 +24,10 @@ from etcd_component.shared.machine.paths import overlap
 ALERTS_PORT: Final = Monitor.alerts_port
 _MAX_DAYS: Final = 99_999
 _NOT_IN_URL: Final = re.compile(r"[\s,]|%(?![0-9a-fA-F]{2})")
-"""vmalert splits a flag at commas, and replaces `%{NAME}` by a variable of its environment."""
+"""The characters that vmalert would misread in a URL.
+
+It splits a flag at commas, and replaces `%{NAME}` with an environment variable.
+"""
 
 
 def _retention(value: Any) -> str:
@@ -70,7 +73,8 @@ def _url(value: Any) -> str:
         raise InvalidValue(
             f"{shown(url)} is not the URL of an Alertmanager", "write http://HOST:9093"
         )
-    # The address of its page in a browser, or of its API: vmalert adds the path of that.
+    # Accept the URL of the Alertmanager's web page or of its API, and strip the path: vmalert
+    # appends the API's path itself.
     return re.sub(r"(/api/v[12]/alerts)?/?(#/.*)?$", "", url).rstrip("/")
 
 
@@ -178,7 +182,10 @@ def build_monitor(
     diagnostics: Diagnostics,
     log_in: Callable[..., ssh.Login] | None = None,
 ) -> MonitorBuilder | None:
-    """Build the monitor with its SSH login, or that of `log_in`; None if there is an error."""
+    """Build the monitor with its SSH login. Return None if there is an error.
+
+    `log_in`, if given, replaces the usual lookup of the login.
+    """
     errors_before = len(diagnostics.errors)
     fields = _read_fields(located, diagnostics)
     if "host" not in located.value:
@@ -204,7 +211,7 @@ def build_monitor(
 
 
 def _read_fields(located: Located, diagnostics: Diagnostics) -> dict[str, Any]:
-    """The valid fields of `etcd_monitor` by the model's names; others are reported."""
+    """Return the valid fields of `etcd_monitor` by the model's names, and report the others."""
     fields: dict[str, Any] = {}
     seen: dict[str, Located] = {}
     for key, value in located.value.items():

@@ -77,7 +77,7 @@ SOCKET_OPTIONS: Final = ("reuse-address", "reuse-port")
 
 
 def read(key: str, value: Any, minor: str) -> dict[str, Any]:
-    """One option as a key and value of etcd's configuration file in a minor version.
+    """Convert one option to a key and value of etcd's configuration file in a minor version.
 
     A key of another supported minor version is renamed, or becomes a feature gate, so that an
     upgrade is a change of the version only. Durations become nanoseconds. Raises InvalidValue for
@@ -104,22 +104,25 @@ def read(key: str, value: Any, minor: str) -> dict[str, Any]:
 
 
 def with_own_field() -> list[Parameter]:
-    """The parameters that set a key through a field of the model. Their keys were never options."""
+    """Return the parameters that set an etcd key through a field of the model.
+
+    Their keys were never allowed in `etcd_options`.
+    """
     return [row for row in PARAMETERS.values() if row.key and not row.is_promoted]
 
 
 def exists(key: str, minor: str) -> bool:
-    """Whether a minor version has a key, also under another name or as a feature gate."""
+    """Return whether a minor version has a key, also under another name or as a feature gate."""
     return name_in(key, minor) in known_keys(minor) or gate_of(key) in feature_gates(minor)
 
 
 def gate_of(key: str) -> str:
-    """The feature gate that replaces a key in later versions; empty if none does."""
+    """Return the feature gate that replaces a key in later versions; empty if none does."""
     return _GATE_OF.get(key, "")
 
 
 def name_in(key: str, minor: str) -> str:
-    """The name of a key in a minor version; unchanged if no supported version has the key."""
+    """Return a key's name in a minor version; unchanged if no supported version has the key."""
     is_known = any(key in known_keys(each) for each in minors.SUPPORTED)
     new_name = _RENAMED.get(key, key.removeprefix("experimental-"))
     old_name = {new: old for old, new in _RENAMED.items()}.get(new_name, f"experimental-{new_name}")
@@ -143,24 +146,24 @@ def _read_gates(gates: str, minor: str) -> dict[str, Any]:
 
 
 def gate_states(gates: str) -> dict[str, bool]:
-    """`A=true,B=false` as a mapping."""
+    """Parse `A=true,B=false` into a mapping."""
     pairs = (pair.partition("=") for pair in gates.split(",") if pair.strip())
     return {name.strip(): state.strip() == "true" for name, _, state in pairs}
 
 
 def with_single_gates(options: Mapping[str, Any]) -> dict[str, Any]:
-    """The options, with an entry for each feature gate in place of their list."""
+    """Return the options with one entry for each feature gate instead of `feature-gates`."""
     others = {key: value for key, value in options.items() if key != GATES}
     return others | gate_states(options.get(GATES, ""))
 
 
 def gates_text(states: Mapping[str, bool]) -> str:
-    """The mapping as `A=true,B=false`, sorted by name."""
+    """Format feature gates as `A=true,B=false`, sorted by name."""
     return ",".join(f"{gate}={str(state).lower()}" for gate, state in sorted(states.items()))
 
 
 def merged(options: Mapping[str, Any], more: Mapping[str, Any]) -> dict[str, Any]:
-    """Both mappings merged, feature gates included. Raises InvalidValue for duplicates."""
+    """Merge two sets of options, feature gates included. Raises InvalidValue for duplicates."""
     states = gate_states(options.get(GATES, ""))
     for gate, state in gate_states(more.get(GATES, "")).items():
         if gate in states:
@@ -172,7 +175,10 @@ def merged(options: Mapping[str, Any], more: Mapping[str, Any]) -> dict[str, Any
 
 
 def _duration(value: Any) -> int:
-    """As in etcd's file, a number is in nanoseconds. `option_advice` warns of small ones."""
+    """Return a duration in nanoseconds.
+
+    As in etcd's file, a bare number is in nanoseconds. `option_advice` warns of small numbers.
+    """
     number = None if isinstance(value, str) else whole(value)
     return duration(value, '"5m" or "500ms"') if number is None else int(_signed(number))
 
@@ -182,7 +188,10 @@ def _bytes(value: Any) -> int:
 
 
 def _one_of(*choices: str) -> Reader:
-    """Text with which etcd would not start otherwise; empty for its default."""
+    """Return a reader that accepts only `choices`, or an empty string for etcd's default.
+
+    etcd would not start with any other value.
+    """
     spelling = {"": "", **{choice.lower(): choice for choice in choices}}
 
     def read_choice(value: Any) -> str:
@@ -209,7 +218,7 @@ def _gates(value: Any) -> str:
 
 
 def _with_commas(value: Any) -> str:
-    """A list that etcd takes as one text."""
+    """Read a list or a string as the comma-separated string that etcd expects."""
     return ",".join(_list(value)) if isinstance(value, list | tuple) else _text(value)
 
 
@@ -262,7 +271,10 @@ _READER_OF_KEY: Final[Mapping[str, Reader]] = MappingProxyType(
         "tls-min-version": _tls_version,
     }
 )
-"""Keys whose type does not say enough, without `experimental-` (`embed/config.go` of etcd)."""
+"""The readers of keys whose type alone is not precise enough (`embed/config.go` of etcd).
+
+The keys are listed without `experimental-`.
+"""
 
 
 def _check_gates(gates: str, minor: str) -> None:
@@ -276,27 +288,27 @@ def _check_gates(gates: str, minor: str) -> None:
 
 
 def kind_of(minor: str, key: str) -> str:
-    """The type of an etcd configuration key in a minor version.
+    """Return the type of an etcd configuration key in a minor version.
 
-    `text`, `integer`, `boolean`, `duration` (in nanoseconds), `list` (of text) or `object`. Raises
-    InvalidValue for unknown keys, which etcd would silently ignore.
+    The type is `text`, `integer`, `boolean`, `duration` (in nanoseconds), `list` (of text) or
+    `object`. Raises InvalidValue for unknown keys, which etcd would silently ignore.
     """
     keys = known_keys(minor)
     if key in keys:
         return keys[key]
-    # As pasted from a command line or from the environment.
+    # The key may have been pasted from a command line or from the environment.
     meant = str(key).lstrip("-").removeprefix("ETCD_")
     raise InvalidValue(f"etcd {minor} has no such option", hint(meant, keys, "delete it"))
 
 
 def feature_gates(minor: str) -> tuple[str, ...]:
-    """The feature gates of a minor version."""
+    """Return the feature gates of a minor version."""
     return minors.SUPPORTED[minor].feature_gates
 
 
 @functools.cache
 def known_keys(minor: str) -> Mapping[str, str]:
-    """The keys of the configuration file in a supported minor version, each with its type."""
+    """Return the configuration keys of a supported minor version, each with its type."""
     file = resources.files("etcd_component").joinpath("data", "options", f"{minor}.json")
     if not file.is_file():
         raise KeyError(f"add {file} with the configuration keys of etcd {minor}")

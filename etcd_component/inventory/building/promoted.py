@@ -16,12 +16,15 @@ from etcd_component.model.errors import Diagnostics, InvalidValue
 
 
 def parameters() -> list[Parameter]:
-    """All promoted parameters."""
+    """Return all promoted parameters."""
     return [row for row in PARAMETERS.values() if row.is_promoted]
 
 
 def as_option(row: Parameter, value: Any, minor: str) -> dict[str, Any]:
-    """A value that the parameter has read, as `options.read` returns it. Raises InvalidValue."""
+    """Convert a parameter's parsed value to an option, as `options.read` returns it.
+
+    Raises InvalidValue.
+    """
     if not options.exists(row.key, minor):
         raise InvalidValue(f"etcd {minor} has no option {row.key}", "delete it")
     written = row.type.to_yaml(value)
@@ -30,7 +33,7 @@ def as_option(row: Parameter, value: Any, minor: str) -> dict[str, Any]:
 
 
 def can_replace(row: Parameter, written: Any, minor: str) -> bool:
-    """Whether the parameter accepts a value of its option, and means the same by it."""
+    """Return whether the parameter accepts a value of its option, with the same meaning."""
     try:
         return as_option(row, row.type.read(written), minor) == options.read(
             row.key, written, minor
@@ -73,7 +76,7 @@ def pop_options(
 
 
 def path_of(key: str, minor: str, vars_: Vars) -> str:
-    """What the user wrote to set an option or a gate: `etcd_options.KEY`, or its parameter."""
+    """Return what the user wrote to set an option or gate: `etcd_options.KEY`, or a parameter."""
     if "etcd_options" not in vars_ or not _has(vars_["etcd_options"].value, key):
         for row in parameters():
             names = options.name_in(row.key, minor), options.gate_of(row.key)

@@ -19,7 +19,7 @@ from etcd_component.model.errors import Diagnostics, InvalidValue
 from etcd_component.model.suggestions import closest, hint
 
 MAX_SERVERS: Final = 1000
-"""Of one client."""
+"""The limit on the servers of one client."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,7 +28,7 @@ class ServerEntry:
 
     location: str
     host: str
-    """As written, because an alias in `~/.ssh/config` may have capitals."""
+    """The host as written, because an alias in `~/.ssh/config` may have capitals."""
     options: Mapping[str, Any] = field(repr=False)
     """Arguments of `LoginSettings.login`."""
     has_own_login: bool = False
@@ -41,7 +41,7 @@ class ServerEntry:
 
 
 def of_inventory(hosts: Located, group: Group, diagnostics: Diagnostics) -> list[ServerEntry]:
-    """Return the valid entries of a client of the cluster `group`; the others are reported."""
+    """Return the valid `hosts` entries of a client of the cluster `group`; report the others."""
     others = group.others
     assert others
     listed: list[ServerEntry] = []
@@ -134,14 +134,17 @@ def _split(item: Mapping[Any, Any]) -> tuple[Any, dict[Any, Any]]:
 
 
 def _refuse_unknown_group(name: str, others: OtherHosts) -> None:
-    """Keep a misspelt group from passing for the name of a server that is down."""
+    """Refuse a misspelt group, which would otherwise look like a server that is down."""
     if not _is_machine(name, others):
         fix = f"name a group; for a machine of this name, write a list: [{name}]"
         raise InvalidValue(f"there is no group {shown(name)}", hint(name, others.groups, fix))
 
 
 def _refuse_pattern(name: str, others: OtherHosts) -> None:
-    """Keep Ansible's `master:replica` from being called a wrong IPv6 address."""
+    """Refuse an Ansible pattern such as `master:replica`.
+
+    It would otherwise be reported as an invalid IPv6 address.
+    """
     first, *rest = name.split(":")
     if rest and all(others.is_group(each.lstrip("!&")) for each in (first, *rest)):
         fix = "write a list of groups and machines, such as [master, replica]"
@@ -151,7 +154,10 @@ def _refuse_pattern(name: str, others: OtherHosts) -> None:
 def _warn_of_unknown_groups(
     names: list[Located], others: OtherHosts, diagnostics: Diagnostics, *, is_beside_group: bool
 ) -> None:
-    """Only warn in a list, where a short name may be an alias in `~/.ssh/config`."""
+    """Warn of list items that may be misspelt groups.
+
+    They are not errors, because a short name may be an alias in `~/.ssh/config`.
+    """
     for name in names:
         group = closest(name.value, others.groups)
         if group or is_beside_group:

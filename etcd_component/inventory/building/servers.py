@@ -1,6 +1,6 @@
 """The `hosts` of a client: its servers, each with an SSH login.
 
-Nothing logs in to a server here, and a login that cannot be made is only a warning.
+Nothing connects to a server here. If a server's login cannot be set up, that is only a warning.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -25,7 +25,7 @@ _NOT_PINNED: Final = ("its host key is not pinned yet", Text("run {pulumi:up}, w
 def add_to(
     clusters: Sequence[ClusterBuilder], context: BuildContext, diagnostics: Diagnostics
 ) -> None:
-    """Give the clients of an inventory their servers. The members must have their logins."""
+    """Give the clients of an inventory their servers. The members must already have logins."""
     members = [each.instance for cluster in clusters for each in cluster.instances]
     for cluster in clusters:
         deliveries = cluster.settings.deliveries
@@ -52,7 +52,7 @@ def with_logins(
     context: BuildContext,
     diagnostics: Diagnostics,
 ) -> tuple[Node, ...]:
-    """Return the servers of one client. A machine that is listed twice is an error."""
+    """Return the servers of one client, with their logins. Report a machine listed twice."""
     logins = for_each(lambda entry: _login(entry, members, context), entries)
     servers: list[Node] = []
     for entry, login in zip(entries, logins, strict=True):
@@ -67,7 +67,7 @@ def with_logins(
             words = "the server {address} gets no files: {problem}. Fix: {fix}"
             diagnostics.warn(Text(words, address=entry.address, problem=problem, fix=fix))
         elif login.lacks_host_key:
-            # Even a look at a server sends it the client's secrets.
+            # Even inspecting a server sends it the client's secrets, so it needs a pinned host key.
             server = server.with_obstacle(*_NOT_PINNED)
         servers.append(server)
     return tuple(servers)

@@ -17,7 +17,10 @@ _LOOPBACK: Final = re.compile(r"localhost|127\.[\d.]+|::1")
 def check(
     clusters: Sequence[ClusterBuilder], monitor: Monitor | None, diagnostics: Diagnostics
 ) -> None:
-    """Report each target in an unusable directory. Nodes check for links and other stacks."""
+    """Report each backup target whose directory is unusable.
+
+    Symbolic links and the directories of other stacks are checked later, on the nodes.
+    """
     machines: dict[object, list[Instance]] = {}
     for instance in (each for cluster in clusters for each in cluster.cluster().present):
         for key in instance.node.machine_keys:
@@ -44,7 +47,7 @@ def check(
 def _destinations(
     target: BackupTarget, cluster: ClusterBuilder, machines: _Machines, monitor: Monitor | None
 ) -> list[Node]:
-    """The machines of the stack that store the target's backups."""
+    """Return the machines of the stack that store the target's backups."""
     if target.kind == "directory" or _LOOPBACK.fullmatch(target.options.get("host", "")):
         return [voter.node for voter in cluster.cluster().voters]
     host = target.options.get("host")

@@ -12,11 +12,14 @@ from etcd_component.model.words import join_words
 
 DEMOTION_ACCEPTED: Final = "demotion-accepted"
 _KUBERNETES_HISTORY: Final = 600 * 10**9
-"""In nanoseconds. Every five minutes, an API server drops what is older than five minutes."""
+"""The history that Kubernetes needs, in nanoseconds.
+
+Every five minutes, an API server compacts what is older than five minutes.
+"""
 
 
 def warnings(settings: Settings) -> Iterator[str]:
-    """The warnings about the clients of one cluster."""
+    """Yield the warnings about the clients of one cluster."""
     yield from _of_open_prefixes(settings)
     if settings.accept_demotion:
         yield Coded(
@@ -30,7 +33,10 @@ def warnings(settings: Settings) -> Iterator[str]:
 
 
 def _of_open_prefixes(settings: Settings) -> Iterator[str]:
-    """A prefix without a trailing slash, such as `/app`, includes `/app2/` too."""
+    """Yield a warning for each prefix that also covers the keys of other clients.
+
+    A prefix without a trailing slash, such as `/app`, includes `/app2/` too.
+    """
     keys = {client.name: client.permission.key for client in settings.clients}
     for client in settings.clients:
         prefix = client.permission.key

@@ -23,13 +23,13 @@ _ALL_ADDRESSES: Final = frozenset({"", "0.0.0.0", "[::]"})  # noqa: S104
 PIGSTY_PASSWORD: Final = "Etcd.Root"  # noqa: S105 - published, which is the point
 MANY_VOTERS: Final = 7
 PRODUCTION_VOTERS: Final = 3
-"""Smaller clusters are for development, and need no backups."""
+"""The number of voters from which backups are expected. Smaller clusters are for development."""
 RECOMMENDED_QUOTA: Final = 8 * 1024**3
 """The maximum that etcd's documentation suggests, in bytes."""
 
 
 def check_names(clusters: Iterable[ClusterBuilder], diagnostics: Diagnostics) -> None:
-    """Names of clusters are unique, and different from those of instances."""
+    """Check that the names of clusters are unique, and differ from the names of instances."""
     ordered = sorted(clusters, key=lambda cluster: cluster.group.location)
     instances = {each.instance.name: each for cluster in ordered for each in cluster.instances}
     by_name: dict[str, ClusterBuilder] = {}
@@ -45,7 +45,7 @@ def check_names(clusters: Iterable[ClusterBuilder], diagnostics: Diagnostics) ->
 
 
 def check_instances(cluster: ClusterBuilder, diagnostics: Diagnostics) -> None:
-    """Numbers and addresses are unique in a cluster, ports on an instance."""
+    """Check that numbers and addresses are unique in a cluster, and ports on an instance."""
     by_seq: dict[int, InstanceBuilder] = {}
     by_address: dict[str, InstanceBuilder] = {}
     used = {builder.instance.seq for builder in cluster.instances}
@@ -88,7 +88,7 @@ def _check_ports(builder: InstanceBuilder, diagnostics: Diagnostics) -> None:
 
 
 def check_members(cluster: ClusterBuilder, diagnostics: Diagnostics) -> None:
-    """Members can reach each other, one votes, and there are not too many learners."""
+    """Check that members can reach each other, at least one votes, and learners are few enough."""
     instances = [builder.instance for builder in cluster.instances]
     for builder in cluster.instances:
         if len(instances) > 1 and _is_loopback(builder.instance.node.address):
@@ -114,7 +114,10 @@ def check_members(cluster: ClusterBuilder, diagnostics: Diagnostics) -> None:
 
 
 def _without_voter(cluster: Cluster) -> tuple[str, str]:
-    """The problem and its fix. A learner cannot be promoted without a quorum."""
+    """Return the problem and the fix for a cluster without a voter.
+
+    A learner cannot be promoted without a quorum, so a cluster with lost voters needs a restore.
+    """
     if all(instance.learner for instance in cluster.instances) and cluster.present:
         problem = "the cluster has no voter: all instances are learners"
         return problem, Text("remove {etcd_learner} from at least one")
@@ -138,7 +141,7 @@ def _is_loopback(address: str) -> bool:
 
 
 def check_machines(builders: Iterable[InstanceBuilder], diagnostics: Diagnostics) -> None:
-    """Instances on the same machine have different clusters, ports and data directories."""
+    """Check that instances on one machine have different clusters, ports and data directories."""
     ordered = sorted(
         (builder for builder in builders if not builder.instance.lost),
         key=lambda builder: builder.location,
@@ -161,7 +164,7 @@ def check_machines(builders: Iterable[InstanceBuilder], diagnostics: Diagnostics
 def check_metrics_ports(
     clusters: Sequence[ClusterBuilder], monitor: MonitorBuilder | None, diagnostics: Diagnostics
 ) -> None:
-    """Nothing else listens where the option `listen-metrics-urls` makes a member listen."""
+    """Check that nothing else listens where `listen-metrics-urls` makes a member listen."""
     listeners: dict[tuple[object, int], list[tuple[str, str]]] = {}
     """Address and owner, by machine and port."""
 
@@ -199,7 +202,7 @@ def check_metrics_ports(
 
 
 def between_loads(own: Sequence[Cluster], known: Iterable[Cluster]) -> list[ConfigurationError]:
-    """The conflicts of clusters with those that the same program has loaded separately."""
+    """Return the conflicts between `own` and the clusters that the program loaded separately."""
     found = Diagnostics()
     others = [each for cluster in known if cluster not in own for each in cluster.instances]
     for pair in itertools.product(others, (each for cluster in own for each in cluster.instances)):
@@ -217,7 +220,10 @@ def between_loads(own: Sequence[Cluster], known: Iterable[Cluster]) -> list[Conf
 
 
 def _route(node: Node) -> tuple[object, ...]:
-    """How a machine is reached. Those of two private networks may have the same address."""
+    """Return the SSH host, port and bastion that identify a machine.
+
+    The address is not enough, because machines in two private networks may share one.
+    """
     login, bastion = node.login, node.login.bastion
     return login.host or node.address, login.port, bastion and (bastion.host, bastion.port)
 
@@ -262,7 +268,7 @@ def _described(builder: InstanceBuilder) -> str:
 
 
 def advice(builder: ClusterBuilder) -> Iterator[str]:
-    """The disadvantages of a cluster's valid settings."""
+    """Yield warnings about the disadvantages of a cluster's valid settings."""
     cluster, settings = builder.cluster(), builder.settings
     voters = len(cluster.voters)
     tolerance = f"{cluster.fault_tolerance} failure{'s' if cluster.fault_tolerance != 1 else ''}"

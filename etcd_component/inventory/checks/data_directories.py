@@ -24,16 +24,20 @@ _USUAL: Final = {
     MONITOR_DATA: "a monitor's metrics by default",
     backup.DIRECTORY: "backups by default",
 }
-"""Those that it uses only with some settings, perhaps of another stack or of a later update."""
+"""Directories that this program uses only with some settings.
+
+Another stack or a later update may have such settings.
+"""
 _FIX: Final = "use a separate directory, such as /data/etcd"
 
 
 def check(
     clusters: Sequence[ClusterBuilder], monitor: MonitorBuilder | None, diagnostics: Diagnostics
 ) -> None:
-    """An error for a new instance. One that runs gets a warning, since its data cannot be moved.
+    """Report each data directory that overlaps with a directory that this program uses.
 
-    So does a directory that may stay free of any other use.
+    That is an error for a new instance. A running instance gets a warning, since its data cannot be
+    moved. An overlap that may never cause a conflict also gets only a warning.
     """
     for cluster in clusters:
         for builder in cluster.instances:
@@ -64,7 +68,10 @@ def check(
 
 
 def _would_share_files(data: str, clusters: Sequence[ClusterBuilder]) -> bool:
-    """False for a subdirectory of one of `_OWN` whose name none of the clusters needs."""
+    """Return whether `data` overlaps with a directory that the clusters really need.
+
+    False for a subdirectory of a directory in `_OWN` whose name none of the clusters uses.
+    """
     for cluster in clusters:
         own = paths.Paths(cluster.name)
         used = (own.snapshots, own.current, paths.VERSIONS / cluster.settings.version)

@@ -37,7 +37,7 @@ _USES = {
 
 @dataclass(frozen=True, slots=True)
 class CaProblem:
-    """A reason why a CA cannot be used. No part contains the key."""
+    """A reason why a CA cannot be used. No field contains the private key."""
 
     problem: str
     fix: str
@@ -101,7 +101,7 @@ def examine(
 
 
 def _signer(bundle: Sequence[x509.Certificate], key: str) -> x509.Certificate | CaProblem:
-    """The certificate that the key belongs to."""
+    """Return the certificate that the private key belongs to, or the problem with the key."""
     try:
         public = serialization.load_pem_private_key(key.encode(), password=None).public_key()
     except (ValueError, TypeError, AttributeError):
@@ -122,7 +122,7 @@ def _signer(bundle: Sequence[x509.Certificate], key: str) -> x509.Certificate | 
 
 
 def _chain(signer: x509.Certificate, bundle: Sequence[x509.Certificate]) -> list[x509.Certificate]:
-    """The signer and its issuers, up to the root or to the last one in the bundle."""
+    """Return the signer and its issuers, up to the root or to the last issuer in the bundle."""
     chain = [signer]
     while not _is_root(chain[-1]):
         issuers = (each for each in bundle if each not in chain and _issued(chain[-1], each))
@@ -184,7 +184,10 @@ def _check_validity(certificate: x509.Certificate) -> Iterator[CaProblem]:
 
 
 def _check_usage(certificate: x509.Certificate, cas_below: int) -> Iterator[CaProblem]:
-    """`cas_below`: the number of CAs between this one and the members' certificates."""
+    """Yield the problems with a CA's key usage, path length and extended key usage.
+
+    `cas_below` is the number of CAs between this CA and the members' certificates.
+    """
     usage = _extension(certificate, x509.KeyUsage)
     if usage is not None and not usage.key_cert_sign:
         yield CaProblem(
@@ -234,7 +237,10 @@ def _is_allowed(name: x509.GeneralName, constraints: x509.NameConstraints) -> bo
 
 
 def _matches(name: x509.GeneralName, constraint: x509.GeneralName) -> bool:
-    """See RFC 5280, 4.2.1.10. As in Go, a leading dot matches subdomains only."""
+    """Return whether a name matches a name constraint (RFC 5280, 4.2.1.10).
+
+    As in Go, a leading dot matches subdomains only.
+    """
     if isinstance(name, x509.IPAddress) and isinstance(constraint, x509.IPAddress):
         network = constraint.value
         return isinstance(network, IPv4Network | IPv6Network) and name.value in network

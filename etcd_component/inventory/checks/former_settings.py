@@ -1,7 +1,7 @@
-"""Warnings about settings of a former tool that apply to a member, but have no effect here.
+"""Warnings about settings of a previous tool that apply to a member, but have no effect here.
 
-Other playbooks may still need them, so setting the parameter ends a warning. No warning repeats a
-value: the URL of a proxy may have a password.
+Other playbooks may still need these settings, so setting the equivalent parameter also silences the
+warning. No warning repeats a value, because the URL of a proxy may have a password.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -17,7 +17,7 @@ from etcd_component.model.errors import Diagnostics
 
 
 def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
-    """Warn of each such setting whose parameter is unset, and would have an effect."""
+    """Warn of each previous tool's setting whose parameter is unset and would have an effect."""
     for cluster in clusters:
         members = [(each.vars, dict(_settings(each.vars))) for each in cluster.instances]
         own = {each.location for host in cluster.group.hosts for each in host.vars.values()}
@@ -37,7 +37,7 @@ def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
 
 
 def _settings(vars_: Vars) -> Iterator[tuple[str, Located]]:
-    """The variables and entries that ask for something else than is done anyway."""
+    """Yield the previous tool's variables and entries that are set to a non-default value."""
     for name in vars_.keys() & former.NAMES:
         located = vars_[name]
         entries = located.value.items() if isinstance(located.value, Mapping) else ()

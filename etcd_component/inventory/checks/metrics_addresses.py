@@ -16,9 +16,11 @@ _FIX: Final = "use the address 127.0.0.1, or 0.0.0.0 for all addresses of each m
 
 
 def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
-    """An error for one member's address. Members that have the option already get a warning.
+    """Report an address in `listen-metrics-urls` that not all members have.
 
-    Those may run, on machines with the setting `ip_nonlocal_bind`.
+    It is an error if the address belongs to one member and the option is new for another. Otherwise
+    it is a warning: members that already have the option may be running, on machines with
+    `ip_nonlocal_bind`.
     """
     for cluster in clusters:
         urls, members = cluster.settings.options.get(_KEY, ""), cluster.cluster().present
@@ -40,7 +42,7 @@ def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
 
 
 def _specific_addresses(urls: str) -> Iterator[str]:
-    """The IP addresses that not every machine has."""
+    """Yield the IP addresses in the URLs, except loopback and unspecified ones."""
     for host in dict.fromkeys(endpoint(url.strip())[0] for url in urls.split(",")):
         try:
             address = ipaddress.ip_address(host)

@@ -1,6 +1,7 @@
 """Warnings about valid values that most likely were meant as something else.
 
-They are no errors, because a cluster may run with them. None repeats a secret.
+These are not errors, because a cluster may be running with such values. No warning repeats a
+secret.
 """
 
 import ipaddress
@@ -19,7 +20,7 @@ from etcd_component.model import Permission
 from etcd_component.model.errors import Diagnostics
 
 _REFERENCE: Final = re.compile(r"\$\{[A-Za-z_][\w .:/=?-]*\}|\$\([A-Za-z_][\w ./-]*\)")
-"""Of a shell, envsubst, Pulumi ESC or a pipeline, anywhere in a text."""
+"""A variable reference of a shell, envsubst, Pulumi ESC or a pipeline, anywhere in a text."""
 _INSTEAD_OF_SECRET: Final = re.compile(
     r"\$[A-Z][A-Z0-9]*(_[A-Z0-9]+)+|\$[a-z]+(_[a-z]+)+|(?i:\$(password|passphrase|secret))"
     r"|%[A-Z_]{3,}%|__[A-Z_]{3,}__|#\{\w+\}#?|<%=.*%>|<[A-Za-z _-]{3,}>|(?i:change[ _-]?me)"
@@ -31,7 +32,10 @@ _INSTEAD_OF_SECRET: Final = re.compile(
 """A whole secret that is a variable, a placeholder, a reference to a vault, or ciphertext."""
 _SECRETS: Final = frozenset({*(each.name for each in DECLARED), *SECRET_SETTINGS, "access_key"})
 _DECIMAL: Final = re.compile(r"[1-9][0-9]{17,}")
-"""Of random serial numbers with 18 hexadecimal digits, one in 4,700 has no letter."""
+"""A serial number that looks decimal.
+
+Of random serial numbers with 18 hexadecimal digits, only one in 4,700 has no letter.
+"""
 
 
 def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
@@ -71,7 +75,10 @@ def _warn_of_placeholders(values: Iterable[Located], diagnostics: Diagnostics) -
 
 
 def _of_name(cluster: ClusterBuilder) -> Iterator[str]:
-    """Only a cluster that does not exist yet can get another name."""
+    """Yield a warning if a new cluster's name looks like a switch, such as `true`.
+
+    An existing cluster gets no warning, because it cannot be renamed.
+    """
     located = cluster.group.vars.get("etcd_cluster")
     if located and is_switch(located.value) and not cluster.previous.release:
         yield (
@@ -126,7 +133,7 @@ def _of_no_proxy(cluster: ClusterBuilder) -> Iterator[str]:
 
 
 def _of_address(builder: InstanceBuilder) -> Iterator[str]:
-    """A warning if the member's address is only a name for Ansible."""
+    """Yield a warning if the member's address seems to be only an alias for Ansible or SSH."""
     instance, node = builder.instance, builder.instance.node
     located = (builder.vars[name] for name in ADDRESSES if name in builder.vars)
     others = {ip: each.location for each in located if (ip := _machine_address(str(each.value)))}
@@ -158,7 +165,7 @@ def _of_address(builder: InstanceBuilder) -> Iterator[str]:
 
 
 def _machine_address(text: str) -> str:
-    """The IP address in a variable; empty for `0.0.0.0`, Jinja and all else that names no host."""
+    """Return the IP address in a variable; empty for `0.0.0.0`, loopback, Jinja or other text."""
     try:
         ip = ipaddress.ip_interface(text).ip
     except ValueError:
@@ -167,7 +174,7 @@ def _machine_address(text: str) -> str:
 
 
 def _is_alias(builder: InstanceBuilder) -> bool:
-    """Whether it has a name without a domain, but SSH needs another name or an IP address."""
+    """Return whether the address is a name without a domain, and SSH connects to another host."""
     instance, ssh_host = builder.instance, builder.vars.get("ansible_host")
     is_short = not instance.node.is_ip and "." not in instance.node.address
     dialed = str(ssh_host.value) if ssh_host else builder.ssh_host or instance.node.login.host

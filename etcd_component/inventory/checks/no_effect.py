@@ -1,6 +1,7 @@
-"""Warnings about valid parameters and settings that apply to nothing, because of other ones.
+"""Warnings about valid parameters and settings that other values make ineffective.
 
-tests/unit/inventory/test_every_setting_counts.py fails for a new one that is missing here.
+tests/unit/inventory/test_every_setting_counts.py fails if a new parameter or setting needs such a
+warning and has none here.
 """
 
 from collections.abc import Iterator, Sequence
@@ -28,11 +29,11 @@ _OVERRIDDEN_BY: Final = {
     "sshPrivateKey": "ansible_ssh_private_key_file",
     "sshPrivateKeyFile": "ansible_ssh_private_key_file",
 }
-"""The settings that are defaults of a parameter."""
+"""For each setting that is a default of a parameter, the name of that parameter."""
 _INHERITED: Final = frozenset(
     name for name, row in PARAMETERS.items() if row.level is Level.EITHER and "etcd_" in name
 ) - {"etcd_init", "etcd_repair"}
-"""What a host may override, except what has its own warning.
+"""The parameters that a host may override, except those that have their own warning.
 
 The `ansible_*` variables are left out, because hosts outside the cluster may inherit them.
 """
@@ -62,7 +63,7 @@ def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
 
 
 def _warn_of_overridden(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
-    """Warn of each value for all hosts that none of them gets, unless it is the default."""
+    """Warn of each group value that every member overrides, unless it equals the default."""
     overriding: dict[str, str] = {}
     used = set()
     for cluster in clusters:
@@ -81,7 +82,11 @@ def _warn_of_overridden(clusters: Sequence[ClusterBuilder], diagnostics: Diagnos
 
 
 def _warn_of_skipped_repairs(cluster: ClusterBuilder, diagnostics: Diagnostics) -> None:
-    """A host keeps the number of its last repair, which hides a later one for all hosts."""
+    """Warn if a host's own, lower `etcd_repair` overrides the group's.
+
+    That happens when a host keeps the number of its last repair, and a later repair is set for all
+    hosts.
+    """
     if not (shared := cluster.group.vars.get("etcd_repair")):
         return
     try:
@@ -115,7 +120,7 @@ _TTL: Final = "auth-token-ttl"
 
 
 def _reasons(cluster: ClusterBuilder) -> Iterator[tuple[str, str]]:
-    """The parameters and fields that would have no effect in a cluster, each with the reason."""
+    """Yield each parameter or field that would have no effect in a cluster, with the reason."""
     settings = cluster.settings
     yield from _of_install(settings)
     yield from _of_proxy(settings)
@@ -170,7 +175,8 @@ def _of_proxy(settings: Settings) -> Iterator[tuple[str, str]]:
             yield "etcd_proxy_login", reason
         if settings.no_proxy:
             yield "etcd_no_proxy", reason
-    # A mirror that is exempt may still redirect to a host that is not.
+    # A download always counts as a use: a mirror in `etcd_no_proxy` may redirect to a host that
+    # needs the proxy.
     elif settings.install != "archive" and not any("proxy" in each for each in targets):
         yield "etcd_proxy", "nodes download no archive, and no S3 target uses it. Delete it"
 
@@ -182,7 +188,7 @@ def _of_certificates(cluster: ClusterBuilder) -> Iterator[tuple[str, str]]:
         yield from ((name, reason) for name in ("etcd_ca_cert", "etcd_ca_key"))
     numbers = [each for each in settings.authorities if isinstance(each, int)]
     days = {cluster.previous.pki.ca(number).hours // _HOURS for number in numbers}
-    # It must not be below etcd_cert_days, whatever the CA is.
+    # etcd_ca_days must not be below etcd_cert_days, so it may be needed even if no CA gets it.
     is_needed = settings.cert_days > PARAMETERS["etcd_ca_days"].default
     if days.isdisjoint({0, settings.ca_days}) and not is_needed:
         yield "etcd_ca_days", "only a CA that is yet to be generated gets it. Delete it until then"
@@ -201,7 +207,7 @@ def _of_certificates(cluster: ClusterBuilder) -> Iterator[tuple[str, str]]:
 
 
 def _lacks_a_name(cluster: ClusterBuilder) -> bool:
-    """Whether a certificate from before the adoption lacks one of `etcd_cert_names`."""
+    """Return whether a certificate from before the adoption lacks one of `etcd_cert_names`."""
     kept = cluster.previous.pki.kept_certificates
     return any(
         not {*each.instance.cert_names} <= {name.lower() for name in certificate.names}
@@ -213,7 +219,10 @@ def _lacks_a_name(cluster: ClusterBuilder) -> bool:
 def check_settings(
     settings: StackSettings, clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics
 ) -> None:
-    """Warn of the stack's own settings that nothing uses. Those of the site file are defaults."""
+    """Warn of the stack's own settings that nothing uses.
+
+    The site file's settings get no warning, because they are only defaults.
+    """
     own = settings.own
     for key in own.keys() & _OVERRIDDEN_BY.keys():
         if reason := _why_unused(key, settings, clusters):
@@ -228,7 +237,7 @@ def check_settings(
 
 
 def _why_unused(key: str, settings: StackSettings, clusters: Sequence[ClusterBuilder]) -> str:
-    """Why no cluster and no machine gets the value of a default; empty if one does."""
+    """Return why no cluster or machine uses a setting's value; empty if one does."""
     name, is_login = _OVERRIDDEN_BY[key], key.startswith("ssh")
     # The monitor and a bastion may use the login too.
     if is_login and (settings.monitor or settings.context.login_settings.bastion):
@@ -250,7 +259,7 @@ def _overrides(key: str, located: Located, settings: StackSettings) -> bool:
     try:
         value = parameters.read(PARAMETERS[_OVERRIDDEN_BY[key]], located.value)
     except InvalidValue:
-        return False  # It is for Ansible, and the setting applies.
+        return False  # Only Ansible can evaluate the value, so the setting applies.
     if key.endswith("File"):
         value = settings.context.resolve(value)
     return bool(value != settings.own[key])

@@ -66,7 +66,10 @@ _RISKS: Final[Mapping[str, tuple[Callable[[Any], bool], str]]] = MappingProxyTyp
         ),
     }
 )
-"""By key without `experimental-`, or by feature gate: whether a value is risky, and why."""
+"""For each option, a test for a risky value, and the risk.
+
+The keys are feature gates, or option keys without `experimental-`.
+"""
 
 _UNUSED: Final = {
     "host-whitelist": "etcd checks it only for clients without TLS, and there are none. Delete it",
@@ -83,7 +86,7 @@ _SHORT: Final = re.compile(r"backend-batch|compaction-sleep|warning-|watch-progr
 def warnings(
     configured: Mapping[str, Any], minor: str, path_of: Callable[[str], str]
 ) -> Iterator[str]:
-    """A warning for each risky option.
+    """Yield a warning for each risky option.
 
     `configured` has the values of `options.read`. `path_of` returns the user's name for a key.
     """
@@ -116,7 +119,7 @@ def warnings(
 
 
 def _without_switch(configured: Mapping[str, Any], path_of: Callable[[str], str]) -> Iterator[str]:
-    """A warning for each option of a feature that is off."""
+    """Yield a warning for each option whose feature is off."""
     for key in configured.keys() & _UNUSED.keys():
         option = parameter(path_of(key))
         yield Text("{option} has no effect: {reason}", option=option, reason=_UNUSED[key])
@@ -132,7 +135,10 @@ def _without_switch(configured: Mapping[str, Any], path_of: Callable[[str], str]
 
 
 def of_cipher_suites(configured: Mapping[str, Any]) -> Iterator[str]:
-    """A warning if no suite suits a member with an ECDSA key. A review refuses some of these."""
+    """Yield a warning if no cipher suite works with a member's ECDSA key.
+
+    The review of an update refuses some of these configurations.
+    """
     suites = configured.get("cipher-suites", ())
     if suites and "_ECDSA_" not in str(suites) and not [*_start_failures(configured)]:
         yield Text(

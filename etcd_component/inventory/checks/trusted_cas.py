@@ -11,13 +11,13 @@ from etcd_component.model.errors import Diagnostics
 from etcd_component.shared.operations.table_rows import REPLACE_EXPIRED_CA
 
 PLACEHOLDER_DOMAIN = ".unknown.invalid"
-"""The end of an address that a preview does not know yet. No such name resolves (RFC 6761)."""
+"""The suffix of an address that a preview does not know yet. It never resolves (RFC 6761)."""
 
 
 def check(settings: Settings, vars_: Vars, diagnostics: Diagnostics, *, is_adopted: bool) -> None:
-    """Check that one of the trusted CAs signs, and that certificate and key are set for it.
+    """Check that one of the trusted CAs signs, and that its certificate and key are set.
 
-    The members of a cluster that `is_adopted` can keep their certificates, which needs no key.
+    With `is_adopted`, the members can keep their certificates, so the CA's key is not required.
     """
     if any(
         name in vars_ and getattr(settings, PARAMETERS[name].field) is None
@@ -66,13 +66,14 @@ def check_external_ca(
 ) -> Settings:
     """Check that the CA in `etcd_ca_cert` can sign for the instances.
 
-    Returns the settings with its certificates in order, the one that signs first. The expiry of a
-    CA is only a warning if the cluster runs with it, or if the task does not need it.
+    Returns the settings with the CA's certificates in order, the signing certificate first. An
+    expired CA is only a warning if the cluster already runs with it, or if the caller does not need
+    a valid CA.
     """
     settings, instances = cluster.settings, cluster.instances
     if settings.ca_cert is None or EXTERNAL not in settings.authorities:
         return settings
-    # The import takes a tenth of a second.
+    # Imported here because the import takes a tenth of a second.
     from etcd_component.inventory.checks import external_ca
 
     names = {name for instance in instances for name in instance.dns_names}

@@ -22,7 +22,7 @@ WITH_PORT: Final = re.compile(r"((?:[^:\[\]]|\[[^]]*\])+):([0-9]{1,5})")
 _SHOWN_GROUPS: Final = 8
 
 _Rank = tuple[int, int, str]
-"""Depth, priority and name of a group. The variables of the highest one win."""
+"""The depth, priority and name of a group. The variables of the highest-ranked group win."""
 _Ranked = dict[tuple[bool, str], tuple[_Rank, Located]]
 """The winning variables, by whether they are from `group_vars`, and by name."""
 
@@ -36,7 +36,7 @@ class Line:
     location: str
     vars: Vars
     position: int
-    """Counts the lines of the inventory. In Ansible a later line of a host overrides others."""
+    """The line's order in the inventory. In Ansible a host's later line overrides earlier ones."""
 
 
 @dataclass(slots=True, eq=False)
@@ -45,22 +45,22 @@ class GraphNode:
 
     name: str
     first: tuple[bool, str] | None = None
-    """Of its main definition: False if it has hosts, and its location."""
+    """Whether the main definition lacks hosts, and its location. One with hosts sorts first."""
     hosts: dict[str, Line] = field(default_factory=dict)
     vars: dict[str, Located] = field(default_factory=dict)
     file_vars: Vars = field(default_factory=dict)
-    """Those of `group_vars`."""
+    """The group's variables from `group_vars`."""
     children: dict[str, str] = field(default_factory=dict)
-    """The location of each."""
+    """The location of each child group, by name."""
     parents: list["GraphNode"] = field(default_factory=list, repr=False)
     depth: int = 0
     rank: _Rank = (0, 1, "")
     ranked: _Ranked = field(default_factory=dict)
-    """Its variables, and those of all groups above it."""
+    """The group's variables, and those that it inherits from the groups above it."""
 
     @property
     def location(self) -> str:
-        """That of a definition with hosts, if there is one."""
+        """Where the group is defined, preferring a definition with hosts."""
         return self.first[1] if self.first else self.name
 
 
@@ -73,9 +73,9 @@ class Graph:
         self._variables = variables.VariableReader(diagnostics)
         self._positions = itertools.count()
         self.nodes = {name: GraphNode(name) for name in (ALL, UNGROUPED)}
-        """By name; after `close`, each group comes after those above it."""
+        """The groups by name. After `close`, each group comes after its parents."""
         self.listing: dict[str, list[GraphNode]] = {}
-        """The groups that have a line of a host."""
+        """For each host, the groups that list it."""
 
     # --- reading
 
@@ -100,10 +100,14 @@ class Graph:
             self.read(str(key), f"{location}.children.{key}", child)
 
     def _has_slipped(self, name: str, location: str, body: Any, role: str) -> bool:
-        """Report a parameter, or a key of a group, that is at the depth of a group or host."""
+        """Report a wrongly indented key at the depth of a group or host. Return whether it is one.
+
+        Such a key is a parameter, or one of `hosts`, `vars` and `children`.
+        """
         keys = [*map(str, body)] if isinstance(body, Mapping) else []
         is_host = "etcd_seq" in keys
-        # A host may have had its name before a parameter got it.
+        # A host may be named like a parameter that a later release added, so only reserved names
+        # count for it.
         names = variables.RESERVED if role == "host" and keys else variables.NAMES
         if name in names and body not in (None, {}) and variables.NAMES.isdisjoint(keys):
             fix = "move it below the vars of a group, or indent it below a host"
@@ -126,7 +130,8 @@ class Graph:
             return
         vars_ = self._variables.read(f"{location}.", self._mapping(location, body))
         keys, position = [key], next(self._positions)
-        # The key of an instance is its address, which refuses a port or a range.
+        # The key of an instance must be a plain address, so ports and ranges apply only to other
+        # hosts.
         if "etcd_seq" not in vars_:
             if match := WITH_PORT.fullmatch(str(key)):
                 key = match[1]
@@ -147,7 +152,7 @@ class Graph:
         return {}
 
     def _names(self, location: str, body: Any) -> Mapping[Any, Any]:
-        """Hosts or children. As for Ansible, a single one needs no colon."""
+        """Return a `hosts` or `children` section. As in Ansible, a single name needs no colon."""
         is_name = isinstance(body, str) and body.split() == [body]
         return {body: None} if is_name else self._mapping(location, body)
 
@@ -165,7 +170,7 @@ class Graph:
         node.hosts[name] = line
 
     def merge(self, vars_: dict[str, Located], more: Vars) -> None:
-        """Add the variables of another definition; those that contradict are errors."""
+        """Add the variables of another definition to `vars_`, and report conflicting values."""
         for name, located in more.items():
             if not variables.agree(name, vars_.setdefault(name, located).value, located.value):
                 first, second = sorted([vars_[name].location, located.location])
@@ -173,7 +178,7 @@ class Graph:
                 self._diagnostics.error(second, f"{first} has another value", fix)
 
     def around(self, hosts: Iterable[str]) -> list[GraphNode]:
-        """The groups whose variables may apply to these hosts; also before `close`."""
+        """Return the groups whose variables may apply to these hosts. Works before `close` too."""
         parents: dict[str, list[str]] = {}
         for node in self.nodes.values():
             for child in node.children:
@@ -201,7 +206,10 @@ class Graph:
                 node.ranked |= {(is_file, name): (rank, each) for name, each in vars_.items()}
 
     def _from_the_top(self) -> list[GraphNode]:
-        """All groups, parents first. Sets the parents, except one of each cycle."""
+        """Set each group's parents, and return all groups, parents first.
+
+        Each cycle is reported, and the edge that closes it is left out.
+        """
         finished: dict[str, GraphNode] = {}
         root = self.nodes[ALL]
         # Every group is below `all`, with or without a line that says so.
@@ -249,12 +257,12 @@ class Graph:
     # --- queries
 
     def containing(self, listing: Iterable[GraphNode]) -> list[GraphNode]:
-        """The groups that a host is directly in, if these list it."""
+        """Return the groups that a host is directly in, given the groups that list the host."""
         direct = [node for node in listing if node.name not in {ALL, UNGROUPED}]
         return direct or [self.nodes[UNGROUPED]]
 
     def with_hosts_below(self, top: GraphNode) -> list[GraphNode]:
-        """Return a group and all groups below it, as far as they list hosts."""
+        """Return the groups that list hosts, among `top` and all groups below it."""
         below = {top}
         for node in self.nodes.values():
             if not below.isdisjoint(node.parents):
@@ -262,7 +270,10 @@ class Graph:
         return [node for node in self.nodes.values() if node in below and node.hosts]
 
     def vars_of(self, nodes: Iterable[GraphNode]) -> dict[str, Located]:
-        """The variables of groups and those above them. Any of `group_vars` overrides the rest."""
+        """Return the variables of these groups and of the groups above them.
+
+        A variable from `group_vars` overrides every value in the inventory's `vars`.
+        """
         ranked = _strongest(nodes)
         vars_ = {name: each for (is_file, name), (_, each) in ranked.items() if not is_file}
         for (is_file, name), (rank, located) in ranked.items():

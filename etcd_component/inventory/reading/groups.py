@@ -41,9 +41,9 @@ class Group:
     hosts: tuple[Host, ...]
     vars: Vars
     own: frozenset[str] = frozenset()
-    """The locations of the variables that it does not inherit."""
+    """The locations of the variables that the group sets itself, rather than inherits."""
     others: OtherHosts | None = field(default=None, repr=False, compare=False)
-    """The rest of its inventory; None for arguments."""
+    """The rest of the inventory; None if the cluster is made from arguments."""
 
 
 def read_groups(
@@ -52,10 +52,10 @@ def read_groups(
     diagnostics: Diagnostics,
     folders: VarsFolders | None = None,
 ) -> list[Group]:
-    """The groups with an `etcd_seq`, with the variables that each host has elsewhere.
+    """Return the groups that have an `etcd_seq`, with all variables that apply to each host.
 
-    `source` is the file that locations begin with; empty for the stack's own configuration.
-    Raises InvalidInventory if a limit is exceeded.
+    `source` is the file that locations begin with; empty for the stack's own configuration. Raises
+    InvalidInventory if a limit is exceeded.
     """
     if exceeded := limits.exceeded(tree):
         raise InvalidInventory([ConfigurationError(source or "etcd:inventory", *exceeded)])
@@ -77,7 +77,8 @@ def _how_to_begin(graph: Graph) -> str:
             continue
         example = f"such as `{next(iter(groups[0].hosts))}: {{etcd_seq: 1}}`"
         if groups[1:]:
-            # Numbered where they are, the hosts of each group would be a cluster of their own.
+            # If the hosts were numbered in their current groups, each group would become a separate
+            # cluster.
             names = some_of(sorted(each.name for each in groups))
             return f"list the hosts of {names} directly in {name} too, with numbers, {example}"
         return f"number the hosts of the group {groups[0].name}, {example}"
@@ -95,7 +96,7 @@ class _Clusters:
     def __init__(self, graph: Graph, folders: VarsFolders | None, diagnostics: Diagnostics) -> None:
         self._graph, self._folders, self._diagnostics = graph, folders, diagnostics
         self._file_vars: dict[str, Vars] = {}
-        """Those of `host_vars`, by host."""
+        """The variables from `host_vars`, by host."""
         if folders:
             self._read_files(folders, graph.nodes.values(), graph.listing, only_etcd=True)
         self._move_instances()
@@ -114,7 +115,11 @@ class _Clusters:
         *,
         only_etcd: bool,
     ) -> None:
-        """Files of other groups and hosts than the members' matter only for parameters of etcd."""
+        """Read the variable files of these groups and hosts.
+
+        `only_etcd` skips files without an etcd parameter, which matter only for members and their
+        groups.
+        """
         for node in nodes:
             node.file_vars = folders.vars_of(GROUPS, node.name, only_etcd=only_etcd)
         for host in hosts:
@@ -131,12 +136,14 @@ class _Clusters:
     def _move_instances(self) -> None:
         """Move `etcd_*` variables of hosts to the group of their cluster.
 
-        That is for a host that has etcd_seq and etcd_cluster on its line in another group, while
-        the group of the cluster's name lists the host, and for the hosts of `_only_cluster`. In
-        Ansible a host's variables apply in all its groups, so Pigsty deploys the same.
+        This applies to a host that has etcd_seq and etcd_cluster on its line in another group,
+        while the group named after the cluster lists the host too. It also applies to the hosts of
+        `_only_cluster`. In Ansible a host's variables apply in all its groups, so Pigsty deploys
+        the same cluster.
         """
         graph, default = self._graph, self._only_cluster()
-        # A name that no group has is that of the group `etcd`, if every member repeats it.
+        # If all members have the same etcd_cluster and no group has that name, it names the group
+        # `etcd`.
         lines = (line for node in self._with_instances() for line in node.hosts.values())
         names = (line.vars.get("etcd_cluster") for line in lines if "etcd_seq" in line.vars)
         renamed = default if len({each and str(each.value) for each in names}) == 1 else None
@@ -158,9 +165,10 @@ class _Clusters:
                 node.hosts[name] = replace(line, vars=rest)
 
     def _only_cluster(self) -> GraphNode | None:
-        """The group `etcd`, if the groups with an etcd_seq cannot be clusters of their own.
+        """Return the group `etcd`, if the groups with an etcd_seq cannot be clusters of their own.
 
-        `ansible-inventory --yaml` writes a host's variables on its first line, in any group.
+        That happens because `ansible-inventory --yaml` writes a host's variables on its first line,
+        in whichever group that is.
         """
         nodes, numbered = self._graph.nodes, self._with_instances()
         named = {n.name for n in nodes.values() if "etcd_cluster" in {*n.vars, *n.file_vars}}
@@ -182,7 +190,8 @@ class _Clusters:
                 or [node for node in listing if node in clusters]
                 or [node for node in direct if "etcd_cluster" in {*node.vars, *node.file_vars}]
                 or [node for node in listing if node.name == "etcd"]
-                # Beside other clusters, a leftover file must not make one of any group.
+                # If other clusters exist, a leftover file must not turn an arbitrary group into a
+                # cluster.
                 or ([] if clusters else direct)
             )
             if len(candidates) > 1:
@@ -198,7 +207,7 @@ class _Clusters:
                     self._graph.merge(node.vars, {"etcd_cluster": vars_["etcd_cluster"]})
 
     def groups(self) -> list[Group]:
-        """The clusters, with the variables that apply to their members."""
+        """Return the clusters' groups with their variables, and report unused variables."""
         graph = self._graph
         clusters_of: dict[str, list[GraphNode]] = {}
         for node in self._clusters:
@@ -232,7 +241,7 @@ class _Clusters:
         return [_without_copies(group) for group in groups]
 
     def _cluster_vars(self, node: GraphNode, hosts: Sequence[Host]) -> dict[str, Located]:
-        """The variables of a cluster, with those of other groups that contain all its hosts."""
+        """Return a cluster's variables, including those of other groups that hold all its hosts."""
         inherited = self._graph.vars_of([node])
         vars_ = dict(inherited)
         for name in sorted({name for host in hosts for name in host.group_vars}):
@@ -262,9 +271,10 @@ class _Clusters:
         return {**_of_all(hosts), **vars_}
 
     def _host(self, node: GraphNode, name: str, *, is_shared: bool) -> Host:
-        """A host with its variables. In Ansible those of any line apply in all its groups.
+        """Return a host with its variables. As in Ansible, those of any line apply in all groups.
 
-        On a machine with several instances, only those of the login and of former tools do.
+        If the machine has several instances (`is_shared`), only the variables of the login and of
+        previous tools carry over from other lines.
         """
         own = node.hosts[name]
 
@@ -298,14 +308,15 @@ class _Clusters:
             )
 
     def _check_own(self, own: Line, other: Line, name: str) -> None:
-        """Report another line of a host that contradicts the one with its etcd_seq."""
+        """Report another line of a host that contradicts the line with its etcd_seq."""
         kept, dropped = own.vars[name], other.vars[name]
         if variables.agree(name, kept.value, dropped.value):
             return
         problem = f"it is {_shown(name, dropped)}, but {kept.location} is {_shown(name, kept)}"
         fix = "set it once, or to the same value"
         if name.startswith("etcd_") and other.position > own.position:
-            # Ansible takes the later line, so the cluster would not be the one that it deploys.
+            # Ansible takes the later line, so it would deploy a different cluster than this
+            # program.
             self._diagnostics.error(dropped.location, problem, fix)
         else:
             self._diagnostics.warn(f"{dropped.location} is ignored: {problem}; {fix}")
@@ -333,7 +344,10 @@ class _Clusters:
                 self._diagnostics.warn(f"{located.location} applies to no instance: {reason}")
 
     def _report_replaced_mappings(self, used: set[GraphNode], groups: Sequence[Group]) -> None:
-        """Warn of fields and revocations that no cluster gets, because each has its own value."""
+        """Warn of inherited entries that no cluster gets, because each overrides the whole value.
+
+        This covers the fields of mappings, and `etcd_revoked`.
+        """
         applied = {located.location for group in groups for located in group.vars.values()}
         fields: dict[str, set[Any]] = {}
         for name, located in (each for group in groups for each in group.vars.items()):
@@ -393,14 +407,17 @@ class _Clusters:
 
 
 def _entries(name: str, value: Any) -> set[str]:
-    """What a reader may expect to be merged. Other lists are choices, which are replaced."""
+    """Return the entries that a user may expect to be merged: keys, or revoked serials.
+
+    Other lists are choices, which a user expects to be replaced.
+    """
     if name == "etcd_revoked":
         return {*map(str, as_list(value))}
     return {*map(str, value)} if isinstance(value, Mapping) else set()
 
 
 def _of_all(hosts: Sequence[Host]) -> dict[str, Located]:
-    """The parameters of a whole cluster that each of its hosts has, with the same value."""
+    """Return the cluster-level parameters that all hosts set to the same value."""
     first = hosts[0].vars
     found = {name: first[name] for name in first if parameters.level_of(name) is Level.CLUSTER}
     for host in hosts:
@@ -409,7 +426,10 @@ def _of_all(hosts: Sequence[Host]) -> dict[str, Located]:
 
 
 def _without_copies(group: Group) -> Group:
-    """Leave the parameters of the whole cluster only there, where `etcd:secrets` changes them."""
+    """Return the group without its hosts' copies of cluster-level parameters.
+
+    `etcd:secrets` changes only the group's value, so a host's copy would then differ from it.
+    """
     whole = {k: v for k, v in group.vars.items() if parameters.level_of(k) is Level.CLUSTER}
 
     def without(host: Host) -> Host:
@@ -436,6 +456,6 @@ def _listed(nodes: Sequence[GraphNode]) -> str:
 
 
 def _shown(name: str, located: Located) -> str:
-    """A value for a message, unless it may hold a secret."""
+    """Format a value for a message, or hide it if it may hold a secret."""
     is_plain = name in PARAMETERS and PARAMETERS[name].level is not Level.CLUSTER
     return shown(located.value) if is_plain else "a value of its own"

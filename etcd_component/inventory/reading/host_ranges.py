@@ -12,12 +12,15 @@ _RANGE: Final = re.compile(rf"\[({_NUMBER}|[a-zA-Z])?:({_NUMBER}|[a-zA-Z])(?::({
 
 
 def count(key: Any) -> int:
-    """The number of hosts on a line, without listing them; 0 if a range is invalid."""
+    """Count the hosts on a line without listing them; 0 if a range is invalid."""
     return math.prod(len(_members(match)) for match in _RANGE.finditer(str(key)))
 
 
 def expanded(key: Any) -> list[Any]:
-    """The hosts of a line; the key itself if it has no valid range. `limits` bounds the result."""
+    """Return the hosts of a line; only the key itself if it has no valid range.
+
+    The module `limits` bounds the size of the result.
+    """
     if not isinstance(key, str) or "[" not in key or not count(key):
         return [key]
     ranges = [
@@ -28,13 +31,13 @@ def expanded(key: Any) -> list[Any]:
 
 
 def _width(match: re.Match[str]) -> int:
-    """The number of digits if the range has leading zeros, else 0."""
+    """Return the number of digits if the range has leading zeros, else 0."""
     first = match[1] or "0"
     return len(first) if first.startswith("0") and len(first) > 1 else 0
 
 
 def _members(match: re.Match[str]) -> Sequence[int | str]:
-    """The members of a range in brackets; empty if it is invalid."""
+    """Return the members of a range in brackets; empty if the range is invalid."""
     first, last, step = match[1] or "0", match[2], int(match[3] or 1)
     if first.isdigit() != last.isdigit() or step < 1 or _width(match) not in {0, len(last)}:
         return ()
@@ -45,6 +48,6 @@ def _members(match: re.Match[str]) -> Sequence[int | str]:
 
 
 def _filled(key: str, members: Iterable[str]) -> str:
-    """The key with each of its ranges replaced by one member."""
+    """Return the key with each of its ranges replaced by one member."""
     remaining = iter(members)
     return _RANGE.sub(lambda _: next(remaining), key)

@@ -1,4 +1,4 @@
-"""An inventory in a file, and the files that people take for one."""
+"""Reads an inventory file, and recognises other files that users mistake for an inventory."""
 
 import re
 import shlex
@@ -14,14 +14,14 @@ _SECTION: Final = re.compile(r"\[[^][,]+\]\s*([#;].*)?")
 _HOST_WITH_VARIABLES: Final = re.compile(r"\S*[^\s:]\s+\w+=.*")
 _HOST: Final = re.compile(r"[\w.:\[\]-]*[\w\]]\s*([#;].*)?")
 _SAMPLE: Final = 100_000
-"""The characters that decide on the format."""
+"""The number of characters that are examined to detect a file's format."""
 
 
 def read_file(path: Path, budget: Budget | None = None) -> dict[Any, Any]:
-    """The content of an inventory file in YAML, such as Pigsty's `pigsty.yml`.
+    """Return the content of an inventory file in YAML, such as Pigsty's `pigsty.yml`.
 
-    Raises InvalidInventory if the file cannot be read or has another format, and for duplicate
-    keys outside the variables of other programs.
+    Raises InvalidInventory if the file cannot be read or has another format, and for duplicate keys
+    outside the variables of other programs.
     """
     content = yaml_files.read_text(path)
     example = "groups with hosts, as in Pigsty"
@@ -52,7 +52,7 @@ def _convert(source: Path | str, what: str = "it") -> str:
 
 
 def _other_format(path: Path, content: str) -> InvalidInventory | None:
-    """The error for a text that is not a YAML mapping, if only Ansible can read it."""
+    """Return an error if the text is an inventory that only Ansible reads, such as INI."""
     stripped = (line.strip() for line in content.splitlines())
     lines = [line for line in stripped if line and line[0] not in "#;"] or [""]
     is_host_list = all(map(_HOST.fullmatch, lines[:2])) and (len(lines) > 1 or "." in lines[0])
@@ -72,7 +72,7 @@ def _is_ini(lines: Sequence[str]) -> bool:
 
 
 def _other_subject(path: Path, tree: Mapping[str, Any]) -> InvalidInventory | None:
-    """The error for a mapping that has something else than groups."""
+    """Return an error if the mapping is a known kind of file other than an inventory."""
     meta, config = tree.get("_meta"), tree.get("config")
     if isinstance(tree.get("plugin"), str):
         return yaml_files.invalid(path, "it configures a plugin of Ansible", _convert(path))

@@ -1,7 +1,7 @@
 """How large an inventory may be. Below these limits the cost of a load is linear.
 
-Each is checked by counting, before the work that it bounds.
-`docs/reference/inventory.md` states them.
+Each limit is checked by counting, before the work that it bounds. `docs/reference/inventory.md`
+lists the limits.
 """
 
 from collections.abc import Mapping
@@ -12,13 +12,13 @@ from etcd_component.inventory.reading import host_ranges
 from etcd_component.model.errors import ConfigurationError
 
 MAX_BYTES: Final = 64 * 1024**2
-"""Of one file."""
+"""The size of one file."""
 MAX_VALUES: Final = 250_000
 """Keys and values as written, without the variables of other programs."""
 MAX_EXPANDED: Final = 1_000_000
 """All keys and values, with expanded aliases."""
 TEXT_PER_VALUE: Final = 100
-"""A text counts once more for every so many characters."""
+"""A string counts as one more value for each run of this many characters."""
 MAX_DEPTH: Final = 40
 """Nested mappings and lists. An inventory has six levels; too many exhaust Python's stack."""
 MAX_NAME: Final = 255
@@ -32,7 +32,7 @@ MAX_NEIGHBOURS: Final = 100
 MAX_FILES: Final = 20_000
 """Files and directories of one group or host in `group_vars` and `host_vars`."""
 MAX_FOLDER_BYTES: Final = 64 * 1024**2
-"""Of the files there that are parsed, together."""
+"""The total size of the parsed files in `group_vars` and `host_vars`."""
 
 SPLIT: Final = "split the inventory among several stacks"
 TOO_DEEP: Final = f"mappings and lists are nested deeper than the limit of {MAX_DEPTH} levels"
@@ -47,12 +47,12 @@ class Budget:
 
     @property
     def is_exceeded(self) -> bool:
-        """Whether a file has been refused for one of them."""
+        """Whether a file has been refused for exceeding one of these limits."""
         return min(self.values, self.expanded) < 0
 
 
 def exceeded(tree: Mapping[Any, Any]) -> tuple[str, str] | None:
-    """The problem and the fix if the groups of an inventory exceed a limit."""
+    """Return the problem and the fix if the groups of an inventory exceed a limit."""
     if _is_too_deep(tree):
         return TOO_DEEP, "use fewer levels"
     groups, hosts, instances = set[Any](), 0, 0
@@ -81,7 +81,7 @@ def exceeded(tree: Mapping[Any, Any]) -> tuple[str, str] | None:
 
 
 def too_many_neighbours(location: str) -> ConfigurationError:
-    """The error for the first instance that exceeds MAX_NEIGHBOURS."""
+    """Return the error for the first instance that exceeds MAX_NEIGHBOURS."""
     problem = f"its machine exceeds the limit of {MAX_NEIGHBOURS} instances"
     return ConfigurationError(location, problem, "use more machines")
 
@@ -94,7 +94,10 @@ def _section(body: Any, name: str) -> Mapping[Any, Any]:
 
 
 def _is_too_deep(tree: Mapping[Any, Any]) -> bool:
-    """An inventory in the stack's settings has not been through the checks of a file."""
+    """Return whether the nesting exceeds MAX_DEPTH.
+
+    Files are checked while they are parsed, but an inventory in the stack's settings is not.
+    """
     level: list[Any] = [tree]
     for _ in range(MAX_DEPTH):
         level = [

@@ -1,4 +1,4 @@
-"""Any group or host of an inventory, as the `hosts` of a client may name it."""
+"""Lookup of any group or host of an inventory, which the `hosts` of a client may name."""
 
 from collections.abc import Collection
 
@@ -8,7 +8,7 @@ from etcd_component.inventory.reading.vars_folders import GROUPS, HOSTS, VarsFol
 
 
 class OtherHosts:
-    """Queries of a closed graph. It reads the files of variables only for the hosts asked for."""
+    """Queries on a closed `Graph`. Variable files are read only for the hosts that are queried."""
 
     def __init__(self, graph: Graph, folders: VarsFolders | None) -> None:
         self._graph, self._folders = graph, folders

@@ -1,7 +1,7 @@
 """The directories from which Ansible may read further `group_vars` and `host_vars`.
 
-Ansible also reads those beside the playbook. An inventory does not name its playbook, so these
-directories are guesses, which are good for a warning but not for a value.
+Ansible also reads these folders beside the playbook. An inventory does not name its playbook, so
+the directories are guesses. They are used for warnings, never for values.
 """
 
 import os
@@ -20,7 +20,7 @@ _PLAY: Final = re.compile(r"^- +(?:name|hosts|[\w.]*import_playbook):", re.MULTI
 
 
 def around(inventory: Path) -> set[Path]:
-    """Return the resolved candidates, from the inventory's directory up to its repository's."""
+    """Return the resolved candidates, from the inventory's directory up to the repository root."""
     own = _resolved(inventory.parent)
     found: set[Path] = set()
     for start in {own, _resolved(inventory).parent}:
@@ -37,7 +37,10 @@ def around(inventory: Path) -> set[Path]:
 
 
 def _with_playbooks(top: Path) -> Iterator[Path]:
-    """Yield the subdirectories with variables and a playbook. Others belong to inventories."""
+    """Yield the subdirectories that have both a folder of variables and a playbook.
+
+    A folder of variables without a playbook beside it belongs to an inventory.
+    """
     for directory in {each.parent for each in top.glob("*/*_vars")}:
         if any(_PLAY.search(_text(each)) for each in directory.glob("*.y*ml")):
             yield directory

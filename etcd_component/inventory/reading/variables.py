@@ -1,7 +1,8 @@
-"""The variables of a group or a host: those of this program, and those that were meant for it.
+"""The variables of a group or a host: this program's, and mistakes that were meant for it.
 
-An inventory may hold variables of other programs, so an unknown name is no error. A parameter that
-has slipped into such a variable, or a field that has slipped out of a parameter, is reported.
+An inventory may hold variables of other programs, so an unknown name is not an error. Wrong
+indentation is reported: a parameter inside such a variable, or a parameter's field outside the
+parameter.
 """
 
 import functools
@@ -34,7 +35,7 @@ GROUP_PRIORITY: Final = "ansible_group_priority"
 NAMES: Final = frozenset([*PARAMETERS, *ANSIBLE_ALIASES, *deprecated.PARAMETERS])
 """All names that have an effect."""
 RESERVED: Final = NAMES - parameters.ADDED_LATER
-"""Those that count as ours wherever they are."""
+"""The names that count as this program's wherever they appear."""
 _READ: Final = frozenset([*NAMES, *SECTIONS, GROUP_PRIORITY])
 _SETTINGS: Final = frozenset(key for key in stack_config.KEYS if not key.islower())
 _IN_KEY: Final = re.compile(r"[^A-Za-z0-9_]*([a-z0-9_]+)(?:[^A-Za-z0-9_.-].*)?", re.DOTALL)
@@ -57,22 +58,26 @@ _BELONGS_TO: Final[Mapping[str, Callable[[str, Any], bool]]] = {
     "etcd_restore": lambda name, _: name in _RESTORE,
     "etcd_options": lambda name, _: "-" in name,  # which Ansible's variables cannot have
 }
-"""Whether a variable looks like an entry of the parameter beside it."""
+"""For each parameter, a test of whether a sibling variable looks like one of its entries."""
 
 
 class VariableReader:
-    """For one load. Misspelt names are errors, or warnings without `is_strict`."""
+    """Reads the variables of one load.
+
+    Misspelt names are errors, or warnings without `is_strict`.
+    """
 
     def __init__(self, diagnostics: Diagnostics, *, is_strict: bool = True) -> None:
         self._diagnostics, self._is_strict = diagnostics, is_strict
-        # A large inventory repeats a few hundred names on thousands of lines. They must not outlive
-        # the load: `ansible_password:secret` is a name too.
+        # Cache the checks, because a large inventory repeats a few hundred names on thousands of
+        # lines. The caches must not outlive the load: a mistyped key such as
+        # `ansible_password:secret` can hold a secret.
         self._check_name = functools.cache(parameters.check_name)
         self._suggestion_for = functools.cache(parameters.suggestion_for)
         self._is_tolerated = functools.cache(parameters.resembles_only_a_later_name)
 
     def read(self, prefix: str, body: Mapping[Any, Any]) -> dict[str, Located]:
-        """The variables of this program, by their current names. Locations begin with `prefix`."""
+        """Return this program's variables by their current names. Locations begin with `prefix`."""
         diagnostics = self._diagnostics
         vars_: dict[str, Located] = {}
         of_others: list[str] = []
@@ -111,7 +116,10 @@ class VariableReader:
         return vars_
 
     def _is_of_another_role(self, name: str, body: Mapping[Any, Any]) -> bool:
-        """In a file that playbooks share, that includes names that resemble no parameter."""
+        """Return whether a variable belongs to another Ansible role.
+
+        In a file that playbooks share, so does an unknown name that resembles no parameter.
+        """
         if parameters.is_for_another_role(name, body):
             return True
         return bool(
@@ -128,7 +136,10 @@ def _report_other_roles(prefix: str, names: Sequence[str], diagnostics: Diagnost
 
 
 def _is_rest(name: str, value: Any, before: Any, cut: Any) -> bool:
-    """Whether a variable may be the `y` of `{PARAMETER: x,y}`. Pulumi passes its value as ""."""
+    """Return whether a variable may be the `y` of `{PARAMETER: x,y}`, split off by the comma.
+
+    Pulumi passes the missing value of such a key as "".
+    """
     if value not in (None, "") or before not in PARAMETERS or isinstance(cut, bool):
         return False
     if not isinstance(cut, str | int) or _meant(name) or parameters.check_name(name):
@@ -139,13 +150,13 @@ def _is_rest(name: str, value: Any, before: Any, cut: Any) -> bool:
 
 
 def _meant(name: str) -> str | None:
-    """The parameter in a key such as `ansible_user=admin`."""
+    """Return the parameter that a malformed key such as `ansible_user=admin` names."""
     match = _IN_KEY.fullmatch(name)
     return match[1] if match and match[1] in NAMES else None
 
 
 def agree(name: str, first: Any, second: Any) -> bool:
-    """Whether two values of a variable mean the same, such as `2379` and `"2379"`."""
+    """Return whether two values of a variable mean the same, such as `2379` and `"2379"`."""
     if first is second or first == second or name in IGNORED or name in former_variables.NAMES:
         return True
     with expecting(KeyError, InvalidValue):
@@ -155,13 +166,16 @@ def agree(name: str, first: Any, second: Any) -> bool:
 
 
 def is_foreign(keys: Sequence[str]) -> bool:
-    """Whether a key is in a variable of another program; `keys` begin with the variable's name."""
+    """Return whether a key path is inside another program's variable.
+
+    `keys` begins with the variable's name.
+    """
     is_ours = (key.startswith("etcd_") or key in _READ for key in keys)
     return bool(keys) and not any(is_ours)
 
 
 def parameters_in(value: Any) -> Iterator[str]:
-    """The names of the parameters that are set anywhere inside a value."""
+    """Yield the names of the parameters that are set anywhere inside a value."""
     if isinstance(value, Mapping):
         for key, child in value.items():
             yield from [key] if key in NAMES else parameters_in(child)
@@ -173,12 +187,12 @@ def parameters_in(value: Any) -> Iterator[str]:
 
 
 def reserved_in(value: Any) -> frozenset[str]:
-    """Those of `parameters_in` that no other role can own."""
+    """Return the parameters set inside a value that no other role can own."""
     return RESERVED.intersection(parameters_in(value))
 
 
 def report_unusable(located: Located, problem: str, fix: str, diagnostics: Diagnostics) -> None:
-    """Report a variable that is left out: as an error, unless another role may own it."""
+    """Report an unusable variable as an error, or as a warning if another role may own it."""
     if not located.may_be_foreign:
         diagnostics.error(located.location, problem, fix)
         return
@@ -193,7 +207,10 @@ def report_unusable(located: Located, problem: str, fix: str, diagnostics: Diagn
 
 
 def report_misplaced(error: ConfigurationError, value: Any, diagnostics: Diagnostics) -> None:
-    """An error if `value` has parameters of etcd. A login may be for the hosts of others."""
+    """Report `error`, but only as a warning if `value` has no parameter of etcd.
+
+    A misplaced login variable may be meant for the hosts of other programs.
+    """
     if any(name.startswith("etcd_") for name in reserved_in(value)):
         diagnostics.errors.append(error)
     else:
@@ -222,7 +239,7 @@ def _check_inside(name: str, located: Located, diagnostics: Diagnostics) -> None
 
 
 def _why_ignored(name: str, value: Any, siblings: Mapping[Any, Any]) -> str | None:
-    """The reason, if a variable that is not a parameter was meant for this program."""
+    """Return why a variable is ignored, if it seems to be meant for this program."""
     if name in _SETTINGS or name.startswith(f"{stack_config.NAMESPACE}:"):
         return "it is a setting of the stack; set it beside etcd:inventory, not inside"
     if meant := _meant(name):
@@ -230,7 +247,8 @@ def _why_ignored(name: str, value: Any, siblings: Mapping[Any, Any]) -> str | No
     for parameter, belongs in _BELONGS_TO.items():
         if parameter in siblings and belongs(name, value):
             return f"if it belongs to {parameter}, indent it more"
-    # `checks.former_settings` judges these names elsewhere, and the environment's no_proxy always.
+    # Report these names only beside `etcd_*` variables; elsewhere `checks.former_settings` handles
+    # them. It always handles no_proxy, which is also an environment variable.
     lacks_prefix = name in former_variables.WITHOUT_PREFIX and name != "no_proxy"
     is_among_ours = lacks_prefix and any(str(key).startswith("etcd_") for key in siblings)
     if is_among_ours or name in {"safeguard", "rm_data", "learner"}:

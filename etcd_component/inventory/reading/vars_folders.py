@@ -2,8 +2,10 @@
 
 For a group or host, the first of NAME, NAME.yml, NAME.yaml and NAME.json is read. If that is a
 directory, its files are read in the order of their names, and later ones override earlier ones.
+
 A file that names no variable of this program belongs to other programs. It is not parsed, and
-counts against no limit; nor does one of another host or group, unless it has a parameter of etcd.
+counts against no limit. The same holds for the file of a host or group without members, unless the
+file has a parameter of etcd.
 """
 
 import os
@@ -47,7 +49,8 @@ class VarsFolders:
     ) -> None:
         """List the files below `directory`. Raises InvalidInventory past a limit.
 
-        Ansible may read the folders in `others` too, which only get a warning here.
+        `others` are directories whose folders Ansible may read too. Their variables are not used,
+        and only cause a warning.
         """
         self._others = others
         self._directory, self._budget, self._diagnostics = directory, budget, diagnostics
@@ -57,7 +60,7 @@ class VarsFolders:
         self._entries: dict[tuple[str, str], list[tuple[str, bool]]] = {}
         """By folder and name in it: the path of each file, and whether Ansible would read it."""
         self._unread: dict[tuple[str, str], list[str]] = {}
-        """By folder and group or host: its files with what this program cannot read."""
+        """By folder and group or host: the warnings about what was skipped in its files."""
         self._read: set[str] = set()
         self._names: dict[str, set[str]] = {GROUPS: set(), HOSTS: set()}
         """The groups and hosts of the inventory."""
@@ -67,7 +70,7 @@ class VarsFolders:
                 self._entries[folder, entry.name] = [*self._files(entry, (), is_read=True)]
 
     def _listed(self, directory: str) -> list[os.DirEntry[str]]:
-        """The entries of a directory, without hidden files and editors' backups."""
+        """Return the sorted entries of a directory, without hidden files and editors' backups."""
         listed = []
         try:
             with os.scandir(directory) as entries:
@@ -85,7 +88,7 @@ class VarsFolders:
     def _files(
         self, entry: os.DirEntry[str], above: tuple[tuple[int, int], ...], *, is_read: bool
     ) -> Iterator[tuple[str, bool]]:
-        # Links to directories can multiply them without end.
+        # Count the entries, because links to directories can multiply them without end.
         self._count += 1
         if self._count > MAX_FILES:
             raise self._too_large(f"{MAX_FILES} files for one group or host")
@@ -116,7 +119,7 @@ class VarsFolders:
         return [path for path, is_read in files if is_read]
 
     def vars_of(self, folder: str, name: str, *, only_etcd: bool) -> dict[str, Located]:
-        """The variables of a group or host. Raises InvalidInventory past a limit.
+        """Return the variables of a group or host. Raises InvalidInventory past a limit.
 
         With `only_etcd`, files that name no parameter of etcd are left for a later call.
         """
@@ -155,7 +158,7 @@ class VarsFolders:
         try:
             content = yaml_files.read_text(path, errors="replace")
         except InvalidInventory as invalid:
-            # Such as a file with secrets that only its owner may read.
+            # Only warn: the file may hold secrets that only its owner may read.
             unread.extend(f"{path} is not read: {error.problem}" for error in invalid.errors)
             return {}
         if program := yaml_files.encrypted_with(content):
@@ -184,14 +187,14 @@ class VarsFolders:
             try:
                 parameters.read(parameters.PARAMETERS[name], vars_[name].value)
             except InvalidValue as invalid:
-                # The stack's settings or ~/.ssh/config may have the same login.
+                # Only warn, because the stack's settings or ~/.ssh/config may provide the login.
                 unread.append(f"{vars_.pop(name).location} is ignored: {invalid.problem}")
         for name in vars_.keys() & parameters.ADDED_LATER:
             vars_[name] = replace(vars_[name], may_be_foreign=True)
             try:
                 parameters.read(parameters.PARAMETERS[name], vars_[name].value)
             except InvalidValue as invalid:
-                # Dropped here, it cannot override a usable value from another place.
+                # Drop the value here, so that it cannot override a usable value from another place.
                 unusable = vars_.pop(name)
                 variables.report_unusable(unusable, invalid.problem, invalid.fix, self._diagnostics)
         return vars_
@@ -209,7 +212,10 @@ class VarsFolders:
                 self._diagnostics.warn(message)
 
     def report(self, used: set[tuple[str, str]]) -> None:
-        """Warn of what was not read. `used` has folder and name of what applies to an instance."""
+        """Warn of the files and variables that were not read.
+
+        `used` has the folder and name of each group or host that applies to an instance.
+        """
         self.warn_of_unread(used)
         # `warn_of_others` has named the folders of the project's directory.
         for directory in sorted({*self._others} - {Path.cwd()}):
@@ -252,13 +258,13 @@ class VarsFolders:
 
 
 def _stems(name: str) -> list[str]:
-    """Return a file's name with each number of its extensions."""
+    """Return the prefixes of a file's name that end at a dot, and the whole name."""
     parts = name.split(".")
     return [".".join(parts[:end]) for end in range(1, len(parts) + 1)]
 
 
 def _may_matter(content: str) -> bool:
-    """Whether a file mentions a variable of this program, or sets one of a former tool."""
+    """Return whether a file mentions a variable of this program, or sets a previous tool's."""
     if _OURS.search(content.lower()):
         return True
     if not (first := _FIRST_LINE.search(content)):
@@ -278,7 +284,7 @@ def _names_in(path: str) -> list[str]:
 
 
 def with_way_out(error: ConfigurationError, file: Path) -> ConfigurationError:
-    """An error with the switch among its fixes, if it is about the folders beside `file`."""
+    """Add `etcd:varsFolders` to the fix of an error about the folders beside `file`."""
     folders = tuple(str(file.parent / folder) for folder in (GROUPS, HOSTS))
     if not (error.location.startswith(folders) or error.location == str(file.parent)):
         return error

@@ -16,12 +16,12 @@ from etcd_component.model.errors import ConfigurationError, InvalidInventory
 _ODD_SPACE: Final = re.compile(
     r"^ *(?:[\w.-]+:)?([\xa0\u2000-\u200b\u202f\u2060\u3000])", re.MULTILINE
 )
-"""What web pages and chats make of the spaces before a key and after its colon."""
+"""An unusual space before a key or after its colon, as pasted from web pages and chats."""
 _CONFLICT: Final = re.compile(r"^<{7} ", re.MULTILINE)
 
 
 def read_text(path: Path, errors: str = "strict") -> str:
-    """The text of a file; `errors` is that of `bytes.decode`. Raises InvalidInventory."""
+    """Return the text of a file. `errors` is as for `bytes.decode`. Raises InvalidInventory."""
     try:
         with path.open("rb") as file:
             content = file.read(MAX_BYTES + 1)
@@ -43,7 +43,7 @@ def read_text(path: Path, errors: str = "strict") -> str:
 
 
 def encrypted_with(content: str) -> str:
-    """The program that has encrypted the whole file; empty if it is plain."""
+    """Return the program that has encrypted the whole file; empty if the file is plain."""
     if re.match(r"\s*(!vault \|\s*)?\$ANSIBLE_VAULT;", content):
         return "ansible-vault"
     return "git-crypt" if content.startswith("\0GITCRYPT\0") else ""
@@ -56,13 +56,13 @@ def parse_mapping(
     budget: Budget | None = None,
     is_foreign: yaml_nodes.IsForeign = lambda _: False,
 ) -> dict[str, Any]:
-    """The mapping in the text of a YAML file; an empty file is an empty mapping.
+    """Parse the text of a YAML file as a mapping; an empty file is an empty mapping.
 
-    `example` says in an error what to write instead of another kind of value. What `is_foreign`
-    may have duplicate keys, whose last value is taken, and only counts as expanded values.
-
-    Keys are text. See `yaml_nodes` for values; those with a tag of another program (`!vault`)
-    become Foreign. Raises InvalidInventory if it is not a YAML mapping, and for duplicate keys.
+    `example` tells the user what to write if the file has another kind of value. Parts for which
+    `is_foreign` is true may have duplicate keys, of which the last wins, and count only against the
+    limit of expanded values. Keys are text. See `yaml_nodes` for values; those with a tag of
+    another program (`!vault`) become Foreign. Raises InvalidInventory if the text is not a YAML
+    mapping, and for duplicate keys.
     """
     if program := encrypted_with(content):
         fix = Text("decrypt it, and set its secrets with {pulumi:config set --secret}")
@@ -94,7 +94,7 @@ def parse_mapping(
 
 
 def _damage(path: Path, content: str) -> InvalidInventory | None:
-    """The error for a cause that the parser's message would not name."""
+    """Return an error for a merge conflict or a paste mistake, which the parser would not name."""
     if found := _CONFLICT.search(content):
         problem, fix = "it has the markers of a merge conflict", "resolve the conflict"
     elif found := re.search("^```", content, re.MULTILINE):
@@ -128,6 +128,6 @@ def _not_yaml(path: Path, content: str, error: yaml.YAMLError) -> InvalidInvento
 
 
 def invalid(path: Path, problem: str, fix: str, line: int | None = None) -> InvalidInventory:
-    """The error about a file, or one of its lines."""
+    """Return an error about a file, or about one of its lines."""
     location = str(path) if line is None else f"{path}, line {line}"
     return InvalidInventory([ConfigurationError(location, problem, fix)])

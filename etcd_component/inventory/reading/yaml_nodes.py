@@ -1,7 +1,7 @@
-"""YAML nodes with their lines, and their values.
+"""Parses YAML into nodes that know their lines, and converts nodes to values.
 
 Scalars are read as in YAML 1.2 and by Pulumi: only `true` and `false` are booleans. Values that
-these two read differently, such as `010`, stay text. Keys are always text.
+YAML 1.2 and Pulumi read differently, such as `010`, stay text. Keys are always text.
 """
 
 import itertools
@@ -34,10 +34,13 @@ _FOR_LIBYAML: Final = (
     (re.compile(r":(?=[],}])"), ": "),  # {a:, b:}
     (re.compile(r"\n( +)\t"), r"\n\1x"),  # a tab at the start of a block of text
 )
-"""What only the parser in Python accepts, and stand-ins with the same keys and values."""
+"""Syntax that only the Python parser accepts, and replacements that libyaml can count.
+
+Each replacement has as many keys and values as the original.
+"""
 _FEW_VALUES: Final = 10_000
 _FEW_CHARACTERS: Final = 500_000
-"""The parser in Python reads so many within a second."""
+"""The Python parser reads this many characters, or `_FEW_VALUES` values, within a second."""
 
 
 IsForeign = Callable[[Sequence[str]], bool]
@@ -79,7 +82,10 @@ def compose(
 
 
 def _refuse_early(content: str, budget: Budget, is_foreign: IsForeign) -> None:
-    """Raise what the parser in Python would take long to reach: a limit, or a late error."""
+    """Use libyaml to find an exceeded limit or a late syntax error, and raise it.
+
+    The Python parser would take long to reach either.
+    """
     for pattern, stand_in in _FOR_LIBYAML:
         content = pattern.sub(stand_in, content)
     composer = _Composer(budget, is_foreign)
@@ -100,18 +106,18 @@ class _Anchored(NamedTuple):
 
 
 class _Composer:
-    """Composes nodes from a parser's events, and stops at the first one past a limit."""
+    """Composes nodes from a parser's events, and stops at the first event past a limit."""
 
     def __init__(self, budget: Budget, is_foreign: IsForeign) -> None:
         self._budget, self._is_foreign = budget, is_foreign
         self._keys: list[str] = []
-        """From the top to the node that is being composed."""
+        """The key path of the node that is being composed."""
         self._is_counted = True
         """False in a variable of another program."""
         self.left = Budget(budget.values, budget.expanded)
         self._deepest = 0
         self._anchors: dict[str, _Anchored | None] = {}
-        """None while the node is being composed."""
+        """The anchored nodes by anchor; None while a node is still being composed."""
 
     def document(self, parser: Any) -> yaml.Node | None:
         root = self.root(parser)
@@ -185,7 +191,7 @@ class _Composer:
         self._keys.append(key.value if isinstance(key, yaml.ScalarNode) else "")
         if self._is_foreign(self._keys):
             self._is_counted = False
-            self.left.values += 1  # That of the key.
+            self.left.values += 1  # Refund the key, which was already counted.
         node = self._node(event, events, depth)
         self._is_counted = True
         self._keys.pop()
@@ -212,7 +218,7 @@ class _Composer:
 
 
 def _joined(text: str, line: int) -> str:
-    """The text with surrogate pairs, as JSON escapes them, joined. Raises Unreadable."""
+    """Join surrogate pairs, which JSON's escapes produce. Raises Unreadable."""
     if not _SURROGATE.search(text):
         return text
     try:
@@ -222,11 +228,11 @@ def _joined(text: str, line: int) -> str:
 
 
 Duplicates = list[tuple[tuple[str, ...], int]]
-"""Keys that a mapping has twice: the keys above each and itself, and its line."""
+"""Duplicate keys of mappings, each as its full key path and its line."""
 
 
 def value_of(node: yaml.Node, duplicates: Duplicates, path: tuple[str, ...] = ()) -> Any:
-    """A dict with text for keys, a list, text, a number, a boolean, None or Foreign.
+    """Convert a node to a dict with text keys, a list, a scalar, None or Foreign.
 
     Text with Ansible's tag `!unsafe` is Verbatim. A repeated key is added to `duplicates`, and its
     last value is the one that is read. Raises Unreadable.
@@ -261,7 +267,10 @@ def _mapping(node: yaml.MappingNode, duplicates: Duplicates, path: tuple[str, ..
 
 
 def _may_be_cut(node: yaml.MappingNode) -> bool:
-    """Whether it is in braces, and a key without a value follows a value without quotes."""
+    """Return whether a comma may have cut a value short, as in `{a: x,y}`.
+
+    That is so if the mapping is in braces, and a key without a value follows an unquoted value.
+    """
     plain = (
         child.value if isinstance(child, yaml.ScalarNode) and not child.style else None
         for _, child in node.value
@@ -270,7 +279,7 @@ def _may_be_cut(node: yaml.MappingNode) -> bool:
 
 
 def entries(node: yaml.MappingNode) -> dict[str, yaml.Node]:
-    """The child nodes of a mapping by key, those of `<<` included. Raises Unreadable."""
+    """Return a mapping's child nodes by key, including those of `<<`. Raises Unreadable."""
     merged: dict[str, yaml.Node] = {}
     own: dict[str, yaml.Node] = {}
     for key, value in node.value:
@@ -291,7 +300,7 @@ def entries(node: yaml.MappingNode) -> dict[str, yaml.Node]:
 
 
 def scalar(node: yaml.Node) -> str | int | float | bool | None:
-    """The value of a scalar node; a number only if its notation is unambiguous."""
+    """Return the value of a scalar node; a number only if its notation is unambiguous."""
     text: str = node.value
     kind = node.tag.removeprefix(_YAML)
     if kind == "null":
@@ -303,7 +312,7 @@ def scalar(node: yaml.Node) -> str | int | float | bool | None:
 
 
 def number(text: str) -> int | float | None:
-    """The decimal number of a text; None if it is not a number, or an ambiguous one."""
+    """Parse a decimal number. Return None if the text is not a number, or is ambiguous."""
     match = _NUMBER.fullmatch(text)
     if match is None:
         return None
@@ -318,7 +327,7 @@ def number(text: str) -> int | float | None:
 def _check_tag(node: yaml.Node, *kinds: str) -> None:
     if node.tag.removeprefix(_YAML) not in kinds:
         is_standard = re.fullmatch(rf"{_YAML}(set|omap|pairs|binary|timestamp|python/.*)", node.tag)
-        tag = node.tag.replace(_YAML, "!!") if is_standard else "on this line"  # a password?
+        tag = node.tag.replace(_YAML, "!!") if is_standard else "on this line"  # may be a password
         fix = "delete it, or put a text that begins with ! in quotes"
         raise Unreadable(_line(node), f"the tag {tag} is not supported", fix)
 

@@ -1,1 +1,1 @@
-"""The inventory that describes an etcd which runs already, for its adoption."""
+"""Generates the inventory that describes an already running etcd cluster, for its adoption."""

@@ -1,4 +1,4 @@
-"""The group of an inventory that adopts a running cluster as it is. Pure."""
+"""Builds the inventory group that adopts a running cluster as it is. Does no I/O."""
 
 import contextlib
 import json
@@ -40,7 +40,7 @@ class Description:
     hosts: dict[str, dict[str, Any]]
     vars: dict[str, Any]
     users: dict[str, Any] = field(default_factory=dict)
-    """For `etcd_users`. Declared without its password, a user would get another one."""
+    """The entries for `etcd_users`. A user declared without its password would get a new one."""
     cert_clients: list[str] = field(default_factory=list)
     """The clients that log in by certificate. etcd does not know their kinds."""
     other_roles: list[str] = field(default_factory=list)
@@ -50,7 +50,10 @@ class Description:
 
 
 def describe(members: Mapping[str, Found], taken: Collection[str] = ()) -> Description:
-    """The cluster of these members, which are by their SSH hosts. `taken` are others' names."""
+    """Describe the cluster of these members, which are keyed by their SSH hosts.
+
+    `taken` has the names of other clusters.
+    """
     first = next(iter(members.values()))
     name, numbers = _identity(first, taken)
     hosts = {}
@@ -82,13 +85,14 @@ def describe(members: Mapping[str, Found], taken: Collection[str] = ()) -> Descr
 
 
 def _identity(found: Found, taken: Collection[str]) -> tuple[str, dict[int, int]]:
-    """The cluster's name, and the number of each member by its ID."""
+    """Choose the cluster's name, and the number of each member by its ID."""
     ordered = sorted(found.members, key=lambda member: (len(member.name), member.name, member.id))
     numbers = {member.id: number for number, member in enumerate(ordered, 1)}
     name = found.name.rpartition("-")[0]
     pattern = re.compile(rf"{re.escape(name)}-([1-9]\d{{0,8}})")
     own = {each.id: int(match[1]) for each in ordered if (match := pattern.fullmatch(each.name))}
-    # Host names, such as db-1, have that form too.
+    # Host names such as db-1 also look like CLUSTER-NUMBER, so require more evidence that the
+    # prefix is the cluster's name.
     is_meant = found.origin == PIGSTY or found.settings.get("initial-cluster-token") == name
     if (found.installed or is_meant) and name not in taken:
         with contextlib.suppress(InvalidValue):
@@ -100,7 +104,7 @@ def _identity(found: Found, taken: Collection[str]) -> tuple[str, dict[int, int]
 
 
 def _host(found: Found, usual: Instance) -> dict[str, Any]:
-    """The parameters in which a member differs from the usual instance."""
+    """Return the parameters in which a member differs from `usual`, an instance with defaults."""
     ports = endpoint(found.client.listens[0])[1], endpoint(found.peer_urls[0])[1]
     listens = [f"https://{host}:{ports[0]}" for host in usual.client_listen_hosts]
     listens.append(f"https://{usual.listen_host}:{ports[1]}")
@@ -121,7 +125,7 @@ def _host(found: Found, usual: Instance) -> dict[str, Any]:
 
 
 def _hoisted(hosts: Mapping[str, dict[str, Any]]) -> dict[str, Any]:
-    """Take from the hosts what all of them have in common."""
+    """Remove the parameters that all hosts share from the hosts, and return them."""
     first, shared = next(iter(hosts.values())), {}
     for name in [name for name in first if PARAMETERS[name].level is Level.EITHER]:
         if all(host.get(name) == first[name] for host in hosts.values()):
@@ -131,11 +135,14 @@ def _hoisted(hosts: Mapping[str, dict[str, Any]]) -> dict[str, Any]:
 
 
 def _settings(members: Collection[Found]) -> dict[str, Any]:
-    """Those of the first member; the preview lists where others differ."""
+    """Return the parameters for the first member's settings.
+
+    The preview lists where other members differ.
+    """
     first, flag = next(iter(members)), "listen-metrics-urls"
     settings = dict(first.settings)
     metrics = dict.fromkeys(each.settings[flag] for each in members if flag in each.settings)
-    # The option is the same for all members, so it cannot have the address of one.
+    # The option applies to all members, so it cannot hold one member's address.
     is_missing = any(flag not in each.settings for each in members)
     if len(metrics) > 1 or (is_missing and not all(map(_LOCAL.fullmatch, metrics))):
         urls = ",".join(metrics).split(",")
@@ -147,7 +154,7 @@ def _settings(members: Collection[Found]) -> dict[str, Any]:
 
 
 def _higher_quota(members: Collection[Found]) -> dict[str, Any]:
-    """The quota with which the adoption of our own cluster ends NOSPACE, if it needs another."""
+    """Return a higher quota if adopting one of our own clusters needs it to clear NOSPACE."""
     first, largest = next(iter(members)), max(members, key=lambda each: each.database_size)
     present = as_number(first.settings.get(key_of(Settings, "quota_bytes"), ""))
     if not (largest.installed and largest.is_full) or has_room(largest, present):
@@ -173,7 +180,10 @@ def _add_access(described: Description, access: Access) -> None:
 
 
 def _permission(found: RangePermission) -> dict[str, Any]:
-    """Raises InvalidValue for keys that are not printable, and for a range without an end."""
+    """Convert a permission of etcd to an inventory's entry.
+
+    Raises InvalidValue for keys that are not printable, and for a range without an end.
+    """
     key, end = found.span
     scope: dict[str, Any]
     if not end:
@@ -216,7 +226,10 @@ def _add_backup(described: Description, settings: Mapping[str, Any]) -> None:
 
 
 def _move_proxy(described: Description, targets: Collection[dict[str, Any]]) -> None:
-    """Nodes have the proxy in each target that uses it, but an inventory has it once."""
+    """Move the proxy from the backup targets to `etcd_proxy` and `etcd_no_proxy`.
+
+    Nodes store the proxy in each target that uses it, but an inventory sets it once.
+    """
     direct = [each["url"] for each in targets if each["kind"] == "s3" and "proxy" not in each]
     if proxies := [each.pop("proxy") for each in targets if "proxy" in each]:
         described.vars["etcd_proxy"] = proxies[0]

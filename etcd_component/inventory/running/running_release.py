@@ -1,4 +1,4 @@
-"""The `etcd_version` for the adoption of running members. Pure."""
+"""Chooses the `etcd_version` for the adoption of running members. Does no I/O."""
 
 from collections.abc import Collection
 
@@ -14,9 +14,10 @@ from etcd_component.shared.adoption.found import Found, oldest_version
 
 
 def proposed(members: Collection[Found]) -> str:
-    """The newest release that runs; if that is unsuitable, the newest of its minor version.
+    """Return the newest running release or, if unsuitable, the newest of its minor version.
 
-    Members of another stack go back to the oldest, which ends a half-done change of the version.
+    If another stack installed all members, return the oldest running release instead. That takes
+    back a half-done change of the version.
     """
     if all(found.installed for found in members):
         return oldest_version(members)
@@ -28,7 +29,7 @@ def proposed(members: Collection[Found]) -> str:
 
 
 def note(members: Collection[Found]) -> str:
-    """The comment of an inventory whose release is an upgrade; else empty."""
+    """Return the inventory comment that announces an upgrade; empty if there is no upgrade."""
     oldest, version = oldest_version(members), proposed(members)
     if oldest == version:
         return ""

@@ -1,4 +1,4 @@
-"""The settings of a running etcd, which are text by the names of its flags, in our terms."""
+"""Converts the settings of a running etcd, which are strings by flag name, to parameters."""
 
 import contextlib
 import re
@@ -28,26 +28,30 @@ _DEFAULTS: Final = {
     **dict.fromkeys(("client-cert-auth", "peer-client-cert-auth", "force-new-cluster"), "false"),
     **dict.fromkeys(("auto-tls", "peer-auto-tls"), "false"),
 }
-"""etcd's own (`embed/config.go`), of the settings that this program always decides."""
+"""etcd's own defaults (`embed/config.go`) for the settings that this program always decides."""
 _KEY_OF_FLAG: Final = {
     "experimental-snapshot-catchup-entries": "experimental-snapshot-catch-up-entries"
 }
 _FORMER_UNIT: Final = ("log-outputs", "enable-log-rotation", "log-rotation-config-json")
-"""Our unit logs to the journal, and cannot write files outside the data directory."""
+"""Logging settings that are not carried over from the previous unit.
+
+Our unit logs to the journal, and cannot write files outside the data directory.
+"""
 _CHECKS: Final = (
     "experimental-initial-corrupt-check",
     "experimental-compact-hash-check-enabled",
     "InitialCorruptCheck",
     "CompactHashCheck",
 )
-"""On in every configuration of ours."""
+"""The corruption checks, which are on in every configuration that this program writes."""
 _GATE: Final = f"{options.GATES} "
 
 
 def effective(settings: Mapping[str, str], minor: str) -> dict[str, str]:
-    """The settings that etcd knows, with its defaults, and one way to write each value.
+    """Return the settings that etcd knows, with its defaults added and values normalised.
 
-    Each feature gate is a setting, `feature-gates NAME`. Those about joining are left out.
+    Each feature gate becomes a setting `feature-gates NAME`. The `initial-cluster*` settings are
+    left out.
     """
     defaults = _DEFAULTS | {_SNAPSHOT_COUNT: str(minors.like(minor).snapshot_count)}
     values, of_fields = dict(defaults), {row.key for row in options.with_own_field()}
@@ -88,7 +92,7 @@ def _canonical(name: str, text: str, minor: str) -> dict[str, str]:
 
 
 def _switch(text: str) -> str:
-    """`true` or `false` for each of Go's spellings; other text stays."""
+    """Convert each of Go's spellings of a boolean to `true` or `false`; keep other text."""
     if text.lower() in {"true", "t", "1"}:
         return "true"
     return "false" if text.lower() in {"false", "f", "0"} else text
@@ -108,9 +112,12 @@ def _typed(text: str, kind: str) -> Any:
 
 
 def parameters(settings: Mapping[str, str], minor: str) -> dict[str, Any]:
-    """The parameters that keep these settings, where they can and the default does not."""
+    """Return the parameters that preserve these settings.
+
+    Settings that equal this program's defaults, or that no parameter can express, are left out.
+    """
     values = effective(settings, minor)
-    # Each member has its own, which is a parameter of its host.
+    # The data directory is a parameter of each host, not of the cluster.
     values.pop(key_of(Instance, "data_dir"), None)
     if values["auto-compaction-mode"] != "periodic":
         del values[_RETENTION]
@@ -140,7 +147,8 @@ def _options(values: Mapping[str, str], minor: str) -> dict[str, Any]:
         elif name.startswith("socket-reuse-") and text == "true":
             sockets[name.removeprefix("socket-")] = True
         else:
-            # It is managed by this program, or has a parameter.
+            # `options.read` refuses a key that this program manages or that has a parameter. Skip
+            # those keys.
             with contextlib.suppress(InvalidValue):
                 value = _typed(text, options.kind_of(minor, name))
                 options.read(name, value, minor)

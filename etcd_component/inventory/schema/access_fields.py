@@ -87,7 +87,7 @@ CLIENT_FIELDS: Final = with_defaults(
     ),
     Declaration(
         "cert_generation",
-        # The state keeps the serial numbers of each.
+        # The limit is low because the state keeps the serial numbers of each generation.
         integer(1, 100),
         "Raise it to replace the client's key and certificate. The previous certificate stays valid"
         " until it expires or is revoked.",
@@ -109,7 +109,7 @@ OF_CLIENT: Final = (*CLIENT_FIELDS, *PASSWORD_FIELDS, *delivery_fields.FIELDS)
 def object_schema(
     fields: Iterable[Declaration], required: Iterable[str], **more: Any
 ) -> dict[str, Any]:
-    """The JSON Schema of a mapping with these fields and no others."""
+    """Return the JSON Schema of a mapping with these fields and no others."""
     return {
         "type": "object",
         "properties": {field.name: field.schema for field in fields},

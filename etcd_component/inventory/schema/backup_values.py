@@ -25,7 +25,10 @@ _SFTP_PLACE: Final = re.compile(
 
 
 def switch_or_fields(value: Any) -> Any:
-    """`etcd_backup` itself; an interval is short for `every`. The error for a place says more."""
+    """Read `etcd_backup`: a boolean, a mapping, or an interval, which is short for `every`.
+
+    If the value looks like a path or URL, the error explains `targets`.
+    """
     if isinstance(value, str) and quantities.is_interval(value):
         return {"every": value}
     try:
@@ -33,7 +36,7 @@ def switch_or_fields(value: Any) -> Any:
     except InvalidValue as invalid:
         problem, fix = invalid.problem, "{ every: daily } for another interval"
     if not isinstance(value, str) or re.search(r"[/:@]", value.lstrip("@")):
-        # It may have a password.
+        # The value may hold a password, so the message does not repeat it.
         problem = f"it is {values.kind(value)}, not a mapping, nor true or false"
         fix = "{ targets: { NAME: { kind: ... } } } for other places"
     raise InvalidValue(problem, f"write true for the defaults, or {fix}")
@@ -43,7 +46,7 @@ def switch_or_fields(value: Any) -> Any:
 
 
 def command(value: Any) -> str:
-    """A command line that needs no shell. Errors do not repeat it: it may contain a secret."""
+    """Read a command line that needs no shell. Errors omit it, since it may hold a secret."""
     if not isinstance(value, str) or not value.strip():
         raise InvalidValue("it is not one line of text", "write the program and its arguments")
     require_printable(value.strip())
@@ -81,14 +84,14 @@ def _metadata_service(value: Any) -> str:
 
 
 def _endpoint(value: Any) -> str:
-    """The URL of an S3 server, without bucket and prefix."""
+    """Read the URL of an S3 server, without bucket and prefix."""
     if network.may_hold_login(value):
         fix = "use a URL without a login; that belongs in access_key and secret_key"
         raise InvalidValue("it has an @", fix)
     # restic writes `s3:` in front.
     url = re.sub(r"^s3:(?!//)", "", values.text(value)).rstrip("/")
     if "?" in url:
-        # That of a presigned URL is a secret.
+        # The query of a presigned URL is a secret, so the message omits the URL.
         fix = "write the server's URL alone, such as https://s3.eu-central-1.amazonaws.com"
         raise InvalidValue("it has a query, like a link to a console or to one file", fix)
     if _BUCKET_SCHEME.match(url):
@@ -126,7 +129,7 @@ def _bucket_and_prefix(path: str) -> str:
 
 
 def _bucket(value: Any) -> str:
-    """The name of a bucket; also from `s3://NAME` and from its ARN."""
+    """Read the name of a bucket, also from `s3://NAME` or from an ARN."""
     name = _BUCKET_SCHEME.sub("", values.word(values.digits_as_text(value))).strip("/")
     if not name or "://" in name:
         fix = "write the server in url, and only the bucket's name here"
@@ -137,7 +140,7 @@ def _bucket(value: Any) -> str:
 
 
 def _storage_class(value: Any) -> str:
-    """A storage class whose objects can be read at once."""
+    """Read a storage class, refusing those whose objects cannot be read immediately."""
     name = values.word(value)
     if name.upper() in _ARCHIVES:
         raise InvalidValue(
@@ -151,7 +154,7 @@ def _storage_class(value: Any) -> str:
 
 
 def _sftp_host(value: Any) -> str:
-    """An address alone. The error for `user@host:/path` or a URL says which fields to write."""
+    """Read a bare address. The error for `user@host:/path` or a URL names the fields to use."""
     if re.search(r":[^/].*@", str(value)):
         raise InvalidValue("it has a password", "write the address alone; logins use private_key")
     match = _SFTP_PLACE.fullmatch(value.strip()) if isinstance(value, str) else None
@@ -164,14 +167,14 @@ def _sftp_host(value: Any) -> str:
 
 
 def _host_keys(value: Any) -> str:
-    """Lines of `TYPE BASE64`, from a `.pub` file, `known_hosts` or the output of `ssh-keyscan`."""
+    """Extract lines of `TYPE BASE64` from a `.pub` file, `known_hosts` or `ssh-keyscan` output."""
     value = "\n".join(map(str, value)) if values.is_list(value) else value
     lines = values.text(value).splitlines() if isinstance(value, str) else []
     # A line that begins with @ is a CA or a revoked key.
     usable = "\n".join(line for line in lines if not line.lstrip().startswith(("#", "@")))
     if keys := dict.fromkeys(" ".join(key) for key in _HOST_KEY.findall(usable)):
         return "\n".join(keys)
-    # It may be a private key, so the message does not repeat it.
+    # The value may be a private key, so the message does not repeat it.
     is_fingerprint = re.search(r"\b(SHA256|MD5):", usable)
     raise InvalidValue(
         f"it is not a host key{', only its fingerprint' if is_fingerprint else ''}",
@@ -180,7 +183,7 @@ def _host_keys(value: Any) -> str:
 
 
 def _directory(value: Any) -> str:
-    """An absolute path. The error for a URL or `host:/path` names the kinds of targets."""
+    """Read an absolute path. The error for a URL or `host:/path` names the kinds of targets."""
     if isinstance(value, str) and re.match(r"\s*[^/\s]+:", value):
         raise InvalidValue(
             "it is a URL or a path on another machine",

@@ -52,20 +52,20 @@ class Declaration:
     default: Any = None
     """The value that applies when it is unset, as a person writes it; None if none does."""
     unset: str = ""
-    """Where no fixed value applies: what does, in Markdown."""
+    """What applies when it is unset and has no fixed default, in Markdown."""
     example: Any
     """A valid value other than the default."""
     in_model: str = ""
-    """The model's name for it, unless that is its own name without `etcd_`."""
+    """The name of its field in the model, if that is not its own name without `etcd_`."""
 
     @property
     def field(self) -> str:
-        """The model's name for it."""
+        """The name of its field in the model."""
         return self.in_model or self.name.removeprefix("etcd_")
 
     @property
     def schema(self) -> dict[str, Any]:
-        """Its value as JSON Schema, with what an editor shows about it."""
+        """The JSON Schema of its value, with the description and hints that an editor shows."""
         texts = [plain_text(self.description), f"Values: {plain_text(self.type.text)}."]
         hints: dict[str, Any] = {"examples": [self.example]}
         if self.unset:
@@ -128,12 +128,12 @@ _Declared = TypeVar("_Declared", bound=Declaration)
 
 
 def plain_text(markdown: str) -> str:
-    """Markdown without links and code marks."""
+    """Strip links and code marks from Markdown."""
     return re.sub(r"\[([^]]*)\]\([^)]*\)", r"\1", markdown).replace("`", "")
 
 
 def with_defaults(model: type, *declarations: _Declared) -> tuple[_Declared, ...]:
-    """The declarations; those without a default of their own get that of the dataclass `model`."""
+    """Return the declarations, with missing defaults taken from the dataclass `model`."""
     defaults = {
         field.name: field.default if field.default_factory is MISSING else field.default_factory()
         for field in dataclasses.fields(model)
@@ -149,5 +149,5 @@ def with_defaults(model: type, *declarations: _Declared) -> tuple[_Declared, ...
 
 
 def readers(declarations: Iterable[Declaration]) -> dict[str, Reader]:
-    """The readers by name."""
+    """Return the reader of each declaration, by name."""
     return {declaration.name: declaration.type.read for declaration in declarations}

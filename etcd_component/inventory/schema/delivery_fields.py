@@ -96,4 +96,4 @@ FIELDS: Final = (
         example=True,
     ),
 )
-"""All but `hosts` need `hosts`."""
+"""The delivery fields of a client. Each of the others requires `hosts`."""

@@ -19,7 +19,7 @@ def read_by_name(
     diagnostics: Diagnostics,
     read_name: Reader = rbac.entry_name,
 ) -> tuple[_Entry, ...]:
-    """The valid entries of a mapping, sorted by name."""
+    """Return the valid entries of a mapping, sorted by name, and report the others."""
     entries: dict[str, _Entry] = {}
     for key, value in located.value.items():
         location = f"{located.location}.{key}"
@@ -32,7 +32,7 @@ def read_by_name(
 def read_fields(
     located: Located, declarations: Iterable[Declaration], diagnostics: Diagnostics
 ) -> dict[str, Any]:
-    """The valid fields of an entry; the others are reported.
+    """Return the valid fields of an entry, and report the others.
 
     Raises InvalidValue if the entry is not a mapping, AlreadyReportedError for unknown fields.
     """
@@ -51,7 +51,10 @@ def read_fields(
 
 
 def pop_required(field: str, located: Located, fields: dict[str, Any], fix: str) -> Any:
-    """Remove a field from those of `read_fields`. Raises if the entry has no valid one."""
+    """Remove and return a required field of the result of `read_fields`.
+
+    Raises InvalidValue if the field is missing, AlreadyReportedError if it is invalid.
+    """
     if field not in located.value:
         raise InvalidValue(f"{field} is missing", fix)
     if field not in fields:

@@ -1,4 +1,4 @@
-"""Variables with which Pigsty, kubespray, Autobase and common roles set what a parameter sets here.
+"""Variables of Pigsty, kubespray, Autobase and common roles that correspond to our parameters.
 
 They are read and inherited like parameters, but only to warn that they have no effect.
 """
@@ -16,7 +16,7 @@ ADDRESSES: Final = (
     ),
     *("bind_ip", "bind_addr", "listen_ip", "listen_address", "ip_address", "ipv4", "ipv6"),
 )
-"""Those with the address of a member."""
+"""The variables that hold the address of a member."""
 
 _COMMON: Final = frozenset({
     *("cluster", "version", "port", "data", "arch", "install", "init", "options", "metrics"),
@@ -31,7 +31,10 @@ AMBIGUOUS: Final = frozenset({
     *("root_password", "backup", "restore", "repair", "clients", "quota", "ca_cert", "ca_key"),
     *("archive_url", "archive_file", "archive_sha256", "auth_token", "exporter_port"),
 })  # fmt: skip
-"""Names that count only on a member or in its cluster's group. Other groups use them otherwise."""
+"""Names that count only on a member or in its cluster's group.
+
+In other groups they have other meanings.
+"""
 PLACES: Final = ("region", "site", "location", "datacenter", "data_center", "dc", "room")
 """Variables that name zones only if members differ in them. Pigsty's `region` chooses a mirror."""
 
@@ -62,7 +65,7 @@ PARAMETER_OF: Final = {
     **{name: f"etcd_{name}" for name in sorted(WITHOUT_PREFIX)},
     **{path: parameter for parameter, paths in OTHER_NAMES.items() for path in paths},
 }
-"""By variable, or by `VARIABLE.KEY` for an entry of a mapping."""
+"""The equivalent parameter, by variable, or by `VARIABLE.KEY` for an entry of a mapping."""
 
 DEFAULTS: Final = {
     "cert_validity": ("7300d",),
@@ -75,6 +78,6 @@ DEFAULTS: Final = {
     "dcs_exists": ("false", "no"),
     "github_url": ("https://github.com",),
 }
-"""The values in the tools' own samples, which ask for nothing."""
+"""The values in the tools' own sample files. They express no choice, so they get no warning."""
 
 NAMES: Final = frozenset([*ADDRESSES, *(path.partition(".")[0] for path in PARAMETER_OF)])

@@ -14,7 +14,7 @@ from etcd_component.ssh.sudo import sudoers
 
 
 def read(parameter: Parameter, value: Any) -> Any:
-    """The value for the model. Raises InvalidValue, also for Jinja expressions."""
+    """Convert a parameter's value for the model. Raises InvalidValue, also for Jinja."""
     return parameter.type.read(values.plain(value))
 
 
@@ -28,10 +28,10 @@ ADDED_LATER: Final = frozenset({
     *("etcd_proxy", "etcd_proxy_login", "etcd_no_proxy"),
     *(name for name, parameter in PARAMETERS.items() if parameter.is_promoted),
 })  # fmt: skip
-"""The parameters since release 0.3, which was the first to read `group_vars` and `host_vars`.
+"""The parameters added since release 0.3, the first to read `group_vars` and `host_vars`.
 
-A working inventory may have another role's variable of such a name wherever an unknown name is no
-error. In those places, these names must not cause one either.
+A working inventory may already have another role's variable with such a name, wherever an unknown
+name is not an error. In those places these names must not cause an error either.
 """
 
 ANSIBLE_ALIASES: Final = MappingProxyType(
@@ -128,7 +128,7 @@ _AS_HERE: Final = {
     "ansible_host_key_checking": (*values.TRUE_WORDS,),
     "ansible_ssh_host_key_checking": (*values.TRUE_WORDS,),
 }
-"""The values of ignored variables that ask for what is done anyway."""
+"""The values of ignored variables that match what this program does anyway."""
 
 RETIRED: Final = MappingProxyType(
     {
@@ -150,11 +150,11 @@ _OTHER_ANSIBLE_VARIABLES: Final = frozenset(
 """Ansible's variables that look like misspelt parameters."""
 
 _BEGINNINGS: Final = (*{start for name in PARAMETERS for start in (name[0], name[1::-1])},)
-"""A misspelt parameter has its first letter, or the first two swapped."""
+"""How a misspelt parameter may begin: with the right first letter, or the first two swapped."""
 
 
 def why_ignored(name: str, value: Any) -> str | None:
-    """What to do instead, if a variable asks for a login that is not supported."""
+    """Return what to do instead, if a variable asks for a login that is not supported."""
     if name not in IGNORED:
         return None
     is_done = str(value).lower().removeprefix("ansible.builtin.") in _AS_HERE.get(name, ())
@@ -162,18 +162,21 @@ def why_ignored(name: str, value: Any) -> str | None:
 
 
 def level_of(name: str) -> Level | None:
-    """Where a variable may be set; None if it is not a parameter."""
+    """Return where a variable may be set; None if it is not a parameter."""
     return PARAMETERS[name].level if name in PARAMETERS else None
 
 
 def is_for_another_role(name: str, siblings: Container[Any]) -> bool:
-    """Whether a known role needs this variable, and no parameter is missing in its place."""
+    """Return whether a known role needs this variable, and no parameter should replace it.
+
+    If the variable has an equivalent parameter, that parameter must be among `siblings`.
+    """
     is_translated = name in _IN_OTHER_ROLES and _IN_OTHER_ROLES[name] in siblings
     return is_translated or name in _ONLY_IN_OTHER_ROLES
 
 
 def resembles_only_a_later_name(name: str) -> bool:
-    """Whether `check_name` objects to a name such as `ec2_zone` only because of `ADDED_LATER`."""
+    """Return whether `check_name` rejects a name like `ec2_zone` only due to `ADDED_LATER`."""
     earlier = PARAMETERS.keys() - ADDED_LATER
     return not (_has_our_prefix(name) or closest(name, earlier, typos_only=True))
 
@@ -189,9 +192,9 @@ def suggestion_for(name: str) -> str | None:
 
 
 def check_name(name: str) -> InvalidValue | None:
-    """The error for an unknown `etcd_*` variable, or one that looks like a misspelt parameter.
+    """Return an error for an unknown `etcd_*` variable, or for a misspelt parameter.
 
-    None for all other variables: an inventory may hold those of other programs.
+    Return None for all other variables, because an inventory may hold those of other programs.
     """
     is_known = name in PARAMETERS or name in ANSIBLE_ALIASES or name in IGNORED or name in RETIRED
     if is_known or name in _OTHER_ANSIBLE_VARIABLES:

@@ -30,15 +30,15 @@ class ValueType:
     text: str
     """The accepted values, for the reference: Markdown."""
     schema: Mapping[str, Any]
-    """The same as JSON Schema. It accepts all that `read` accepts, in its usual spelling."""
+    """The JSON Schema of the accepted values: all that `read` accepts, in the usual spelling."""
     to_yaml: Callable[[Any], Any] = lambda value: value
-    """From a value of the model to what a person writes."""
+    """Converts a value of the model to what a user writes."""
     is_secret: bool = False
     """Whether the stack's file should have it encrypted."""
     unit: str = ""
     """The unit of time of a number that is written without one, such as `ms`."""
     spellings: Mapping[str, Any] | None = None
-    """The JSON Schema of its other spellings. The types of arguments have only the usual one."""
+    """The JSON Schema of the other spellings. The types of arguments allow only the usual one."""
 
     @property
     def accepted(self) -> Mapping[str, Any]:
@@ -56,22 +56,22 @@ _SECURE: Final = {
 
 
 def encryptable(value_type: ValueType) -> ValueType:
-    """The same type, whose value may be encrypted in the stack's file."""
+    """Return the same type, whose value may be encrypted in the stack's file."""
     return replace(value_type, schema={"anyOf": [value_type.schema, _SECURE]})
 
 
 def secret(value_type: ValueType) -> ValueType:
-    """The same type, whose value should be encrypted in the stack's file."""
+    """Return the same type, whose value should be encrypted in the stack's file."""
     return replace(encryptable(value_type), is_secret=True)
 
 
 def or_number(value_type: ValueType) -> ValueType:
-    """The same type of text, whose reader takes digits without quotes too."""
+    """Return the same text type with a schema that also allows digits without quotes."""
     return replace(value_type, spellings={"type": "integer", "minimum": 0})
 
 
 def matching(*patterns: str) -> dict[str, Any]:
-    """The JSON Schema of a text that matches one of the patterns as a whole."""
+    """Return the JSON Schema of a string that fully matches one of the patterns."""
     return {"type": "string", "pattern": rf"^\s*({'|'.join(patterns)})\s*$"}
 
 
@@ -79,7 +79,10 @@ def matching(*patterns: str) -> dict[str, Any]:
 
 
 def integer(lowest: int, highest: int, unit: str = "") -> ValueType:
-    """A whole number, limits included. With a `unit` of time it may be written as a duration."""
+    """Return the type of a whole number, limits included.
+
+    With a `unit` of time, the number may be written as a duration.
+    """
     return ValueType(
         quantities.amount(lowest, highest, unit) if unit else values.integer(lowest, highest),
         f"{lowest} to {highest} {unit}".strip(),
@@ -91,7 +94,7 @@ def integer(lowest: int, highest: int, unit: str = "") -> ValueType:
 
 
 def duration(lowest: int, highest: int) -> ValueType:
-    """A duration in seconds, limits included."""
+    """Return the type of a duration in seconds, limits included."""
     return ValueType(
         quantities.seconds(lowest, highest),
         f"{quantities.duration_text(lowest)} to {quantities.duration_text(highest)}",
@@ -101,12 +104,12 @@ def duration(lowest: int, highest: int) -> ValueType:
 
 
 def interval(lowest: int, highest: int) -> ValueType:
-    """The time between two runs in seconds: a duration, or a word such as `daily`."""
+    """Return the type of an interval in seconds: a duration, or a word such as `daily`."""
     return replace(duration(lowest, highest), read=quantities.interval(lowest, highest))
 
 
 def choice(*choices: str) -> ValueType:
-    """One of several words."""
+    """Return the type of a value that is one of several words."""
     text = ", ".join(f"`{word}`" for word in choices)
     return ValueType(
         values.choice(*choices),
@@ -117,29 +120,35 @@ def choice(*choices: str) -> ValueType:
 
 
 def object_by_name(fields: Mapping[str, Any], text: str) -> ValueType:
-    """A mapping from names to entries; `fields` is the JSON Schema of an entry."""
+    """Return the type of a mapping from names to entries with the JSON Schema `fields`."""
     schema = {"type": "object", "additionalProperties": fields}
     return ValueType(values.by_name, text, schema, dict)
 
 
 def entry(fields: Mapping[str, Any], text: str, fix: str) -> ValueType:
-    """A mapping with the JSON Schema `fields`; `fix` says what to write for another value."""
+    """Return the type of a mapping with the JSON Schema `fields`.
+
+    `fix` is the advice for a value that is not a mapping.
+    """
     return ValueType(values.any_mapping(fix), text, fields, dict)
 
 
 def _number(limits: Mapping[str, int], unit: str = "") -> dict[str, Any]:
-    """`pulumi config set` writes numbers as text. `unit` is the pattern of what may follow."""
+    """Return the JSON Schema of an integer, also as text, as `pulumi config set` writes it.
+
+    `unit` is the pattern of what may follow the digits.
+    """
     digits = {"type": "string", "pattern": rf"^\s*[-+]?(0|[1-9][0-9]*(_[0-9]{{3}})*){unit}\s*$"}
     return {"anyOf": [{"type": "integer", **limits}, digits]}
 
 
 def string(read: Reader, text: str, **more: Any) -> ValueType:
-    """Text; `more` are further keywords of its JSON Schema."""
+    """Return a text type. `more` are further keywords of its JSON Schema."""
     return ValueType(read, text, {"type": "string", **more})
 
 
 def list_of(read: Reader, text: str, **more: Any) -> ValueType:
-    """A list; `more` are further keywords of its JSON Schema, such as `items` if not text."""
+    """Return a list type. `more` are further keywords of its JSON Schema, such as `items`."""
     schema = {"type": "array", "items": {"type": "string"}, **more}
     spellings: dict[str, Any] = (
         {"anyOf": [{"type": "string"}, more["items"]]} if "items" in more else {"type": "string"}

@@ -1,6 +1,6 @@
-"""Readers: functions that convert a value from YAML to one of the model, or raise InvalidValue.
+"""Readers: functions that convert a YAML value to a model value, or raise InvalidValue.
 
-Here are those of text, numbers and mappings; the modules have those of one subject each.
+The readers of text, numbers and mappings are here. Each submodule has the readers of one subject.
 """
 
 import dataclasses
@@ -18,7 +18,7 @@ from etcd_component.model.words import OMIT
 from etcd_component.remote_agent.command_line import command_line
 
 Reader = Callable[[Any], Any]
-"""Converts a value from YAML to one of the model. Raises InvalidValue."""
+"""Converts a YAML value to a model value. Raises InvalidValue."""
 TRUE_WORDS: Final = frozenset({"yes", "y", "true", "on", "1", "t", "enabled"})
 FALSE_WORDS: Final = frozenset({"no", "n", "false", "off", "0", "f", "disabled"})
 _STATEMENT: Final = re.compile(r"\{%[-+]? *(?:if|for|set|raw)\s[^%]*%\}")
@@ -41,14 +41,17 @@ _SYNONYMS: Final = {
     "k8s": "kubernetes",
     "cert": "certificate",
 }
-"""Other programs' words for one of our choices."""
+"""Other programs' words for our choices."""
 _SEPARATORS: Final = "[-_ ]"
 _EXACT: Final = 2**53
-"""Pulumi rounds larger numbers."""
+"""The bound of exact integers: Pulumi rounds larger numbers."""
 MAX_LIST_BYTES: Final = 120_000
-"""Linux passes at most 128 KiB to the login shell; the rest is for a command's other options."""
+"""The size limit of a list on a command line.
+
+Linux passes at most 128 KiB to the login shell, and the command's other options need the rest.
+"""
 MAX_TEXT_BYTES: Final = 4096
-"""Of a path or a name on a node."""
+"""The size limit of a path or a name on a node."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -59,22 +62,22 @@ class Foreign:
 
 
 class Verbatim(str):
-    """Text from a program, in which `{{ }}` is no Jinja expression: a generated password."""
+    """Text in which `{{ }}` is not a Jinja expression, such as a generated password."""
 
 
 class Uncut(dict[str, Any]):
-    """Variables from a file in which no comma can have cut a value short, as in `{a: x,y}`."""
+    """Variables from a file, where no comma can have cut a value short as in `{a: x,y}`."""
 
 
 def shown(value: Any) -> str:
-    """A value for a message, at most 60 characters. Invisible characters are escaped."""
+    """Format a value for a message in at most 60 characters, escaping invisible ones."""
     text = json.dumps(value, ensure_ascii=False, default=str)[:61]
     text = "".join(each if each.isprintable() else json.dumps(each)[1:-1] for each in text)
     return text if len(text) <= 60 else f"{text[:57]}..."  # noqa: PLR2004 - a line
 
 
 def kind(value: Any) -> str:
-    """The type of a value, for messages that must not contain it since it may be a secret."""
+    """Name the type of a value, for messages that must not repeat a possible secret."""
     names = {bool: "true or false", int: "a number", float: "a number", str: "text", list: "a list"}
     return "a mapping" if isinstance(value, Mapping) else names.get(type(value), "something else")
 
@@ -90,7 +93,7 @@ class Located:
 
 
 def leaves(value: Any, location: str) -> Iterator[Located]:
-    """Each scalar in a value. Those of a list have the location of the list."""
+    """Yield each scalar in a value. The items of a list get the location of the list."""
     if isinstance(value, Mapping):
         for key, child in value.items():
             yield from leaves(child, f"{location}.{key}")
@@ -102,7 +105,10 @@ def leaves(value: Any, location: str) -> Iterator[Located]:
 
 
 def plain(value: Any) -> Any:
-    """The value itself. Raises InvalidValue if it is missing, or if only Ansible can read it."""
+    """Return the value. Raises InvalidValue if it is missing, encrypted or a template.
+
+    That covers what only Ansible, SOPS or Pulumi can read, such as Jinja and `!vault`.
+    """
     if value is None:
         raise InvalidValue("it has no value", "set one, or " + OMIT)
     if isinstance(value, Verbatim):
@@ -133,25 +139,25 @@ def plain(value: Any) -> Any:
 
 
 def _is_for_pulumi(key: Any, value: Any) -> bool:
-    """An encrypted value of a stack's file, or a function of Pulumi ESC."""
+    """Return whether an entry is a stack file's encrypted value, or a Pulumi ESC function."""
     return (key == "secure" and isinstance(value, str)) or str(key).startswith("fn::")
 
 
 def not_text(value: Any) -> InvalidValue:
-    """The error for a value that is no secret."""
+    """Return the error for a value that is not text. It shows the value, so pass no secret."""
     fix = fix_for_text(value, f'write it in quotes: "{value}"')
     return InvalidValue(f"{shown(value)} is not text", fix)
 
 
 def fix_for_text(value: Any, quote: str = "write it in quotes") -> str:
-    """The fix for a value that should be text: `quote`, if quotes would give the intended one."""
+    """Return the fix for a value that should be text: `quote`, if quotes would help."""
     if isinstance(value, bool):
         return "this is not a switch, so write the value itself, or " + OMIT
     return "write a single value" if isinstance(value, Mapping | list | tuple) else quote
 
 
 def text(value: Any) -> str:
-    """Text, not empty."""
+    """Read non-empty text, and trim it."""
     if not isinstance(value, str):
         raise not_text(value)
     if not trimmed(value):
@@ -160,20 +166,20 @@ def text(value: Any) -> str:
 
 
 def digits_as_text(value: Any) -> Any:
-    """A name of digits, which YAML has read as a number, as text; any other value as it is."""
+    """Convert a name that YAML has read as a number back to text; keep any other value."""
     number = None if isinstance(value, str) else whole(value)
     return str(number) if number is not None and 0 <= number < _EXACT else value
 
 
 def short(value: str, limit: int = MAX_TEXT_BYTES) -> str:
-    """Text that fits on a command line. The error does not repeat it."""
+    """Return text that fits on a command line, or raise InvalidValue without repeating it."""
     if (size := len(value.encode(errors="replace"))) > limit:
         raise InvalidValue(f"it has {size:,} bytes", f"use at most {limit:,}")
     return value
 
 
 def fitting(flag: str, entries: Iterable[str], fix: str) -> tuple[str, ...]:
-    """Entries that fit on one command line, each after a `flag`."""
+    """Return entries that fit on one command line, each after `flag`, or raise InvalidValue."""
     entries = tuple(entries)
     size = len(command_line([], [(flag, each) for each in entries]).encode())
     if size > MAX_LIST_BYTES:
@@ -183,7 +189,7 @@ def fitting(flag: str, entries: Iterable[str], fix: str) -> tuple[str, ...]:
 
 
 def not_from_date(value: str) -> str:
-    """Text that must stay as typed. Raises InvalidValue if Pulumi has made it from a date."""
+    """Return the text unchanged. Raises InvalidValue if Pulumi has made it from a date."""
     if re.fullmatch(r"\d{4}-\d\d-\d\d \d\d:\d\d:[\d.]+ [-+]\d{4} \S+", value):
         problem = "Pulumi has read it as a date, and has added a time and a zone"
         raise InvalidValue(problem, "write it in quotes, as it was meant")
@@ -191,7 +197,7 @@ def not_from_date(value: str) -> str:
 
 
 def boolean(value: Any) -> bool:
-    """True or false; also yes, no, on, off, 1 and 0, as for Ansible."""
+    """Read true or false; also yes, no, on, off, 1 and 0, as Ansible does."""
     text_ = trimmed(str(value)).lower()
     if isinstance(value, bool | str | int) and text_ in TRUE_WORDS | FALSE_WORDS:
         return text_ in TRUE_WORDS
@@ -199,13 +205,19 @@ def boolean(value: Any) -> bool:
 
 
 def is_switch(value: Any) -> bool:
-    """Whether a value says on or off. A single letter or digit may well be a name."""
+    """Return whether a value is a word for on or off.
+
+    A single letter or digit does not count, because it may well be a name.
+    """
     text_ = trimmed(str(value)).lower()
     return len(text_) > 1 and text_ in TRUE_WORDS | FALSE_WORDS
 
 
 def integer(lowest: int, highest: int, unit: str = "") -> Reader:
-    """A whole number from `lowest` to `highest`, also as text without leading zeros."""
+    """Return a reader of whole numbers from `lowest` to `highest`.
+
+    It also accepts text without leading zeros.
+    """
     unit = f" {unit}" if unit else ""
     fix = f"write a whole number from {lowest} to {highest}{unit}"
 
@@ -225,7 +237,7 @@ generation = integer(1, 999_999)
 
 
 def whole(value: Any) -> int | None:
-    """The value as an integer if it is a whole number, also as text without leading zeros."""
+    """Return the value as an integer, also from text without leading zeros; else None."""
     if isinstance(value, bool):
         return None
     if isinstance(value, float) and value.is_integer():
@@ -238,7 +250,7 @@ def whole(value: Any) -> int | None:
 
 
 def spellings_of(word_: str) -> str:
-    """The pattern of a word and its synonyms, in any case and with any separators."""
+    """Return a pattern for a word and its synonyms, in any case and with any separators."""
     words = [word_, *(other for other, meant in _SYNONYMS.items() if meant == word_)]
     # JSON Schema has no flag for the case.
     return "|".join(
@@ -248,12 +260,12 @@ def spellings_of(word_: str) -> str:
 
 
 def means(value: Any, word_: str) -> bool:
-    """Whether the value is a spelling of a word."""
+    """Return whether the value is a spelling of a word."""
     return isinstance(value, str) and re.fullmatch(spellings_of(word_), trimmed(value)) is not None
 
 
 def choice(*choices: str) -> Reader:
-    """One of several words, in any of its spellings."""
+    """Return a reader of one of several words, in any of their spellings."""
 
     def read(value: Any) -> str:
         for each in choices:
@@ -266,8 +278,8 @@ def choice(*choices: str) -> Reader:
 
 
 def word(value: Any) -> str:
-    """Text without spaces, such as a name or a key."""
-    # It may be a secret, so no message repeats it.
+    """Read text without spaces, such as a name or a key."""
+    # The value may be a secret, so no message repeats it.
     if not isinstance(value, str):
         raise InvalidValue(f"it is {kind(value)}, not text", fix_for_text(value))
     text_ = trimmed(value)
@@ -278,12 +290,15 @@ def word(value: Any) -> str:
 
 
 def is_list(value: Any) -> bool:
-    """Whether the value is a list or a tuple of anything."""
+    """Return whether the value is a sequence other than a string."""
     return isinstance(value, Sequence) and not isinstance(value, str)
 
 
 def as_list(value: Any) -> list[Any]:
-    """The entries of a list, of a text with commas or lines, or a single one; else none."""
+    """Return the entries of a list, or of text separated by commas or line breaks.
+
+    A whole number gives one entry, and any other value gives none.
+    """
     if isinstance(value, str):
         return [*filter(None, map(trimmed, re.split(r"[,\n]", value)))]
     if is_list(value):
@@ -292,9 +307,9 @@ def as_list(value: Any) -> list[Any]:
 
 
 def items(value: Any, fix: str) -> Sequence[Any]:
-    """A list in any spelling of `as_list`; `fix` says what to write instead of another value.
+    """Read a list in any spelling of `as_list`. `fix` is the advice for another value.
 
-    An empty text is no list: Pulumi passes a forgotten value as one.
+    An empty string is refused, because Pulumi passes a forgotten value as an empty string.
     """
     if not (found := as_list(value)) and not is_list(value):
         raise InvalidValue(f"{shown(value)} is not a list", fix)
@@ -302,7 +317,7 @@ def items(value: Any, fix: str) -> Sequence[Any]:
 
 
 def any_mapping(fix: str) -> Reader:
-    """A reader of mappings with any keys; `fix` says what to write instead of anything else."""
+    """Return a reader of mappings with any keys. `fix` is the advice for another value."""
 
     def read(value: Any) -> Mapping[Any, Any]:
         if isinstance(value, Mapping):
@@ -317,7 +332,7 @@ by_name = any_mapping(either("write one `name: ...` a line below it", "pass the 
 
 
 def mapping(value: Any) -> Mapping[str, Any]:
-    """A mapping with text as keys; its values are read later."""
+    """Read a mapping with text keys. Its values are read later."""
     if isinstance(value, Mapping) and all(isinstance(key, str) for key in value):
         return value
     fix = "write it as a mapping, such as {max-request-bytes: 3145728}"
@@ -325,7 +340,7 @@ def mapping(value: Any) -> Mapping[str, Any]:
 
 
 def switch_or_mapping(value: Any) -> bool | Mapping[Any, Any]:
-    """`true`, `false` or a mapping."""
+    """Read `true`, `false` or a mapping."""
     if isinstance(value, Mapping):
         return value
     try:

@@ -16,17 +16,17 @@ from etcd_component.model.text import pasted_file
 _PUBLIC, _PRIVATE = "age", "age-secret-key-"
 """Prefixes of Bech32, see https://age-encryption.org/v1."""
 MIN_PASSPHRASE = 16
-"""Characters."""
+"""The minimum length of a passphrase, in characters."""
 _MIN_DIFFERENT = 8
 _KEY_BYTES = 32
 _SALT = b"etcd-component backup"
-"""The same for all: a passphrase must be enough when everything else is lost."""
+"""A fixed salt, so that the passphrase alone recovers the key when everything else is lost."""
 _COST = 2**17
-"""Of scrypt: a guess takes 128 MiB and some 0.3 s."""
+"""scrypt's cost parameter: one guess takes 128 MiB and about 0.3 s."""
 
 
 def from_passphrase(value: Any) -> AgeKey:
-    """The key pair that a passphrase always results in.
+    """Validate a passphrase and derive its key pair, which is always the same.
 
     Raises InvalidValue, which does not contain the passphrase.
     """
@@ -34,7 +34,7 @@ def from_passphrase(value: Any) -> AgeKey:
 
 
 def read_passphrase(value: Any) -> str:
-    """A passphrase in its normal form. Raises InvalidValue, which does not contain it."""
+    """Read and normalise a passphrase. Raises InvalidValue, which does not contain it."""
     if not isinstance(value, str):
         raise InvalidValue("it is not text", fix_for_text(value, "write the passphrase in quotes"))
     passphrase = unicodedata.normalize("NFC", value.removeprefix("\ufeff").strip())
@@ -46,13 +46,13 @@ def read_passphrase(value: Any) -> str:
 
 
 def derive(passphrase: str) -> AgeKey:
-    """The key pair of a passphrase from `read_passphrase`."""
+    """Derive the key pair of a passphrase from `read_passphrase`."""
     cost = {"n": _COST, "r": 8, "p": 1, "maxmem": 2 * 128 * 8 * _COST}
     return _pair(hashlib.scrypt(passphrase.encode(), salt=_SALT, dklen=_KEY_BYTES, **cost))
 
 
 def from_identity(value: Any) -> AgeKey:
-    """The key pair of a private key. Raises InvalidValue, which does not contain it."""
+    """Return the key pair of a private key. Raises InvalidValue, which omits the key."""
     # The file of age-keygen has comments before the key.
     lines = pasted_file(str(value)).splitlines()
     prefix, data = bech32_decode("".join(line.strip() for line in lines if line[:1] != "#"))

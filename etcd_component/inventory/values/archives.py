@@ -15,12 +15,12 @@ from etcd_component.model.text import trimmed
 
 
 def version(value: Any) -> str:
-    """A supported release of etcd."""
+    """Read a supported release of etcd."""
     return releases.supported(trimmed(str(value)).lower())
 
 
 def template(value: Any) -> str:
-    """Text with the placeholders `{version}` and `{arch}` only."""
+    """Read text whose only placeholders are `{version}` and `{arch}`."""
     template_ = path(value)
     rest = template_.replace("{version}", "").replace("{arch}", "")
     if "{" in rest or "}" in rest:
@@ -30,7 +30,7 @@ def template(value: Any) -> str:
 
 
 def archive_url(value: Any) -> str:
-    """The URL that nodes download the release from, as a template."""
+    """Read the template of the URL that nodes download the release from."""
     if may_hold_login(value):
         problem = "it has an @; a login in the URL would be printed"
         raise InvalidValue(problem, "use a URL without a login and without @")
@@ -43,7 +43,7 @@ def archive_url(value: Any) -> str:
 
 
 def sha256(value: Any) -> Mapping[str, str]:
-    """Checksums by architecture, from one for all or from a mapping."""
+    """Read checksums by architecture, from a mapping or from one checksum for all."""
     sums = value if isinstance(value, Mapping) else dict.fromkeys(releases.ARCHITECTURES, value)
     renamed = {
         next((each for each in releases.ARCHITECTURES if means(key, each)), key): digest
@@ -58,7 +58,7 @@ def sha256(value: Any) -> Mapping[str, str]:
 
 
 def _digest(value: Any, fix: str) -> str:
-    """The digits alone, after `sha256:` as on GitHub, or from a line of `sha256sum`."""
+    """Read a SHA-256: bare, after `sha256:` as on GitHub, or from a line of `sha256sum`."""
     pasted = trimmed(value).lower() if isinstance(value, str) else ""
     match = re.fullmatch(r"(?:sha256:)?([0-9a-f]{64})(?:[ \t]+\S+)?", pasted)
     if not match:

@@ -12,7 +12,7 @@ _SOURCE: Final = Text("as {etcd-cluster:inspect} prints it")
 
 
 def cluster_id(value: Any) -> str:
-    """A cluster ID as etcd prints it: lower-case hex without leading zeros."""
+    """Read a cluster ID, and return it as etcd prints it: lower-case hex, no leading zeros."""
     if isinstance(value, int | float) and not isinstance(value, bool):
         # The digits are lost by now: Pulumi reads 12e4 as 120000, and rounds above 2**53.
         raise InvalidValue("YAML reads this ID as a number", "write it in quotes, " + _SOURCE)

@@ -13,7 +13,7 @@ from etcd_component.model.errors import InvalidValue
 
 
 def path(value: Any) -> str:
-    """A path on the machine that runs Pulumi."""
+    """Read a path on the machine that runs Pulumi."""
     path_ = text(value)
     if not path_.isprintable():
         raise InvalidValue(f"{shown(path_)} has non-printable characters", "correct the path")
@@ -21,7 +21,7 @@ def path(value: Any) -> str:
 
 
 def node_path(value: Any, fix: str = "write the path from / on") -> str:
-    """An absolute path on a node, without characters that need quoting."""
+    """Read an absolute path on a node, without characters that need quoting."""
     path_ = short(text(value))
     if not path_.startswith("/"):
         raise InvalidValue(f"{shown(path_)} is not an absolute path", fix)
@@ -33,7 +33,7 @@ def node_path(value: Any, fix: str = "write the path from / on") -> str:
 
 
 def data_dir(value: Any) -> str:
-    """An absolute path on a node that only one instance uses: it may be deleted with that."""
+    """Read an absolute path on a node for one instance alone, which may be deleted with it."""
     fix = "use a separate directory, such as /data/etcd or /var/lib/etcd"
     path_ = node_path(value, fix)
     parts = PurePosixPath(path_).parts[1:]

@@ -24,12 +24,15 @@ from etcd_component.model.words import OMIT
 
 MAX_PORT: Final = 65535
 MAX_NAME: Final = 50
-"""Leaves room for `-{seq}` in a certificate's common name of 64 characters."""
+"""The length limit of a cluster's name.
+
+It leaves room for `-{seq}` in a certificate's common name of 64 characters.
+"""
 _LABEL: Final = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
 
 
 def may_hold_login(value: Any) -> bool:
-    """Whether a URL may contain a password. Messages must not repeat such a value.
+    """Return whether a URL may contain a password. Messages must not repeat such a value.
 
     True for an @ anywhere in the value, since it need not be a valid URL.
     """
@@ -37,7 +40,7 @@ def may_hold_login(value: Any) -> bool:
 
 
 def url_parts(url: str) -> SplitResult:
-    """The parts of a URL. Raises InvalidValue for one that no client can use."""
+    """Split a URL into its parts. Raises InvalidValue for a URL that no client can use."""
     for character in short(url, MAX_LIST_BYTES):
         if not character.isprintable() or character in '"\\':
             encoded = quote(character, errors="replace")
@@ -56,7 +59,7 @@ def url_parts(url: str) -> SplitResult:
 
 
 def http_server(value: Any, fix: str) -> str:
-    """`http://`, a host, and perhaps a port. Errors do not repeat it: it may contain a password."""
+    """Read `http://HOST` with an optional port. Errors omit it, since it may hold a password."""
     url = trimmed(value).rstrip("/") if isinstance(value, str) else ""
     url = re.sub(r"(?i)^http:", "http:", url)
     if not re.fullmatch(r"http://([\w.-]+|\[[0-9a-fA-F:.]+\])(:[1-9]\d*)?", url, re.ASCII):
@@ -66,8 +69,9 @@ def http_server(value: Any, fix: str) -> str:
 
 
 def cluster_name(value: Any) -> str:
-    """A DNS name in lower case, short enough for a certificate."""
-    # A cluster may run under such a word in lower case, so that only gets a warning.
+    """Read a DNS name in lower case, short enough for a certificate."""
+    # A cluster may already run under a lower-case name such as `true`, so that gets only a warning,
+    # from `misread_values`.
     if is_switch(value) and not str(value).islower():
         problem = "this is the name of the cluster, not a switch"
         raise InvalidValue(problem, "write a name such as etcd, or " + OMIT)
@@ -97,7 +101,7 @@ def bare(name: str) -> str:
 
 
 def address(value: Any) -> str:
-    """An IP address or a DNS name (RFC 1123) in canonical form."""
+    """Read an IP address or a DNS name (RFC 1123), and return its canonical form."""
     if not isinstance(value, str):
         raise InvalidValue(f"{shown(value)} is not an address", "write the whole address in quotes")
     name = bare(trimmed(value).lower())
@@ -128,7 +132,10 @@ def address(value: Any) -> str:
 
 
 def ssh_host(value: Any) -> str:
-    """An address in canonical form, or a name as written: an alias may have capitals and `_`."""
+    """Read an address in canonical form, or a name as written.
+
+    An SSH alias may have capitals and `_`.
+    """
     is_alias = isinstance(value, str) and re.fullmatch(r"\s*[A-Za-z0-9_.-]*[A-Za-z0-9_]\s*", value)
     canonical = address(value.replace("_", "x") if is_alias else value)
     return value.strip() if is_alias else canonical
@@ -144,7 +151,7 @@ def server(value: Any) -> str:
 
 
 def listen_address(value: Any) -> str:
-    """An IP address to bind to, in canonical form; `0.0.0.0` and `::` stand for all."""
+    """Read an IP address to bind to, in canonical form; `0.0.0.0` and `::` stand for all."""
     try:
         ip = ipaddress.ip_address(bare(text(value)))
     except ValueError:
@@ -154,7 +161,7 @@ def listen_address(value: Any) -> str:
 
 
 def certificate_names(value: Any) -> tuple[str, ...]:
-    """IP addresses and DNS names, also wildcards: canonical, sorted and without duplicates."""
+    """Read IP addresses, DNS names and wildcards: canonical, sorted and without duplicates."""
     fix = 'write a list of DNS names and IP addresses, such as [etcd.example.com, "10.0.0.9"]'
     names = set()
     for item in items(value, fix):
@@ -174,7 +181,7 @@ def _host_name(name: str) -> str:
             f"{shown(name)} is not an IPv4 address", "write four numbers from 0 to 255"
         )
     if "://" in name:
-        # It may have a password.
+        # The URL may hold a password, so the message does not repeat it.
         raise InvalidValue("it is a URL", "write its address alone, without scheme and port")
     if re.fullmatch(r"[^:]+:\d+", name):
         fix = Text("write the address alone; {ansible_port} is for SSH, {etcd_port} for clients")
@@ -190,7 +197,7 @@ def _host_name(name: str) -> str:
 
 
 def user_name(value: Any) -> str:
-    """The name of a user on a machine, which may have a domain before or after it."""
+    """Read the name of a user on a machine, which may have a domain before or after it."""
     name, part = short(text(digits_as_text(value))), r"[A-Za-z0-9_][A-Za-z0-9_.@+-]*"
     if not re.fullmatch(rf"({part}\\)?{part}\$?", name):
         raise InvalidValue(
@@ -201,7 +208,7 @@ def user_name(value: Any) -> str:
 
 
 def zone(value: Any) -> str:
-    """The name of a zone. It may be a number; `010` and `1.10` are read from files as text."""
+    """Read the name of a zone. It may be a number; files give `010` and `1.10` as text."""
     value = digits_as_text(value)
     is_decimal = isinstance(value, float) and 0 < value % 1 < 1
     name = not_from_date(text(str(value) if is_decimal else value))

@@ -22,24 +22,24 @@ MAX_AUTHORITY: Final = 999_999
 
 
 def age_recipients(value: Any) -> tuple[str, ...]:
-    """A list of age's public keys."""
+    """Read a list of age's public keys."""
     if not (value := as_list(value)):
         raise InvalidValue("it is not a list of keys", "write [age1...]")
     if not all(re.fullmatch(r"age1[0-9a-z]{58}", str(recipient)) for recipient in value):
-        # It may be the private key, so the message does not repeat it.
+        # The entry may be the private key, so the message does not repeat it.
         problem = "an entry is not a public key of age"
         raise InvalidValue(problem, "`age-keygen -y KEYFILE` prints it; it begins with age1")
     return tuple(map(str, value))
 
 
 def generations(value: Any) -> tuple[int, ...]:
-    """A list of generations, sorted and without duplicates."""
+    """Read a list of generations, sorted and without duplicates."""
     numbers = items(value, "write a list of generations, such as [1]")
     return tuple(sorted({generation(number) for number in numbers}))
 
 
 def serials(value: Any) -> tuple[str, ...]:
-    """Serial numbers of certificates in lower-case hex, sorted and without duplicates."""
+    """Read certificates' serial numbers as lower-case hex, sorted and without duplicates."""
     fix = 'write serial numbers in quotes, as printed by `openssl x509 -serial`: ["0A1B2C"]'
     numbers = set()
     for serial in items(value, fix):
@@ -52,9 +52,10 @@ def serials(value: Any) -> tuple[str, ...]:
 
 
 def pem(kind: str) -> Reader:
-    """PEM blocks of one kind: `CERTIFICATE` or `PRIVATE KEY`. Messages never contain them.
+    """Return a reader of PEM blocks of one kind: `CERTIFICATE` or `PRIVATE KEY`.
 
-    Other parts of a file are dropped, such as `EC PARAMETERS` and text before a certificate.
+    Its messages never contain the blocks. It drops other parts of a file, such as `EC PARAMETERS`
+    and text before a certificate.
     """
     fix = f"use PEM text that begins with -----BEGIN {kind}-----"
 
@@ -88,7 +89,7 @@ def pem(kind: str) -> Reader:
 
 
 def authority(value: Any) -> Authority:
-    """A CA: its number from 1, or `external` for the one of `etcd_ca_cert`."""
+    """Read a CA: its number from 1, or `external` for the CA in `etcd_ca_cert`."""
     if means(value, EXTERNAL):
         return EXTERNAL
     number = whole(value)
@@ -104,7 +105,7 @@ def authority(value: Any) -> Authority:
 
 
 def authorities(value: Any) -> tuple[Authority, ...]:
-    """A list of unique CAs: the external one first, then sorted by number."""
+    """Read a list of unique CAs: the external CA first, then sorted by number."""
     fix = "write a list, such as [1], or [1, 2] while 2 replaces 1"
     authorities_ = [authority(item) for item in items(value, fix)]
     if not authorities_:

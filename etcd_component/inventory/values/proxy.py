@@ -13,7 +13,7 @@ _LIST: Final = 'write a list without schemes and ports, such as [example.com, "1
 
 
 def url(value: Any) -> str:
-    """The URL of an HTTP proxy, with its port: programs disagree about the default."""
+    """Read the URL of an HTTP proxy. The port is required, as programs' defaults differ."""
     if network.may_hold_login(value):
         fix = Text("write the URL without it, and set the secret {etcd_proxy_login}")
         raise InvalidValue("it has a login, which would be printed", fix)
@@ -27,7 +27,7 @@ def url(value: Any) -> str:
 
 
 def login(value: Any) -> str:
-    """`user:password`. Errors do not repeat it."""
+    """Read `user:password`. Errors do not repeat the value."""
     line = value.rstrip("\r\n") if isinstance(value, str) else ""
     require_printable(line)
     if not re.fullmatch(r"[^:]+:.*", line):
@@ -36,18 +36,18 @@ def login(value: Any) -> str:
 
 
 def entries(value: Any) -> list[str]:
-    """Those of a list, or of a text as in the environment's no_proxy, which may be empty."""
+    """Return the entries of a list, or of a possibly empty string as in `$no_proxy`."""
     lines = (text(item).lower() for item in ([] if value == "" else items(value, _LIST)))
     return [entry for line in lines for entry in re.findall(r"[^\s,;]+", line)]
 
 
 def is_pattern(entry: str) -> bool:
-    """Whether an entry is like `mirrors.*`, which Pigsty's default has. It matches no host."""
+    """Return whether an entry is like `mirrors.*` in Pigsty's default, which matches no host."""
     return re.fullmatch(r"[\w.-]+\*[\w.*-]*", entry) is not None
 
 
 def exempt_hosts(value: Any) -> tuple[str, ...]:
-    """Domains, IP addresses and networks: canonical, sorted and without duplicates."""
+    """Read domains, IP addresses and networks: canonical, sorted and without duplicates."""
     if network.may_hold_login(value):
         raise InvalidValue("it has an @", _LIST)
     hosts = set()

@@ -60,7 +60,7 @@ _SIZES: Final = MappingProxyType({"": 1, "KiB": 1024, "MiB": 1024**2, "GiB": 102
 
 
 def byte_count(value: Any) -> int:
-    """Bytes, from a number or from text with a binary unit: `8GiB`, `1.5 gib`, `512Mi`."""
+    """Read bytes from a number, or from text with a binary unit: `8GiB`, `1.5 gib`, `512Mi`."""
     if (number := whole(value)) is not None and number >= 0:
         return number
     match = re.fullmatch(rf"(?i)({_NUMBER})\s?(?:([kmgt])(i?)b?|b|bytes)", trimmed(str(value)))
@@ -78,7 +78,7 @@ def byte_count(value: Any) -> int:
 
 
 def size(value: Any) -> int:
-    """The database's quota in bytes."""
+    """Read the database's quota in bytes."""
     size_bytes = byte_count(value)
     if not MIN_SIZE <= size_bytes <= MAX_SIZE:
         limits = f"{size_text(MIN_SIZE)} and {size_text(MAX_SIZE)}"
@@ -90,7 +90,7 @@ def size(value: Any) -> int:
 
 
 def size_text(size_bytes: int) -> str:
-    """A size as text with the largest unit that divides it: `8GiB`."""
+    """Format a size with the largest unit that divides it, such as `8GiB`."""
     unit = max((unit for unit in _SIZES if size_bytes % _SIZES[unit] == 0), key=_SIZES.__getitem__)
     return f"{size_bytes // _SIZES[unit]}{unit}"
 
@@ -99,9 +99,10 @@ def size_text(size_bytes: int) -> str:
 
 
 def nanoseconds(value: str) -> int | None:
-    """A duration with units, such as `1h30m`, `1.5h` or `2 days`; None if it is not one.
+    """Parse a duration with units, such as `1h30m`, `1.5h` or `2 days`; None if invalid.
 
-    A year has 365 days. `M` is no unit: it is a month for some programs, a minute for others.
+    A year has 365 days. `M` is refused, because it is a month for some programs and a minute for
+    others.
     """
     text, total, at = " ".join(trimmed(value).split()), Fraction(), 0
     while match := _PART.match(text, at):
@@ -113,7 +114,7 @@ def nanoseconds(value: str) -> int | None:
 
 
 def duration(value: Any, examples: str) -> int:
-    """A duration with units, or 0, in nanoseconds. The error for another value has `examples`."""
+    """Read a duration with units, or 0, in nanoseconds. Errors suggest the `examples`."""
     length = 0 if whole(value) == 0 else nanoseconds(str(value))
     if length is not None:
         return length
@@ -133,7 +134,7 @@ def duration(value: Any, examples: str) -> int:
 
 
 def retention(value: Any) -> str:
-    """A duration in Go's syntax. As in etcd, a number without a unit is in hours."""
+    """Read a duration into Go's syntax. As in etcd, a number without a unit is in hours."""
     if (hours := whole(value)) is not None and hours >= 0:
         value = f"{hours}h"
     text, length = trimmed(str(value)), duration(value, '"24h" or "90m"')
@@ -143,7 +144,7 @@ def retention(value: Any) -> str:
 
 
 def seconds(lowest: int, highest: int) -> Reader:
-    """A duration in seconds; limits included."""
+    """Return a reader of a duration in seconds, limits included."""
 
     def read(value: Any) -> int:
         length = duration(value, '"15m" or "24h"')
@@ -158,7 +159,7 @@ def seconds(lowest: int, highest: int) -> Reader:
 
 
 def interval(lowest: int, highest: int) -> Reader:
-    """Like `seconds`, for the time between two runs: also `hourly`, `daily`, `weekly`, `never`."""
+    """Return a reader like `seconds` that also takes `hourly`, `daily`, `weekly` and `never`."""
     read_seconds = seconds(lowest, highest)
 
     def read(value: Any) -> Any:
@@ -169,12 +170,15 @@ def interval(lowest: int, highest: int) -> Reader:
 
 
 def is_interval(value: str) -> bool:
-    """Whether a text is a time between two runs, such as `daily` or `6h`; `never` is none."""
+    """Return whether a text is an interval, such as `daily` or `6h`. False for `never`."""
     return bool(nanoseconds(_INTERVALS.get(trimmed(value).lower().removeprefix("@"), value)))
 
 
 def amount(lowest: int, highest: int, unit: str) -> Reader:
-    """A whole number of `unit`, such as `ms` or `days`; also a duration that is one."""
+    """Return a reader of a whole number of `unit`, such as `ms` or `days`.
+
+    It also accepts a duration that is a whole number of that unit.
+    """
     read_integer = integer(lowest, highest, unit)
 
     def read(value: Any) -> Any:
@@ -190,7 +194,7 @@ def amount(lowest: int, highest: int, unit: str) -> Reader:
 
 
 def duration_text(seconds_: int) -> str:
-    """A duration with the largest unit that divides it: `90m`."""
+    """Format a duration with the largest unit that divides it, such as `90m`."""
     for unit, length in (("h", 3600), ("m", 60)):
         if seconds_ and seconds_ % length == 0:
             return f"{seconds_ // length}{unit}"

@@ -29,7 +29,7 @@ MAX_ENTRY_NAME: Final = 64
 
 
 def password(value: Any) -> str:
-    """A printable password within bcrypt's limit. Messages never contain it."""
+    """Read a printable password within bcrypt's limit. Messages never contain it."""
     if not isinstance(value, str):
         raise InvalidValue("it is not text", fix_for_text(value, "write the password in quotes"))
     if not value:
@@ -47,7 +47,7 @@ def password(value: Any) -> str:
 
 
 def entry_name(value: Any) -> str:
-    """The name of a role, user or client, valid in etcd, a shell and a certificate."""
+    """Read the name of a role, user or client, valid in etcd, a shell and a certificate."""
     name = text(value)
     if name == ROOT:
         fix: str = Text("delete it; root's password is {etcd_root_password}")
@@ -64,7 +64,7 @@ def entry_name(value: Any) -> str:
 
 
 def names(value: Any) -> tuple[str, ...]:
-    """A list of unique names, sorted."""
+    """Read a list of unique names, and sort it."""
     fix = "write a list, such as [app]"
     value = [*map(digits_as_text, items(value, fix))]
     if not all(isinstance(name, str) for name in value):
@@ -86,7 +86,7 @@ def scopes(value: Any) -> tuple[str, ...]:
 
 
 def key(value: Any) -> str:
-    """A key in etcd, of printable characters."""
+    """Read a non-empty key in etcd, of printable characters."""
     key_ = prefix(value)
     if not key_:
         raise InvalidValue("it is empty", "write the key, such as /app/settings")
@@ -94,7 +94,7 @@ def key(value: Any) -> str:
 
 
 def prefix(value: Any) -> str:
-    """A prefix of keys in etcd; empty for all keys."""
+    """Read a prefix of keys in etcd; empty for all keys."""
     if not isinstance(value := digits_as_text(value), str):
         raise not_text(value)
     if not value.isprintable():
@@ -103,7 +103,7 @@ def prefix(value: Any) -> str:
 
 
 def key_range(value: Any) -> tuple[str, str]:
-    """The first key of a range, and the first key after it."""
+    """Read the first key of a range, and the first key after it."""
     fix = "write the first key of the range and the first one after it, such as [/a, /b]"
     if not is_list(value) or len(value) != 2:  # noqa: PLR2004
         raise InvalidValue(f"{shown(value)} is not a list of two keys", fix)
@@ -114,7 +114,7 @@ def key_range(value: Any) -> tuple[str, str]:
 
 
 def client_prefix(value: Any) -> str:
-    """The prefix of one program's keys, with or without slashes at its ends."""
+    """Read the prefix of one program's keys, with or without slashes at its ends."""
     prefix_ = prefix(value)
     if not prefix_.strip("/") or re.fullmatch(r"/*\.?\*+", prefix_):
         fix: str = Text(
@@ -130,7 +130,7 @@ def client_prefix(value: Any) -> str:
 
 
 def directory(value: Any) -> str:
-    """A client's prefix that begins and ends with a slash, as those of Patroni do."""
+    """Read a client's prefix that begins and ends with a slash, as Patroni's prefixes do."""
     prefix_ = client_prefix(value)
     if not prefix_.startswith("/"):
         raise InvalidValue(
@@ -143,7 +143,7 @@ def directory(value: Any) -> str:
 
 
 def cert_logins(value: Any) -> bool | str:
-    """True, false or `prepare`."""
+    """Read true, false or `prepare`."""
     if means(value, PREPARE):
         return PREPARE
     try:
