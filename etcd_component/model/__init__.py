@@ -67,7 +67,7 @@ __all__ = [
 
 
 def __getattr__(name: str) -> Any:
-    """The names of release 0.1."""
+    """Return a class by its name in release 0.1, with a deprecation warning."""
     if name not in deprecated.NAMES:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     deprecated.warn(name, deprecated.NAMES[name])

@@ -12,7 +12,7 @@ class Adoption:
     origin: str = "other"
     """`pigsty`, `ours` or `other`."""
     members: tuple[str, ...] = ()
-    """The names of the instances that are taken over. Later ones join as usual."""
+    """The names of the instances that are adopted. Instances added later join as usual."""
     version: str = ""
     """The release that the members get; empty if they were not inspected, as under mocks."""
     auth: bool = True
@@ -20,6 +20,6 @@ class Adoption:
     named_peers: bool = True
     """Whether the certificates of all members had the cluster's name."""
     backup_stack: str = ""
-    """The ID of the stack that took the cluster's backups, if one of this program did."""
+    """The ID of the stack that took the cluster's backups, if this program took them."""
     upgraded_from: str = ""
     """The oldest release that ran, if the adoption upgrades members; else empty."""

@@ -26,7 +26,7 @@ class BackupTarget:
     options: Mapping[str, Any]
     """Arguments of the agent's store of that kind."""
     secrets: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}), repr=False)
-    """Those that are keys."""
+    """The store's arguments that are secret keys."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +52,7 @@ class Backup:
     keep_daily: int = 7
     keep_weekly: int = 8
     recipients: tuple[str, ...] = ()
-    """Public keys of age, besides that of `key`."""
+    """Public keys of age, in addition to the public key in `key`."""
     key: AgeKey | None = None
     """Derived from the passphrase, if there is one."""
     password_generation: int = 1
@@ -95,7 +95,7 @@ class Restore:
     seed: str = ""
     """The instance that gets the backup first; empty for the first voter."""
     keys: tuple[AgeKey, ...] = ()
-    """Of which one decrypts an encrypted backup."""
+    """The candidate keys for decrypting an encrypted backup."""
     rm_former_data: bool = False
     """Whether the data from before this restore and earlier ones are deleted."""
     kept: str = ""
@@ -103,8 +103,8 @@ class Restore:
     skip_backup: bool = False
     """Whether the current data is replaced without a backup of it."""
     done_on: tuple[str, ...] = ()
-    """The instances whose nodes have done it, although the state does not show that."""
+    """The instances whose nodes have done this restore, although the state does not show it."""
     last_on_nodes: int = 0
-    """With `done_on`, the highest number that a node has done."""
+    """With `done_on`, the highest restore number that a node has done."""
     scopes: tuple[str, ...] = ()
     """The prefixes of Patroni's scopes that a preview has found."""

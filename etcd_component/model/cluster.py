@@ -16,7 +16,7 @@ from etcd_component.model.rbac import Role, User
 from etcd_component.model.settings import Settings
 
 _WILDCARDS = frozenset({"0.0.0.0", "[::]"})  # noqa: S104
-"""In Go, either covers IPv4 and IPv6."""
+"""The addresses that mean all addresses. In Go, each covers both IPv4 and IPv6."""
 
 
 @deprecated.fields(reseat="rejoin")
@@ -192,7 +192,7 @@ class Cluster:
         return instance.learner and any(each.kind == PATRONI for each in self.settings.clients)
 
     def peers_of(self, instance: Instance) -> str:
-        """The other instances, without lost ones, as `name=peer-url,...`."""
+        """Return the other instances, except lost ones, as `name=peer-url,...`."""
         peers = [peer for peer in self.present if peer.seq != instance.seq]
         return ",".join(f"{peer.name}={peer.peer_url}" for peer in peers)
 

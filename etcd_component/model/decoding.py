@@ -1,4 +1,4 @@
-"""Dataclasses from the JSON that this program has made of them."""
+"""Decodes dataclasses from the JSON that this program has made of them."""
 
 from dataclasses import is_dataclass
 from enum import Enum
@@ -9,7 +9,7 @@ _T = TypeVar("_T")
 
 
 def from_json(kind: type[_T], record: Any) -> _T:
-    """The inverse of `asdict`. Unknown keys are ignored, and no value is validated."""
+    """Invert `asdict`. Unknown keys are ignored, and no value is validated."""
     hints = get_type_hints(kind)
     return kind(**{name: _value(hints[name], record[name]) for name in hints if name in record})
 

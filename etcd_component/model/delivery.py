@@ -14,10 +14,10 @@ def usual_directory(client: str) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Delivery:
-    """The servers of a client, and the place of its files on each.
+    """The servers of a client, and where its files go on each.
 
-    An empty `directory`, `owner` or `unit` means what is in use on the server, else the usual one
-    of the client's kind.
+    An empty `directory`, `owner` or `unit` means the value in use on the server, else the default
+    for the client's kind.
     """
 
     servers: tuple[Node, ...] = ()
@@ -33,12 +33,12 @@ class Delivery:
     """False while some servers are not known, because they come from Outputs."""
 
     def assuming(self, recorded: "Delivery | None") -> Self:
-        """Return it with the servers of the last update in place of those that are not known."""
+        """Return the delivery with the last update's servers in place of the unknown ones."""
         if self.is_complete or recorded is None:
             return self
         former = (e for e in recorded.servers if not any(map(e.shares_machine_with, self.servers)))
         return replace(self, servers=(*self.servers, *former))
 
     def with_each_server(self, change: Callable[[Node], Node]) -> Self:
-        """Return it with what `change` makes of each server."""
+        """Return the delivery with `change` applied to each server."""
         return replace(self, servers=tuple(map(change, self.servers)))

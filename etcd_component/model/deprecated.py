@@ -1,7 +1,7 @@
-"""What programs and inventories of release 0.1 use, in today's terms.
+"""Compatibility with the programs and inventories of release 0.1: maps old names to current ones.
 
-docs/reference/upgrading.md has the list, and tests/integration/test_deprecated.py
-compares it with 0.1.
+docs/reference/upgrading.md has the list, and tests/integration/test_deprecated.py compares it with
+0.1.
 """
 
 import functools
@@ -21,11 +21,11 @@ PARAMETERS: Final = {
     "etcd_undeclared_access": "etcd_unmanaged_access",
 }
 NAMES: Final = {"GIVEN": "EXTERNAL", "Mistake": "ConfigurationError"}
-"""Of `etcd_component.model`."""
+"""The current names of what `etcd_component.model` exported in release 0.1."""
 KINDS: Final = {"plain": "generic"}
 _AUTHORITIES: Final = {"given": "external"}
 _VALUES: Final = {"ca_trusted": _AUTHORITIES, "ca_signing": _AUTHORITIES, "kind": KINDS}
-"""By the name of a field."""
+"""The renamed values, by the name of their field."""
 _STATUS_KEYS: Final = {
     "serving": "has_quorum",
     "voters_well": "healthy_voters",
@@ -46,7 +46,7 @@ _STATUS_VALUES: Final = {
     "not-joined": "seat",
     "not-inspected": "not-looked-at",
 }
-"""The former value of `remedy`, `health` and `key`, by today's."""
+"""The values of `remedy`, `health` and `key` in release 0.1, by their current values."""
 
 _Class = TypeVar("_Class", bound=type)
 _Function = TypeVar("_Function", bound=Callable[..., None])
@@ -54,12 +54,12 @@ _Warn = Callable[[str], None]
 
 
 def message(former: str, current: str) -> str:
-    """The warning about something of release 0.1."""
+    """Return the warning that `former` is deprecated in favour of `current`."""
     return f"{former} is deprecated; use {current}"
 
 
 def warn(former: str, current: str, frames: int = 1) -> None:
-    """Warn at the line of the program, which is `frames` above the caller."""
+    """Issue a DeprecationWarning for the program's line, which is `frames` above the caller."""
     warnings.warn(message(former, current), DeprecationWarning, stacklevel=frames + 2)
 
 
@@ -99,7 +99,7 @@ def _value(field: str, value: Any, report: Callable[[str, str], None]) -> Any:
 
 
 def attribute(former: str, current: str) -> Any:
-    """A property that reads the attribute `current`."""
+    """Return a property that warns of the name `former`, and reads the attribute `current`."""
 
     def read(self: object) -> Any:
         warn(f"{type(self).__name__}.{former}", current)
@@ -109,7 +109,10 @@ def attribute(former: str, current: str) -> Any:
 
 
 def fields(**renamed: str) -> Callable[[_Class], _Class]:
-    """Let a dataclass take former values, and have former fields; they map to today's."""
+    """Return a decorator that lets a dataclass accept deprecated field names and values.
+
+    `renamed` maps each deprecated field to the current one.
+    """
 
     def decorate(cls: Any) -> Any:
         initialize, with_values = cls.__init__, _VALUES.keys() & cls.__dataclass_fields__.keys()
@@ -133,10 +136,11 @@ def fields(**renamed: str) -> Callable[[_Class], _Class]:
 
 
 def order(fields_: str, *, bool_at: int, or_none: bool = False) -> Callable[[_Class], _Class]:
-    """Let a dataclass take positional arguments in the order of another release.
+    """Return a decorator that lets a dataclass take positional arguments in an older order.
 
-    That order departs from today's at the index `bool_at`, where it has a bool (`or_none`: or None)
-    and today's has another type. `fields_` are the names from there on, separated by spaces.
+    The older order differs from the current one from the index `bool_at` on. It is recognised by a
+    bool at that index (with `or_none`, also by None), where the current field has another type.
+    `fields_` are the older names from there on, separated by spaces.
     """
 
     def decorate(cls: Any) -> Any:
@@ -158,7 +162,7 @@ def order(fields_: str, *, bool_at: int, or_none: bool = False) -> Callable[[_Cl
 
 
 def cluster_call(report: _Warn) -> Callable[[_Function], _Function]:
-    """Let a constructor be called as `EtcdCluster(model, opts)`."""
+    """Return a decorator that lets a constructor be called as `EtcdCluster(model, opts)`."""
 
     def arguments(self: Any, model: Any, opts: Any = None) -> tuple[Any, ...]:
         report(message("EtcdCluster(model)", "EtcdCluster(model.name, model)"))
@@ -169,7 +173,7 @@ def cluster_call(report: _Warn) -> Callable[[_Function], _Function]:
 
 
 def monitor_call(report: _Warn, args: Callable[..., Any]) -> Callable[[_Function], _Function]:
-    """Let a constructor be called as `Monitor(model, [(model, cluster), ...], opts)`."""
+    """Return a decorator that allows the call `Monitor(model, [(model, cluster), ...], opts)`."""
 
     def arguments(_self: Any, model: Any, clusters: Any, opts: Any = None) -> tuple[Any, ...]:
         current = 'Monitor("monitor", MonitorArgs(settings, clusters))'
@@ -198,7 +202,10 @@ def _also_called_with_model(translate: Callable[..., Any]) -> Callable[[_Functio
 
 
 def outputs(current: Mapping[str, Any], rules: Mapping[str, str]) -> dict[str, Any]:
-    """The outputs of a cluster with their former keys and values too. `rules` are by file."""
+    """Return a cluster's outputs with the keys and values of release 0.1 added.
+
+    `rules` has the text of each file of monitoring rules.
+    """
 
     def monitoring(values: Mapping[str, Any]) -> dict[str, Any]:
         texts = {f"{name}_rules": text for name, text in rules.items()}
@@ -218,7 +225,7 @@ def outputs(current: Mapping[str, Any], rules: Mapping[str, str]) -> dict[str, A
 
 
 def etcdctl_env(current: Mapping[str, Any], *, warns: bool = False) -> Any:
-    """A secret Output: shell text that writes the files of etcdctl, and sets its variables."""
+    """Return a secret Output of shell text that writes etcdctl's files and sets its variables."""
     if warns:
         warn("EtcdCluster.etcdctl_env", "`etcd-cluster etcdctl`", frames=2)
     names = ("root_password", "client_urls", "ca_cert", "client_cert", "client_key")
@@ -245,7 +252,7 @@ def _shell(password: str, client_urls: str, ca: str, certificate: str, key: str)
 
 
 def exports(by_cluster: Mapping[str, Mapping[str, Any]], report: _Warn) -> dict[str, Any]:
-    """What a stack exports: plain values instead of maps, if it has one cluster."""
+    """Return a stack's exports as in release 0.1: plain values if it has only one cluster."""
     report(
         Text(
             "the outputs have the shape of release 0.1, which is deprecated. Once their readers"
@@ -259,7 +266,7 @@ def exports(by_cluster: Mapping[str, Mapping[str, Any]], report: _Warn) -> dict[
 
 
 def status(document: Mapping[str, Any]) -> dict[str, Any]:
-    """A cluster, a member or a finding of `status --json`, with its former keys and values."""
+    """Add the keys and values of release 0.1 to a cluster, member or finding of `status --json`."""
     former = {then: document[now] for then, now in _STATUS_KEYS.items() if now in document}
     for key in document.keys() & {"remedy", "health", "key"}:
         former[key] = _STATUS_VALUES.get(document[key], document[key])

@@ -14,7 +14,7 @@ _NAMES = r"password|passphrase|_pass|(?:secret|access|private|ca)_?key|identity(
 _SECRET = re.compile(rf"""(?is)(?:({_NAMES})(?:["']:|\s*=|\s*:(?! ))|<hidden>).*""")
 """From `password:x`, `password=x` or `"password": x` to the end, since a secret may have spaces."""
 _URN = re.compile(r"'urn:pulumi:[^']*'")
-"""As a command in a fix names a resource. That of a key has `privateKey:PrivateKey`."""
+"""A quoted URN in a fix's command. A key's URN has `privateKey:PrivateKey`, which is no secret."""
 
 
 class ReportedError(Exception):
@@ -54,7 +54,10 @@ class ConfigurationError:
 
 
 def shown_key(key: object, value: object, known: Container[str] = ()) -> str:
-    """A key for a location. One without a value may be `pasword:x`, or `y` of `{password: x,y}`."""
+    """Return a key for an error's location, hiding any part that may be a secret.
+
+    A key without a value may be a mistyped `pasword:x`, or the `y` of `{password: x,y}`.
+    """
     name = re.split(r"(?<!^etcd):|[^\w:-]", str(key))[0]
     name = name if name in known or name.startswith(("etcd_", "etcd:", "ansible_")) else ""
     return str(key) if name == key or value not in (None, "") else f"{name}<hidden>"
@@ -62,12 +65,12 @@ def shown_key(key: object, value: object, known: Container[str] = ()) -> str:
 
 def masked(text: str) -> str:
     """Cut off a text where a secret seems to begin, as in `password=x`."""
-    # A `Text` without a secret keeps its terms.
+    # Return the same object if there is no secret, so that a `Text` keeps its terms.
     return _SECRET.sub(r"\1<hidden>", text) if _SECRET.search(text) else text
 
 
 def _without_secret(error: ConfigurationError) -> ConfigurationError:
-    """The error, or one that gives only its place if a typing error has put a secret into it."""
+    """Return the error, reduced to its location if a typing error has put a secret into it."""
     if not any(map(_SECRET.search, (error.location, error.problem, _URN.sub("URN", error.fix)))):
         return error
     location = masked(error.location)
@@ -86,12 +89,12 @@ class InvalidValue(Exception):  # noqa: N818 - the domain's word
         self.fix = fix
 
     def at(self, location: str) -> ConfigurationError:
-        """The configuration error at a location."""
+        """Return the configuration error for this value at a location."""
         return ConfigurationError(location, self.problem, self.fix)
 
 
 class AlreadyReportedError(Exception):
-    """Ends a block of `Diagnostics.at` that cannot go on after the errors that it has added."""
+    """Ends a `Diagnostics.at` block that cannot continue after the errors that it has reported."""
 
 
 @dataclass(slots=True)
@@ -116,7 +119,7 @@ class Diagnostics:
 
     @contextmanager
     def at(self, location: str) -> Iterator[None]:
-        """Add an InvalidValue that is raised inside as an error at this location."""
+        """Catch an InvalidValue in the block, and add it as an error at this location."""
         try:
             yield
         except InvalidValue as invalid:

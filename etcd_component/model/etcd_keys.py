@@ -1,8 +1,10 @@
 """The keys of etcd's configuration file that fields of the model set.
 
 A field declares its key with `field(metadata=etcd_key(...))`. Its parameter, the rendered file and
-an adoption take the key from there. A further key in every file would restart all members at the
-next upgrade, so declare a new parameter with `Parameter.from_option`, which needs no field.
+an adoption take the key from there.
+
+A new field would add its key to every member's file, and so restart all members when this package
+is upgraded. Declare a new parameter with `Parameter.from_option` instead, which needs no field.
 """
 
 import dataclasses
@@ -22,21 +24,21 @@ class EtcdKey:
 
 
 def etcd_key(name: str, *, etcd_default: str | None = None) -> dict[str, EtcdKey]:
-    """The metadata of a field that sets this key."""
+    """Return the metadata of a field that sets this key."""
     return {_METADATA: EtcdKey(name, etcd_default)}
 
 
 def keys_of(model: type) -> dict[str, EtcdKey]:
-    """The keys that a dataclass declares, by the names of their fields."""
+    """Return the keys that a dataclass declares, by the names of their fields."""
     fields = dataclasses.fields(model)
     return {each.name: each.metadata[_METADATA] for each in fields if _METADATA in each.metadata}
 
 
 def key_of(model: type, field: str) -> str:
-    """The name of the key that a field of a dataclass sets."""
+    """Return the name of the key that a field of a dataclass sets."""
     return keys_of(model)[field].name
 
 
 def entries(source: object, *fields: str) -> dict[str, Any]:
-    """The values of these fields by their keys, in the given order."""
+    """Return the values of these fields by their etcd keys, in the given order."""
     return {key_of(type(source), field): getattr(source, field) for field in fields}

@@ -1,4 +1,4 @@
-"""From when on the end of a certificate is reported, and in which words."""
+"""When the expiry of a certificate is reported, and in which words."""
 
 from datetime import UTC, datetime, timedelta
 from typing import Final
@@ -7,10 +7,10 @@ EXPIRY_DAYS: Final = 30
 
 
 def expires_soon(end: float, now: float) -> bool:
-    """Tell whether an end is near or past. Both times are in seconds since 1970."""
+    """Return whether an expiry is near or past. Both times are in seconds since 1970."""
     return end - now <= timedelta(days=EXPIRY_DAYS).total_seconds()
 
 
 def described_end(end: float, now: float) -> str:
-    """Return the predicate of a sentence about a certificate."""
+    """Return `expires on DATE` or `expired on DATE`, for a sentence about a certificate."""
     return f"{'expired' if end < now else 'expires'} on {datetime.fromtimestamp(end, UTC):%Y-%m-%d}"

@@ -9,17 +9,20 @@ from etcd_component.advice.text import Text
 
 OWN_USER: Final = ""
 OWN_PORT: Final = 0
-"""With `Transport.OPENSSH`, these leave the user and the port to each person's configuration."""
+"""With `Transport.OPENSSH`, `OWN_USER` and `OWN_PORT` defer to each person's SSH configuration."""
 AUTHORITY: Final = "@cert-authority "
 """How a pinned `host_key` begins if it is the key of a host CA."""
 DIAL_SECONDS: Final = 2
 DIAL_ATTEMPTS: Final = 10
-"""The limits of `Transport.BUILTIN`, which retries with a growing delay: a booting machine has 11
-seconds to open its SSH port, and one that does not answer delays a run by some 30."""
+"""The limits of `Transport.BUILTIN`, which retries with a growing delay.
+
+A booting machine has 11 seconds to open its SSH port, and a machine that does not answer delays a
+run by about 30 seconds.
+"""
 
 
 def host_and_port(host: str, port: int) -> str:
-    """Return the words for an SSH server, without a port that is left to each person."""
+    """Describe an SSH server for a message, without the port if that is `OWN_PORT`."""
     return Text("{address} port {port}", address=host, port=port) if port else host
 
 
@@ -27,18 +30,21 @@ class Transport(StrEnum):
     """The SSH client that runs the steps."""
 
     BUILTIN = "builtin"
-    """That of Pulumi's plugin. The login is complete, with its private key."""
+    """The client in Pulumi's plugin. The login is complete, including its private key."""
     OPENSSH = "openssh"
-    """The system's `ssh`. The login has only what the stack says, so it is the same for all."""
+    """The system's `ssh`.
+
+    The login has only the stack's settings, so it is the same for everyone.
+    """
 
 
 class SudoAttempt(StrEnum):
-    """The machines that share one attempt with a wrong password for sudo in a run."""
+    """A group of machines on which a run tries a wrong sudo password only once."""
 
     ETCD = "etcd"
     SERVERS = "servers"
     NONE = "none"
-    """No password is tried, because the recorded launcher of a step could give none."""
+    """No password is tried, because the step's recorded launcher cannot supply one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,20 +81,23 @@ class Login:
     is_personal: bool = field(default=True, compare=False)
     """False if the program gives the private key or the bastion, and may replace them."""
     alternatives: "tuple[Login, ...]" = field(default=(), compare=False)
-    """The same with other private keys, until the machine has accepted one."""
+    """The same login with other private keys, to try until the machine has accepted one."""
     known_in: tuple[str, ...] = field(default=(), compare=False)
     """The known_hosts files that have `host_key`, if it was looked up."""
     known_as: str = field(default="", compare=False)
     """The machine's name in those files."""
     known_machines: tuple[KnownMachine, ...] = field(default=(), compare=False, repr=False)
-    """All machines of its stack, by which an unexpected host key may be recognised."""
+    """All machines of the stack, used to tell whose an unexpected host key is."""
     other_host_keys: tuple[str, ...] = field(default=(), compare=False)
     """Further keys that known_hosts has for the server of a client. `ssh` accepts them too."""
     obstacle: tuple[str, ...] = ()
-    """A problem and its fix, if nothing may connect to this server of a client."""
+    """A problem and its fix, if connections to this server of a client are not allowed."""
     transport: Transport = Transport.BUILTIN
-    """With OPENSSH, `host` is the name that `ssh` is given, `bastion` is only the stack's, there is
-    no private key, and `sudo` is left out for a person who turns out to log in as root."""
+    """The SSH client.
+
+    With OPENSSH, `host` is the name that is passed to `ssh`, `bastion` is set only if the stack
+    sets one, and there is no private key. `sudo` is skipped for a person who logs in as root.
+    """
     key_file: str = ""
     """For OPENSSH, the stack's key file as it is written: relative to the project, or with `~/`."""
     principal: str = ""
@@ -102,13 +111,16 @@ class Login:
 
     @property
     def as_proxy(self) -> str:
-        """A bastion as an option of `ssh`. ProxyJump would refuse one that is the machine."""
+        """This login as the `ssh` option for a bastion.
+
+        It is a ProxyCommand, because ProxyJump refuses a bastion that is also the target machine.
+        """
         port = ["-p", str(self.port)] if self.port else []
         hop = shlex.join([*port, f"{self.user}@{self.host}" if self.user else self.host])
         return f'ProxyCommand=ssh -W "[%h]:%p" {hop.replace("%", "%%")}'
 
     def as_known(self, name: str) -> tuple[KnownMachine, ...]:
-        """Return its own machine under this name, or none if it has no host key."""
+        """Return the login's machine under this name; an empty tuple if it has no host key."""
         return (KnownMachine(name, self.host, self.port, self.host_key),) if self.host_key else ()
 
     @property

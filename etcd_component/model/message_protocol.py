@@ -35,7 +35,7 @@ class Request(TypedArguments):
 
 
 def request() -> Request | None:
-    """Return the request for this run; None without one for this version of the protocol."""
+    """Return this run's request; None if there is none, or it has another protocol version."""
     version, _, fields = os.environ.get(_VARIABLE, "").partition(" ")
     return Request(**json.loads(fields)) if version == str(_VERSION) else None
 
@@ -60,5 +60,6 @@ def decode(diagnostic: str, rank: Rank) -> Message:
         tuples = {name: tuple(fields[name]) for name in ("details", "subjects")}
         return Message(**fields | tuples | {"rank": Rank(fields["rank"])})
     except (ValueError, KeyError, TypeError):
-        # Pulumi masks each secret of the stack, even one that equals the name of a field.
+        # The JSON may be damaged: Pulumi masks each secret of the stack, even one that equals the
+        # name of a field.
         return Message(text, rank=rank)

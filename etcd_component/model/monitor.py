@@ -36,7 +36,7 @@ class Monitor:
     former_address: str = ""
     """Its address in the state, if a review has found it on the same machine at a new one."""
     terms: Terms = field(default=Terms.INVENTORY, compare=False)
-    """How it was declared, and so the words of messages about it."""
+    """Whether messages name inventory parameters or a program's arguments."""
     alerts_port: ClassVar[int] = 8880
     """Port of vmalert on loopback. VictoriaMetrics proxies its page of alerts."""
 
@@ -52,23 +52,23 @@ class Monitor:
 
     @property
     def url(self) -> str:
-        """Its URL for users; on loopback, for users on its own machine."""
+        """The monitor's URL for users. If it listens on loopback, it works only on that machine."""
         return self._url(self.node.url_host)
 
     @property
     def own_url(self) -> str:
-        """Its URL for programs on its own machine."""
+        """The monitor's URL for local programs."""
         return self._url("127.0.0.1")
 
     def _url(self, host: str) -> str:
-        """`host` replaces a listen address that stands for all addresses."""
+        """Return the monitor's URL, with `host` in place of a wildcard listen address."""
         if not ipaddress.ip_address(self.listen_address).is_unspecified:
             host = _in_url(self.listen_address)
         return f"{'http' if self.is_local else 'https'}://{host}:{self.port}"
 
     @property
     def dns_names(self) -> tuple[str, ...]:
-        """DNS names of its certificate, sorted: another order would be another certificate."""
+        """The certificate's DNS names, sorted, because a changed order would issue a new one."""
         names = set() if self.node.is_ip else {self.node.address}
         return tuple(sorted({"localhost"} | names))
 

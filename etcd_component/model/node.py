@@ -45,7 +45,7 @@ class Node:
     def listen_host(self) -> str:
         """The address that etcd binds to, for a URL.
 
-        etcd binds to IP addresses only, so 0.0.0.0 for a DNS name.
+        It is 0.0.0.0 for a DNS name, because etcd binds only to IP addresses.
         """
         return self.url_host if self.is_ip else "0.0.0.0"  # noqa: S104
 
@@ -55,11 +55,14 @@ class Node:
         return self.address, (self.login.host, self.login.port)
 
     def shares_machine_with(self, other: "Node") -> bool:
-        """Whether both are the same machine: equal address, or equal SSH host and port."""
+        """Return whether both are one machine: equal address, or equal SSH host and port."""
         return any(key in other.machine_keys for key in self.machine_keys)
 
     def with_transport(self, transport: Transport) -> "Node":
-        """Return a copy with this transport, which the recorded steps of a lost machine keep."""
+        """Return a copy with this transport.
+
+        The recorded steps of a lost machine keep their transport.
+        """
         return replace(self, login=replace(self.login, transport=transport))
 
     def with_obstacle(self, problem: str, fix: str) -> "Node":

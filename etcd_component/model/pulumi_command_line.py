@@ -1,4 +1,4 @@
-"""What a command line of `pulumi` asks for, by the rules of its flag library, spf13/pflag."""
+"""Parses a command line of `pulumi`, by the rules of its flag library, spf13/pflag."""
 
 import csv
 from collections.abc import Iterator, Mapping, Sequence
@@ -7,7 +7,7 @@ from typing import Final, Self
 
 _UPDATES: Final = frozenset({"up", "update", "preview", "pre", "watch"})
 _COMMANDS: Final = _UPDATES | {"refresh", "destroy", "down", "dn"}
-"""Those that can run a program."""
+"""The commands that can run a program."""
 _SHORT: Final = {
     "C": "cwd",
     "c": "config",
@@ -27,16 +27,17 @@ _WITH_VALUE: Final = _LISTS.union(
     ("policy-pack", "policy-pack-config", "profiling", "save-plan", "secrets-provider", "stack"),
     ("tracing", "tracing-header", "verbose"),
 )
-"""The flags that take the next word. All others, such as `--refresh`, take a value only after `=`.
+"""The flags that take the next word as their value.
 
-Those of `--remote` are left out, because the program then runs elsewhere.
+All others, such as `--refresh`, take a value only after `=`. The flags of `--remote` are left out,
+because the program then runs elsewhere.
 """
 _VARIABLE: Final = "PULUMI_OPTION_"
 
 
 @dataclass(frozen=True, slots=True)
 class PulumiCommandLine:
-    """A command and its flags. One that is not known counts as a plain `pulumi up`."""
+    """A command and its flags. An unknown command counts as a plain `pulumi up`."""
 
     command: str = "up"
     flags: Sequence[tuple[str, str]] = field(default=(), repr=False)
@@ -44,7 +45,7 @@ class PulumiCommandLine:
 
     @classmethod
     def parse(cls, arguments: Sequence[str], environment: Mapping[str, str]) -> Self:
-        """`arguments` begin with `pulumi` itself; `environment` may set flags too."""
+        """Parse `arguments`, which begin with `pulumi`. `environment` may set flags too."""
         commands, flags, words = [], [*_of_variables(environment)], iter(arguments[1:])
         for word in words:
             if word == "--":
@@ -61,15 +62,15 @@ class PulumiCommandLine:
         return cls(commands[0] if commands else "up", flags)
 
     def values(self, *names: str) -> tuple[str, ...]:
-        """The distinct values of flags that may be repeated."""
+        """Return the distinct values of flags that may be repeated."""
         return tuple(dict.fromkeys(value for name, value in self.flags if name in names and value))
 
     def value(self, name: str) -> str:
-        """The last value of a flag; empty if it has none."""
+        """Return the last value of a flag; empty if it has none."""
         return dict(self.flags).get(name, "")
 
     def is_on(self, name: str) -> bool:
-        """Whether a Boolean flag is true."""
+        """Return whether a Boolean flag is true."""
         return self.value(name).lower() in {"1", "t", "true"}
 
     @property
@@ -101,7 +102,7 @@ class PulumiCommandLine:
 
 
 def _of_letters(letters: str, following: Iterator[str]) -> Iterator[tuple[str, str]]:
-    """The flags in a word such as `-fyt`. The first that takes a value ends it."""
+    """Yield the flags in a word such as `-fyt`. The first flag that takes a value ends it."""
     for index, letter in enumerate(letters, 1):
         name, rest = _SHORT.get(letter, letter), letters[index:]
         if rest.startswith("=") and rest != "=":
@@ -114,7 +115,7 @@ def _of_letters(letters: str, following: Iterator[str]) -> Iterator[tuple[str, s
 
 
 def _of_variables(environment: Mapping[str, str]) -> Iterator[tuple[str, str]]:
-    """The flags that variables set. Pulumi reads a list as one record of CSV."""
+    """Yield the flags that environment variables set. Pulumi reads a list as a CSV record."""
     for variable, text in environment.items():
         if variable.startswith(_VARIABLE):
             name = variable.removeprefix(_VARIABLE).lower().replace("_", "-")

@@ -44,7 +44,7 @@ class Permission:
 
 
 NO_KEYS: Final = Permission("read", "key", "")
-"""Stands for no permission: etcd has no empty key."""
+"""The stand-in for no permission. It cannot be a real one, because etcd has no empty key."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +62,7 @@ class User:
     name: str
     roles: tuple[str, ...]
     password: str | None = field(default=None, repr=False)
-    """None: a generated one, kept in the state."""
+    """The password; None if it is generated and kept in the state."""
     password_generation: int = 1
     """Counter: a higher value generates a new password."""
 
@@ -82,7 +82,7 @@ class Client:
     permission: Permission
     """The only permission of its role; `NO_KEYS` if it has all its rights from `roles`."""
     password: str | None = field(default=None, repr=False)
-    """None: a generated one, kept in the state."""
+    """The password; None if it is generated and kept in the state."""
     password_generation: int = 1
     """Counter: a higher value generates a new password."""
     cert_generation: int = 1
@@ -90,7 +90,7 @@ class Client:
     revoked: tuple[int, ...] = ()
     """Revoked generations of its certificate, sorted."""
     roles: tuple[str, ...] = ()
-    """Those that it has besides its own, sorted."""
+    """The roles that the client has besides its own, sorted."""
     login: LoginMethod = "password"
     """With `certificate`, it has no password."""
     delivery: Delivery | None = None

@@ -40,7 +40,7 @@ _DIGEST = re.compile(r"(?<![\w/])[0-9a-fA-F]{64}(?![\w/])")
 
 
 def number(version: str) -> tuple[int, int, int]:
-    """A release as a tuple, to compare it. Raises ValueError if it is not a release."""
+    """Return a release as a tuple, for comparisons. Raises ValueError if it is not a release."""
     match = _RELEASE.fullmatch(version)
     if not match:
         raise ValueError(version)
@@ -48,10 +48,10 @@ def number(version: str) -> tuple[int, int, int]:
 
 
 def supported(text: str) -> str:
-    """A release as `3.6.14`; `text` may begin with `v`.
+    """Return a release in the form `3.6.14`; `text` may begin with `v`.
 
-    Raises InvalidValue if it is not a release, or not a supported one. The reasons are those of
-    etcd's changelogs and advisories.
+    Raises InvalidValue if it is not a release, or not a supported one. The reasons come from etcd's
+    changelogs and advisories.
     """
     if re.fullmatch(r"v?\d+\.\d+", text):
         raise InvalidValue(f'"{text}" is a minor version, not a release', _example(text))
@@ -67,7 +67,7 @@ def supported(text: str) -> str:
 
 
 def why_too_old(version: str) -> str:
-    """Why a release is too old to be supported; empty if it is not."""
+    """Return why a release is too old to be supported; empty if it is not too old."""
     if older(version, minors.OLDEST.name):
         return f"{minor_of(version)} has reached its end of life"
     minor = minors.SUPPORTED.get(minor_of(version))
@@ -82,7 +82,7 @@ def _example(text: str) -> str:
 
 
 def advice(version: str) -> str | None:
-    """A warning about a supported release with a known vulnerability, else None."""
+    """Return a warning about a supported release with a known vulnerability, else None."""
     if not leaks_watch_events(version):
         return None
     secure = minors.SUPPORTED[minor_of(version)].leaks_watch_events_before
@@ -101,20 +101,20 @@ def _table(name: str) -> dict[str, Any]:
 
 
 def published() -> Checksums:
-    """The checksums of etcd's official Linux archives."""
+    """Return the checksums of etcd's official Linux archives."""
     return _table("checksums")
 
 
 def second_hand() -> Mapping[str, str]:
-    """The releases whose checksums are not from their SHA256SUMS file, each with their source.
+    """Return the releases whose checksums are not from their SHA256SUMS, with each source.
 
-    Any checksums that the user has for such a release replace them.
+    Any checksums that the user has for such a release replace the project's.
     """
     return _table("second_hand")
 
 
 def newest(minor: str, checksums: Checksums | None = None) -> str | None:
-    """The newest release of a minor version that has a checksum, without the `v`."""
+    """Return the newest release of a minor version that has a checksum, without the `v`."""
     versions = published() if checksums is None else checksums
     return max(
         (version for version in versions if minor_of(version) == minor), key=number, default=None
@@ -122,24 +122,27 @@ def newest(minor: str, checksums: Checksums | None = None) -> str | None:
 
 
 def recommended() -> str:
-    """The release that new projects name. An inventory that names none does not get it."""
+    """Return the release that new projects set in `etcd_version`.
+
+    It is not the default for an inventory without `etcd_version`.
+    """
     version = newest(minors.RECOMMENDED.name)
     assert version is not None
     return version
 
 
 def checksums_url(version: str) -> str:
-    """Address of the SHA256SUMS file that etcd publishes with a release."""
+    """Return the URL of the SHA256SUMS file that etcd publishes with a release."""
     return f"https://github.com/etcd-io/etcd/releases/download/v{version}/SHA256SUMS"
 
 
 def how_to_add(version: str) -> Remedy:
-    """What to do about a release whose checksums are unknown."""
+    """Return the remedy for a release whose checksums are unknown."""
     return by_hand(Action.OTHER, "set " + checksums_to_set(version))
 
 
 def checksums_to_set(version: str) -> str:
-    """The parameter for the checksums of a release, and the command that prints it."""
+    """Return advice that names the checksums' parameter, and the command that prints them."""
     return Text(
         "{etcd_archive_sha256} as `etcd-cluster checksums {version}{flag}` prints it",
         version=version,
@@ -150,11 +153,11 @@ def checksums_to_set(version: str) -> str:
 def with_sums(
     checksums: Checksums, text: str, warn: Callable[[str], None] = lambda _: None
 ) -> Checksums:
-    """The checksums, extended and overridden by the lines of a SHA256SUMS file.
+    """Return the checksums, extended and overridden by the lines of a SHA256SUMS file.
 
-    A line has the name of a Linux archive and a SHA-256 in any order, as `sha256sum`, `openssl`
-    and PowerShell print them. Other lines are ignored. `warn` gets the problem of each line that
-    is damaged or contradicts another. Raises InvalidValue if no line is left.
+    A line has the name of a Linux archive and a SHA-256 in any order, as `sha256sum`, `openssl` and
+    PowerShell print them. Other lines are ignored. `warn` gets the problem of each line that is
+    damaged or contradicts another. Raises InvalidValue if no line is usable.
     """
     own: dict[str, dict[str, str]] = {}
     seen: dict[str, str] = {}

@@ -83,12 +83,12 @@ MONITOR_AS_CLUSTER: Final = "@monitor"
 
 
 def of_step(owner: str, step: Step | Service) -> str:
-    """The name of a step for an instance or a monitor, such as `etcd-1-tls`."""
+    """Return the name of a step for an instance or a monitor, such as `etcd-1-tls`."""
     return f"{owner}-{step if isinstance(step, str) else step.name}"
 
 
 def owner_of(name: str, step: Step) -> str:
-    """The inverse of `of_step`; empty if `name` is no such step."""
+    """Return the owner in a name from `of_step`; empty if `name` is not that step."""
     owner = name.removesuffix(f"-{step}")
     return "" if owner == name else owner
 
@@ -121,32 +121,32 @@ def transport(component: str) -> str:
 
 
 def monitor_on(address: str) -> str:
-    """The monitor on a machine: another machine is another monitor."""
+    """Return the name of the monitor on a machine. A new machine means a new monitor."""
     return f"{MONITOR}-{without_separator(address)}"
 
 
 def address_of_monitor(name: str) -> str:
-    """The inverse of `monitor_on`."""
+    """Return the address in a name from `monitor_on`."""
     return name.removeprefix(f"{MONITOR}-")
 
 
 def without_separator(address: str) -> str:
-    """An address without `::`, the separator in Pulumi's URNs."""
+    """Return an address without `::`, the separator in Pulumi's URNs."""
     return ipaddress.ip_address(address).exploded if "::" in address else address
 
 
 def origin(instance: str) -> str:
-    """The Stash with the address, the data directory and the role of an instance."""
+    """Return the name of the Stash with an instance's address, data directory and role."""
     return f"{instance}-origin"
 
 
 def record(cluster: str, kind: Record) -> str:
-    """A Stash of a cluster."""
+    """Return the name of a cluster's Stash of this kind."""
     return f"{cluster}-{kind}"
 
 
 def clock(cluster: str) -> str:
-    """The local Command that reads the time."""
+    """Return the name of the local Command that reads the time."""
     return f"{cluster}-clock"
 
 
@@ -156,52 +156,52 @@ def servers(cluster: str) -> str:
 
 
 def safeguard(cluster: str) -> str:
-    """The resource that `etcd_safeguard` protects."""
+    """Return the name of the resource that `etcd_safeguard` protects."""
     return f"{cluster}-safeguard"
 
 
 def authentication(cluster: str) -> str:
-    """The Command that enables authentication."""
+    """Return the name of the Command that enables authentication."""
     return f"{cluster}-access"
 
 
 def declared_access(cluster: str) -> str:
-    """The Command that creates all declared roles and users."""
+    """Return the name of the Command that creates all declared roles and users."""
     return f"{cluster}-declared"
 
 
 def root_password(cluster: str, generation: int) -> str:
-    """The Stash with root's password of a generation."""
+    """Return the name of the Stash with root's password of a generation."""
     return _numbered(f"{cluster}-root-password", generation)
 
 
 def root_password_generation(cluster: str, name: str) -> int | None:
-    """The inverse of `root_password`; None for another resource."""
+    """Return the generation in a name from `root_password`; None for another resource."""
     return _number(root_password(cluster, 1), name)
 
 
 def user_password(cluster: str, user: str, generation: int) -> str:
-    """The Stash with a user's generated password."""
+    """Return the name of the Stash with a user's generated password."""
     return f"{cluster}-password-{user}-{generation}"
 
 
 def generated_ca(cluster: str, number: int) -> str:
-    """The key and the certificate of a generated CA."""
+    """Return the name of the key and the certificate of a generated CA."""
     return _numbered(f"{cluster}-ca", number)
 
 
 def ca_number(cluster: str, name: str) -> int | None:
-    """The number of the generated CA with that name; None for another resource."""
+    """Return the number of the generated CA with that name; None for another resource."""
     return _number(generated_ca(cluster, 1), name)
 
 
 def ca_step(cluster: str, labels: Iterable[str], step: Literal["signs", "trusted"]) -> str:
-    """The Stash that exists once a step of a CA rotation is complete for these CAs."""
+    """Return the name of the Stash that records a completed CA rotation step for these CAs."""
     return "-".join([cluster, "ca", *labels, step])
 
 
 def token_key(cluster: str, generation: int) -> str:
-    """The key that signs auth tokens."""
+    """Return the name of the key that signs auth tokens."""
     return _numbered(f"{cluster}-token", generation)
 
 
@@ -211,35 +211,38 @@ def token_generation(cluster: str, names: Iterable[str]) -> int:
 
 
 def admin_certificate(cluster: str) -> str:
-    """The client certificate that `etcd-cluster etcdctl` uses."""
+    """Return the name of the client certificate that `etcd-cluster etcdctl` uses."""
     return f"{cluster}-client"
 
 
 def monitoring_certificate(cluster: str) -> str:
-    """The client certificate that reads metrics."""
+    """Return the name of the client certificate that reads metrics."""
     return f"{cluster}-monitoring"
 
 
 def client(cluster: str, name: str) -> str:
-    """A declared client and its certificate: names of clusters and clients have no colon."""
+    """Return the name of a declared client and of its certificate.
+
+    It is unambiguous, because the names of clusters and clients have no colon.
+    """
     return f"{cluster}:{name}"
 
 
 def client_serials(certificate: str, generation: int) -> str:
-    """The local Command that collects the serial numbers of one generation of a client."""
+    """Return the name of the local Command that collects a client generation's serials."""
     return f"{certificate}:serials-{generation}"
 
 
 def serials_generation(certificate: str, name: str) -> int | None:
-    """The inverse of `client_serials`; None for another resource."""
+    """Return the generation in a name from `client_serials`; None for another resource."""
     return _number(f"{certificate}:serials", name)
 
 
 def certificate_key(certificate: str, own_generation: int, generation: int) -> str:
-    """The private key of a certificate.
+    """Return the name of a certificate's private key.
 
-    `own_generation` is that of one client, `generation` that of the whole cluster. Another name
-    makes a new key, and a new key makes a new certificate.
+    `own_generation` is the generation of one client, and `generation` that of the whole cluster. A
+    new name makes a new key, and a new key makes a new certificate.
     """
     own = f":{own_generation}" if own_generation > 1 else ""
     return f"{certificate}{own}" + (f"-g{generation}" if generation > 1 else "")
@@ -257,12 +260,12 @@ def key_generations(certificate: str, names: Iterable[str]) -> tuple[int, int]:
 
 
 def _numbered(name: str, number: int) -> str:
-    """The name for the first of a kind, and the same with its number for all others."""
+    """Return `name` for number 1, and `name-NUMBER` for all higher numbers."""
     return f"{name}-{number}" if number > 1 else name
 
 
 def _number(first: str, name: str) -> int | None:
-    """The inverse of `_numbered`; None if `name` is none of that kind."""
+    """Return the number in a name from `_numbered`; None if `name` is not of that kind."""
     if name == first:
         return 1
     number = name.removeprefix(f"{first}-")
@@ -270,5 +273,5 @@ def _number(first: str, name: str) -> int | None:
 
 
 def of_urn(urn: str) -> str:
-    """The logical name in a URN."""
+    """Return the logical name in a URN."""
     return urn.rpartition("::")[2]

@@ -34,12 +34,12 @@ def of_urn(urn: str) -> str:
 
 
 def is_within(urn: str, parent: str) -> bool:
-    """Whether a resource belongs to a component of the type `parent`, by its URN."""
+    """Return whether a resource belongs to a component of the type `parent`, by its URN."""
     return f"{parent}$" in urn
 
 
 def is_foreign(resource: Mapping[str, Any]) -> bool:
-    """Whether an exported resource is the program's own, and no mere component or provider."""
+    """Return whether an exported resource is the user's own, and not a component or provider."""
     kind = resource["type"]
     if not resource.get("custom") or kind.startswith("pulumi:providers:"):
         return False

@@ -134,10 +134,12 @@ class Settings:
     named_peers: bool = True
     """Whether all members' certificates hold the cluster's name, so that peers can require it."""
     pigsty_paths: bool | None = None
-    """Whether nodes have Pigsty's three files in /etc/etcd. None: if adopted from Pigsty."""
+    """Whether nodes have Pigsty's three files in /etc/etcd. None: only if adopted from Pigsty."""
     backup_stack: str = ""
-    """Not a parameter. The 8 digits that end the names of backups, if the cluster was adopted from
-    another stack; empty: those of this stack."""
+    """The 8 digits that end the names of backups, if the cluster was adopted from another stack.
+
+    Empty means this stack's digits. Not a parameter.
+    """
     adopt: str | None = None
     """ID of the running cluster to take over: lower-case hex without leading zeros."""
     adoption: Adoption | None = None
@@ -213,10 +215,10 @@ class Settings:
         return self.auth is not False
 
     def label_of(self, authority: Authority) -> str:
-        """The name of a CA in the state.
+        """Return the name of a CA in the state.
 
-        That of an external CA contains a hash of its first certificate, the one that signs, so
-        another CA has another name. Certificates above it may be added later.
+        An external CA's name contains a hash of its first certificate, the one that signs. So
+        another CA gets another name, but appending the certificates above it keeps the name.
         """
         if authority != EXTERNAL:
             return str(authority)
@@ -224,11 +226,11 @@ class Settings:
         return f"{EXTERNAL}-{hashlib.sha256(signer.encode()).hexdigest()[:8]}"
 
     def archive_url_for(self, arch: str) -> str:
-        """The URL of the release archive for an architecture."""
+        """Return the URL of the release archive for an architecture."""
         return _filled(self.archive_url, self.version, arch)
 
     def archive_file_for(self, arch: str) -> str | None:
-        """The local path of the release archive for an architecture."""
+        """Return the local path of the release archive for an architecture."""
         return self.archive_file and _filled(self.archive_file, self.version, arch)
 
     @property

@@ -14,7 +14,10 @@ class StackName:
     organization: str
     project: str
     name: str
-    """The stack file has this name, so namesakes in two organizations share that file."""
+    """The last part.
+
+    It names the stack file, so same-named stacks of two organizations share it.
+    """
 
     @classmethod
     def parse(cls, text: str, project: str = "") -> Self:

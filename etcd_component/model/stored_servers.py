@@ -1,4 +1,4 @@
-"""The format in which the state has the servers of clients. It may hold private keys."""
+"""The format in which the state stores the servers of clients. It may hold private keys."""
 
 import json
 from collections.abc import Mapping
@@ -24,11 +24,11 @@ _WITHOUT_PATHS: Final = (
     "the last update had no login there",
     "run `pulumi up`, which says why, and correct that",
 )
-"""The stored form of an obstacle that names a file, which may be one person's."""
+"""What is stored instead of an obstacle that names a file, since the path may be personal."""
 
 
 def encoded(deliveries: Mapping[str, Delivery], terms: Terms = Terms.INVENTORY) -> str:
-    """Return the text for the deliveries of a cluster, which are by client."""
+    """Encode the deliveries of a cluster, keyed by client, as JSON."""
 
     def recorded(server: Node) -> Node:
         obstacle = tuple(flatten(each, terms) for each in server.login.obstacle)
@@ -51,12 +51,15 @@ def encoded(deliveries: Mapping[str, Delivery], terms: Terms = Terms.INVENTORY) 
 
 
 def _keyless(login: Login) -> Login:
-    """Keep out of the state a private key that the server may not even accept."""
+    """Return the login without private keys, which its server may not even accept.
+
+    This keeps such keys out of the state.
+    """
     bastion = _keyless(login.bastion) if login.bastion else None
     return replace(login, private_key=None, private_key_passphrase=None, bastion=bastion)
 
 
 def decoded(text: str) -> dict[str, Delivery]:
-    """Return the deliveries by client; none for an empty text."""
+    """Decode the deliveries by client; none for an empty text."""
     stored = node_output.in_document(json.loads(text or "{}"))
     return {name: from_json(Delivery, each) for name, each in stored.items()}

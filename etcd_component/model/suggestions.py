@@ -27,7 +27,7 @@ _MOST_TYPOS: Final = 3
 
 
 def closest(name: object, known: Iterable[str], *, typos_only: bool = False) -> str | None:
-    """The known name closest to a misspelt one; None if there is no close one, or several.
+    """Return the known name closest to a misspelt one; None if none is close, or several are.
 
     A known name is close if there is at most one typing error (a letter wrong, missing, added, or
     swapped with the next) for every four letters, and both begin with the same letter or with the
@@ -49,7 +49,7 @@ def closest(name: object, known: Iterable[str], *, typos_only: bool = False) -> 
 
 
 def hint(name: object, known: Iterable[str], otherwise: str) -> str:
-    """The fix for an unknown name: `did you mean …?`, or `otherwise` without a close name."""
+    """Return the fix for an unknown name: `did you mean …?`, or `otherwise` if none is close."""
     suggestion = closest(name, known)
     return f"did you mean {suggestion}?" if suggestion else otherwise
 
@@ -60,14 +60,14 @@ def _words(name: str) -> list[str]:
 
 
 def _without_shared_head(first: list[str], second: list[str]) -> tuple[str, str]:
-    """Both names without their first word if they share it and have others."""
+    """Return both names without their first word, if they share it and have more words."""
     shared = min(len(first), len(second)) > 1 and first[0] == second[0]
     start = 1 if shared else 0
     return "_".join(first[start:]), "_".join(second[start:])
 
 
 def _typos(misspelt: str, known: str) -> int | None:
-    """The number of typing errors between two names; None if there are too many."""
+    """Count the typing errors between two names; None if there are too many."""
     longest = max(len(misspelt), len(known))
     allowed = min(max(1, longest // _LETTERS_PER_TYPO), _MOST_TYPOS, len(known) - 1)
     swapped = misspelt[:2] == known[1::-1]
@@ -80,7 +80,7 @@ def _typos(misspelt: str, known: str) -> int | None:
 
 
 def _distance(source: str, target: str) -> int:
-    """The Damerau-Levenshtein distance: insertions, deletions, replacements, transpositions."""
+    """Return the Damerau-Levenshtein distance, which counts a transposition as one edit."""
     previous: list[int] = []
     row = list(range(len(target) + 1))
     for i, letter in enumerate(source, 1):
@@ -95,7 +95,7 @@ def _distance(source: str, target: str) -> int:
 
 
 def _extended(name: list[str], known: Iterable[str]) -> str | None:
-    """The known name that `name` extends by filler words, or the only one that extends `name`."""
+    """Return the known name that `name` extends by filler words, or the one extending `name`."""
     candidates = {candidate: _words(candidate) for candidate in known}
     shorter = [
         candidate

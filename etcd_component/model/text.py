@@ -1,11 +1,11 @@
-"""Text as editors, shells and clipboards deliver it."""
+"""Normalises text from editors, shells and clipboards: encodings, line ends, invisible marks."""
 
 import codecs
 import re
 from typing import Final
 
 _MARKS: Final = (
-    # The mark of UTF-32 begins with that of UTF-16.
+    # UTF-32 comes first, because its little-endian mark begins with that of UTF-16.
     (codecs.BOM_UTF32_LE, "utf-32"),
     (codecs.BOM_UTF32_BE, "utf-32"),
     (codecs.BOM_UTF16_LE, "utf-16"),
@@ -16,9 +16,9 @@ _INVISIBLE: Final = "\ufeff\u200b\u200e\u200f\u2060"
 
 
 def decode(content: bytes, errors: str = "strict") -> str:
-    """The text of a file in UTF-8, UTF-16 or UTF-32, as `unix_lines` returns it.
+    """Decode a file in UTF-8, UTF-16 or UTF-32, and normalise it with `unix_lines`.
 
-    `errors` is that of `bytes.decode`. Raises UnicodeDecodeError.
+    `errors` is as for `bytes.decode`. Raises UnicodeDecodeError.
     """
     encoding = next((name for mark, name in _MARKS if content.startswith(mark)), "utf-8")
     if re.match(rb"[^\0]\0[^\0]\0", content):
@@ -29,7 +29,7 @@ def decode(content: bytes, errors: str = "strict") -> str:
 
 
 def ascii_lines(content: bytes) -> str:
-    """The ASCII characters of a file of records, whose lines may have different encodings.
+    """Return the ASCII characters of a file whose lines may have different encodings.
 
     PowerShell's `>>` appends UTF-16 to any file, and `cat` leaves byte order marks in the middle.
     """
@@ -37,18 +37,19 @@ def ascii_lines(content: bytes) -> str:
 
 
 def unix_lines(text: str) -> str:
-    """The text without byte order marks at the start of lines, and with LF for CRLF and CR."""
+    """Return the text with LF line ends, and without byte order marks at the start of lines."""
     return re.sub(r"\r\n?", "\n", text).replace("\n\ufeff", "\n").lstrip("\ufeff")
 
 
 def pasted_file(text: str) -> str:
-    """The text of an ASCII file after `pulumi config set < FILE`, which takes any bytes for UTF-8.
+    """Recover the text of an ASCII file that was set with `pulumi config set < FILE`.
 
-    Of UTF-16 that leaves a zero beside each character, and U+FFFD for the byte order mark.
+    Pulumi reads any bytes as UTF-8. From UTF-16, that leaves a NUL beside each character, and
+    U+FFFD for the byte order mark.
     """
     return unix_lines(text.replace("\0", "").replace("\ufffd", ""))
 
 
 def trimmed(text: str) -> str:
-    """The text without spaces and invisible characters at its ends."""
+    """Return the text without spaces and invisible characters at its ends."""
     return text.strip().strip(_INVISIBLE).strip()

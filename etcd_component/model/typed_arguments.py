@@ -1,4 +1,4 @@
-"""Advised commands as the user of `etcd-cluster` has to type them.
+"""Rewrites the commands in advice to what the user of `etcd-cluster` has to type.
 
 Messages name `pulumi up` without a stack, because plain `pulumi` and the agent show them too.
 """
@@ -38,7 +38,7 @@ class TypedArguments:
         return spelled(text, self.spell)
 
     def spell(self, line: str) -> str:
-        """Return a command line with these arguments. A stack that the line names stays."""
+        """Return a command line with these arguments, keeping a stack that it already names."""
         match line.split(" "):
             case ["pulumi", name, *arguments]:
                 return self._wrapped(name, arguments) or self._pulumi(line)
@@ -61,7 +61,7 @@ class TypedArguments:
         return " ".join(["etcd-cluster", name, *stack, *own, *sudo, *arguments[len(own) :]])
 
     def _wrapped(self, name: str, options: list[str]) -> str | None:
-        """Return our command for one of Pulumi; None if only Pulumi can do it."""
+        """Return the `etcd-cluster` equivalent of a Pulumi command; None if there is none."""
         if name not in _WRAPPED:
             return None
         stack = []

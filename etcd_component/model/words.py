@@ -8,7 +8,7 @@ from etcd_component.advice.text import Text, either, in_both, join
 
 
 def join_words(words: Iterable[str]) -> str:
-    """`a`, `a and b`, `a, b and c`. Texts keep their terms."""
+    """Join words as `a`, `a and b` or `a, b and c`. A `Text` keeps its terms."""
     *others, last = [*words] or [""]
     if any(isinstance(word, Text) for word in others):
         return join(", ", others) + " and " + last
@@ -24,13 +24,13 @@ def some_of(words: Iterable[str], most: int = 3) -> str:
 
 
 def agreeing(template: str, subjects: Sized) -> str:
-    """The template with each `<singular|plural>` in the number of the subjects."""
+    """Return the template with each `<singular|plural>` chosen by the number of subjects."""
     form = r"\2" if len(subjects) > 1 else r"\1"
     return in_both(lambda words: re.sub(r"<(.*?)\|(.*?)>", form, words), template)
 
 
 def sentence(subjects: Sequence[str], template: str) -> str:
-    """The subjects, followed by a predicate that agrees with them, such as `restart<s|>`."""
+    """Return the subjects followed by a predicate that agrees with them, like `restart<s|>`."""
     return join_words(subjects) + " " + agreeing(template, subjects)
 
 

@@ -4,6 +4,6 @@ import sys
 
 
 def refusal() -> str:
-    """Return the error for Windows, which lacks modules and signals that we use; else empty."""
+    """Return an error message on Windows, which lacks modules and signals we use; else empty."""
     text = "Windows is not supported; run this on Linux, macOS or WSL"
     return text if sys.platform == "win32" else ""

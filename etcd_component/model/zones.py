@@ -1,4 +1,4 @@
-"""The zones of a cluster's instances, and what the loss of one leaves."""
+"""The zones of a cluster's instances, and which instances survive the loss of a zone."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
@@ -12,12 +12,12 @@ class Zones:
     """Where the instances are, and where the leader should be. Empty without zones."""
 
     by_instance: dict[str, str] = field(default_factory=dict)
-    """Only the instances that have a zone."""
+    """The zone of each instance that has one."""
     leader: str | None = None
 
     @classmethod
     def of(cls, cluster: Cluster) -> Self:
-        """Those that a cluster declares, also for its lost instances."""
+        """Return the zones that a cluster declares, including those of its lost instances."""
         named = {each.name: each.zone for each in cluster.instances if each.zone}
         return cls(named, cluster.settings.leader_zone)
 
@@ -25,17 +25,17 @@ class Zones:
         return bool(self.by_instance or self.leader)
 
     def names(self, instances: Iterable[str]) -> list[str]:
-        """The zones of these instances, sorted."""
+        """Return the zones of these instances, sorted."""
         return sorted({self.by_instance[each] for each in instances if each in self.by_instance})
 
     def within(self, zone: str | None, instances: Iterable[str]) -> list[str]:
-        """Those of the instances that are in a zone; with None, those that have no zone."""
+        """Return the instances that are in a zone; with None, the instances without a zone."""
         return [each for each in instances if self.by_instance.get(each) == zone]
 
     def outside(self, zone: str, instances: Iterable[str]) -> list[str]:
-        """Those that the loss of a zone leaves. An instance without a zone is outside all."""
+        """Return the instances that survive the loss of a zone, including those without one."""
         return [each for each in instances if self.by_instance.get(each) != zone]
 
     def preferred(self, instances: Iterable[str]) -> list[str]:
-        """Those in the leader's zone; none if it is not set."""
+        """Return the instances in the leader's zone; none if that zone is not set."""
         return self.within(self.leader, instances) if self.leader else []
