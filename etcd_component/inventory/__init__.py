@@ -274,7 +274,8 @@ def validate(
     cross_checks.check_machines(instances, diagnostics)
     cross_checks.check_metrics_ports(clusters, monitor, diagnostics)
     if monitor:
-        # Invalid clusters have placeholders for ports and paths.
+        # An invalid cluster has placeholders for its ports and paths, so compare the monitor with
+        # the clusters only if there is no error.
         models = () if diagnostics.errors else _models(clusters)
         monitor.check(models, diagnostics)
     if not diagnostics.errors:

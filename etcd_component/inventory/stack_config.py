@@ -71,7 +71,7 @@ class BuildContext:
     previous: StackRecord = field(default_factory=lambda: UNAVAILABLE, repr=False)
     """The record of the last update, from which clusters keep their version and their CA."""
     needs_ca: bool = True
-    """False for a task that works with an expired CA, whatever the state is."""
+    """False if the caller needs no valid CA. An expired external CA is then only a warning."""
     knows_ca: bool = True
     """False if a preview only assumes the external CA's certificate or key."""
     offline: bool = False
@@ -456,7 +456,8 @@ def parse_settings(
             settings[key] = _resolve(value, base, home) if key.endswith("File") else value
     valid = {key: setting for key, (setting, _) in located.items() if key in settings}
     uses_openssh = settings.get("sshTransport") == Transport.OPENSSH
-    # `etcd-cluster` may be started below the project's directory.
+    # For OpenSSH, paths start at the project's directory, because `etcd-cluster` may be started in
+    # a subdirectory.
     directory = paths.program_directory() if uses_openssh else Path.cwd()
     if uses_openssh:
         bases = {key: site[key][1] if located[key] is site.get(key) else directory for key in valid}
@@ -532,7 +533,7 @@ def _warn_of_lost_fields(replaced: Located, own: Located, diagnostics: Diagnosti
 
 
 _UNSET: Final[tuple[Any, ...]] = (None, "", {})
-"""Pulumi.yaml declares each key with one of these as its default."""
+"""The values that count as unset. Pulumi.yaml gives each key one of them as its default."""
 
 
 def _read_site_file(
@@ -594,7 +595,7 @@ def _check_stack_keys(
                 diagnostics.error(key, *_unknown_key(name))
         elif name in PARAMETERS and name not in KEYS:
             diagnostics.warn(f"{key} is ignored: {_IN_INVENTORY}")
-        # A program's own `get` may read another namespace.
+        # Do not warn if `get` returns this value: a program's own `get` may read another namespace.
         elif name in KEYS and parse_value(name, text) not in (*_UNSET, get(name)):
             diagnostics.warn(
                 Text(

@@ -51,7 +51,7 @@ def path_text(start: str, *names: object) -> str:
 def warn_of_plain_text(groups: Sequence[Group], diagnostics: Diagnostics) -> None:
     """Warn of each plain-text secret in the files of an inventory, without its value."""
     for group in groups:
-        # Except root's password: Pigsty's own playbooks read it from the same file.
+        # Do not warn of root's password, because Pigsty's own playbooks read it from the same file.
         for name in (_SHAPE.keys() & group.vars.keys()) - {"etcd_root_password"}:
             located = group.vars[name]
             for path, _ in _plain_secrets(located.value, _SHAPE[name], ()):

@@ -30,6 +30,7 @@ _TARGET: Final = {
     "host": f"backup{PLACEHOLDER_DOMAIN}",
     "url": f"https://backup{PLACEHOLDER_DOMAIN}",
 }
+"""The placeholder for each field of a backup target."""
 _IDENTIFYING: Final = re.compile(
     rf"(nodes\[\d+\]\.)?(address|{LOGIN})|ssh\..*|host|listen|ca_cert|ca_key|root_password"
 )
@@ -82,7 +83,8 @@ class Assumptions:
         """
         for index, node in enumerate(values.get("nodes", ())):
             recorded = self.previous.instances.get(f"{name}-{node.get('seq')}")
-            # The name is unique and valid even if `seq` is neither.
+            # Build the placeholder's host name from the index, because `seq` may be invalid or used
+            # twice.
             label = re.sub(r"[^a-z0-9]+", "-", f"{name[:50]}-node{index}".lower()).strip("-")
             address = recorded.address if recorded and recorded.address else None
             self._fill(node, f"nodes[{index}].address", address, label + PLACEHOLDER_DOMAIN)
@@ -214,7 +216,7 @@ class Assumptions:
         Their placeholders had to be valid keys or numbers, which cannot contain the usual text.
         """
         if "ca_key" in self.placeholders:
-            # PEM may begin with any text.
+            # PEM allows any text before its first block, so the marked key stays valid.
             settings = replace(settings, ca_key=f"{PLACEHOLDER}\n{settings.ca_key}")
         backup = settings.backup
         if backup and any(place.startswith("backup.targets.") for place in self.placeholders):

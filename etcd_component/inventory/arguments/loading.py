@@ -183,7 +183,7 @@ class _Load:
         self.own = Diagnostics()
         """Errors that only arguments can have."""
         self.shared = Diagnostics()
-        """Errors and warnings of the validation shared with inventories, with its locations."""
+        """Errors and warnings of the inventory's validation, still with inventory locations."""
         self._tree = TreeReader(self.own, offline)
         self.values: dict[str, Any] = self._tree.read(shape, values)
         if not self._tree.is_usable:
@@ -199,7 +199,8 @@ class _Load:
             context,
             login_settings=replace(context.login_settings, is_personal=is_personal, **keys or {}),
             is_valid=context.is_valid and keys is not None,
-            # The inventory and the monitor of a site file do not apply.
+            # A site file may name an inventory and a monitor, but neither applies to a component's
+            # arguments.
             base=Path.cwd(),
             has_monitor=False,
         )
@@ -333,5 +334,6 @@ def _place(location: str) -> str:
     starts = rf"etcd:|{_GROUP}\.vars\.|{_MONITOR}\.|(nodes\[\d+\]\.)address\."
     if match := re.fullmatch(rf"(?:{starts})(\w+)", location):
         return (match[1] or "") + argument_name(match[2])
-    # An inventory counts the permissions of a role from 1.
+    # An inventory counts the permissions of a role from 1, but the index of an argument starts at
+    # 0.
     return re.sub(r"^(roles\..*)\[(\d+)\]", lambda at: f"{at[1]}[{int(at[2]) - 1}]", location)

@@ -73,8 +73,8 @@ def _url(value: Any) -> str:
         raise InvalidValue(
             f"{shown(url)} is not the URL of an Alertmanager", "write http://HOST:9093"
         )
-    # Accept the URL of the Alertmanager's web page or of its API, and strip the path: vmalert
-    # appends the API's path itself.
+    # Accept the URL of the Alertmanager's web page or of its API. Strip the page's fragment and the
+    # API's path, because vmalert appends that path itself.
     return re.sub(r"(/api/v[12]/alerts)?/?(#/.*)?$", "", url).rstrip("/")
 
 
@@ -223,7 +223,7 @@ def _read_fields(located: Located, diagnostics: Diagnostics) -> dict[str, Any]:
             fix = hint(name, FIELDS, f"the fields are {', '.join(FIELDS)}")
             diagnostics.error(location, "unknown field", fix)
         elif seen.setdefault(name, Located(value, location)).value != value:
-            # Ansible has two names for this variable.
+            # Ansible has two names for this variable, and both are set, to different values.
             problem = f"{seen[name].location} has another value"
             diagnostics.error(location, problem, "keep only one of them")
         else:

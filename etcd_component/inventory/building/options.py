@@ -106,7 +106,7 @@ def read(key: str, value: Any, minor: str) -> dict[str, Any]:
 def with_own_field() -> list[Parameter]:
     """Return the parameters that set an etcd key through a field of the model.
 
-    Their keys were never allowed in `etcd_options`.
+    Unlike the keys of promoted parameters, their keys are refused in `etcd_options`.
     """
     return [row for row in PARAMETERS.values() if row.key and not row.is_promoted]
 
@@ -126,7 +126,7 @@ def name_in(key: str, minor: str) -> str:
     is_known = any(key in known_keys(each) for each in minors.SUPPORTED)
     new_name = _RENAMED.get(key, key.removeprefix("experimental-"))
     old_name = {new: old for old, new in _RENAMED.items()}.get(new_name, f"experimental-{new_name}")
-    # The new name first: 3.6 has both.
+    # Prefer the new name, because etcd 3.6 accepts both.
     candidates = [new_name, old_name] if is_known else []
     return next((name for name in candidates if name in known_keys(minor)), key)
 

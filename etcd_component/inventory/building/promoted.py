@@ -1,7 +1,7 @@
-"""Parameters that were promoted from `etcd_options`, whose key stays valid there.
+"""Promoted parameters: options that can be set by a parameter, or by a key in `etcd_options`.
 
 Both spellings become the same entry of `Settings.options`. So the rendered file, the preview and
-every check of an option treat them alike, and a promotion restarts no member.
+every check of an option treat them alike, and switching between them restarts no member.
 """
 
 from collections.abc import Mapping

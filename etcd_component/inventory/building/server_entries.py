@@ -72,7 +72,8 @@ def of_inventory(hosts: Located, group: Group, diagnostics: Diagnostics) -> list
         if len(listed) > MAX_SERVERS:
             break
     _warn_of_unknown_groups(unknown, others, diagnostics, is_beside_group=bool(grouped))
-    # Groups may overlap, and an entry may give one of their hosts another login.
+    # Add each host of the groups once, unless it has an entry of its own, which may give it another
+    # login.
     named = {each.address for each in listed}
     listed += [each for each in grouped.values() if each.address not in named]
     with diagnostics.at(hosts.location):

@@ -287,7 +287,7 @@ def advice(builder: ClusterBuilder) -> Iterator[str]:
         yield vulnerability
     yield from option_advice.warnings(settings.options, settings.minor, builder.option_path)
     yield from client_advice.warnings(settings)
-    if not builder.is_adopted:  # Its members may still have RSA keys.
+    if not builder.is_adopted:  # Adopted members may still have RSA keys.
         yield from option_advice.of_cipher_suites(settings.options)
     if not nanoseconds(settings.compaction_retention):
         yield Text(

@@ -19,14 +19,17 @@ _OWN: Final = {
     str(paths.SOFTWARE / "clusters"): "etcd's programs",
     str(paths.SOFTWARE / "versions"): "etcd's programs",
 }
-"""Directories of nodes that this program uses, and for what. `values.files` refuses /etc."""
+"""The directories that this program uses on nodes, with what it keeps there.
+
+Those below /etc are not listed, because `values.files` refuses a data directory there.
+"""
 _USUAL: Final = {
     MONITOR_DATA: "a monitor's metrics by default",
     backup.DIRECTORY: "backups by default",
 }
-"""Directories that this program uses only with some settings.
+"""The directories that this program uses only with some settings.
 
-Another stack or a later update may have such settings.
+Another stack or a later update may have such settings, so an overlap gets a warning.
 """
 _FIX: Final = "use a separate directory, such as /data/etcd"
 
@@ -68,9 +71,10 @@ def check(
 
 
 def _would_share_files(data: str, clusters: Sequence[ClusterBuilder]) -> bool:
-    """Return whether `data` overlaps with a directory that the clusters really need.
+    """Return whether `data` overlaps with a directory that these clusters really use.
 
-    False for a subdirectory of a directory in `_OWN` whose name none of the clusters uses.
+    Return False for a subdirectory of an `_OWN` directory that none of them uses, such as the
+    directory of another etcd version.
     """
     for cluster in clusters:
         own = paths.Paths(cluster.name)

@@ -19,7 +19,10 @@ class Clash:
 
 
 def errors(cluster: Cluster, others: Iterable[Cluster], location: str) -> list[ConfigurationError]:
-    """Return the first clash of each client as an error. `location` is that of all clients."""
+    """Return the first clash of each client as an error.
+
+    `location` is where the configuration defines the cluster's clients.
+    """
     first: dict[str, Clash] = {}
     for clash in of_cluster(cluster, others):
         first.setdefault(clash.client, clash)
@@ -32,7 +35,7 @@ def errors(cluster: Cluster, others: Iterable[Cluster], location: str) -> list[C
 def of_cluster(cluster: Cluster, others: Iterable[Cluster]) -> Iterator[Clash]:
     """Yield the clashes of a cluster's clients among each other and with other clusters."""
     clusters = [cluster, *(each for each in others if each.name != cluster.name)]
-    # Until its Outputs are known, a client's servers are only assumed.
+    # Skip a client whose `hosts` have unknown Outputs, because its servers are only assumed.
     known = [
         (each.name, name, delivery)
         for each in clusters

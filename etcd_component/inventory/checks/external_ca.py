@@ -42,7 +42,7 @@ class CaProblem:
     problem: str
     fix: str
     parameter: str = _CERT
-    """`etcd_ca_cert` or `etcd_ca_key`."""
+    """The parameter to correct: `etcd_ca_cert` or `etcd_ca_key`."""
     is_expiry: bool = False
 
 
@@ -51,7 +51,7 @@ class CaCheckResult:
     """The result of the checks."""
 
     cert: str
-    """PEM, beginning with the certificate that signs."""
+    """The CA's certificates as PEM. If a key identified the signing one, it comes first."""
     problems: tuple[CaProblem, ...] = ()
     warning: str | None = None
 
@@ -59,10 +59,11 @@ class CaCheckResult:
 def examine(
     cert: str, key: str | None, dns_names: Sequence[str], ip_addresses: Sequence[str]
 ) -> CaCheckResult:
-    """Check whether a CA can sign the members' certificates, or only be trusted without `key`.
+    """Check whether a CA can sign the members' certificates.
 
-    `cert` and `key` are PEM. `cert` may be a chain, in any order. The names and addresses are
-    those in the certificates of the cluster's members.
+    Without `key`, check only that each certificate is a readable CA certificate. `cert` and `key`
+    are PEM. `cert` may be a chain, in any order. The names and addresses are those in the
+    certificates of the cluster's members.
     """
     try:
         bundle = x509.load_pem_x509_certificates(cert.encode())
@@ -78,7 +79,8 @@ def examine(
     problems = [problem for certificate in bundle for problem in _check_is_ca(certificate)]
     if problems or key is None:
         return CaCheckResult(cert, tuple(problems))
-    # A file may have an expired certificate beside its renewal.
+    # A file may have an expired certificate beside its renewal, with the same key. Prefer the
+    # renewal.
     now = datetime.now(UTC)
     valid_first = sorted(bundle, key=lambda certificate: certificate.not_valid_after_utc < now)
     signer = _signer(valid_first, key)

@@ -17,7 +17,11 @@ from etcd_component.model.errors import Diagnostics
 
 
 def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
-    """Warn of each previous tool's setting whose parameter is unset and would have an effect."""
+    """Warn of each setting of a previous tool whose equivalent parameter is unset.
+
+    Skip a setting if the parameter would have no effect either. Also skip one of `former.PLACES`
+    that is the same for all members, and one of `former.AMBIGUOUS` that the cluster only inherits.
+    """
     for cluster in clusters:
         members = [(each.vars, dict(_settings(each.vars))) for each in cluster.instances]
         own = {each.location for host in cluster.group.hosts for each in host.vars.values()}

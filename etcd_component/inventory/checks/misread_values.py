@@ -40,7 +40,8 @@ Of random serial numbers with 18 hexadecimal digits, only one in 4,700 has no le
 
 def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
     """Warn of placeholders, wildcards, decimal serial numbers and aliases in valid clusters."""
-    # A cluster's own variables come last: they have the stack's secrets.
+    # For each location, the last value wins. Put the cluster's variables last, because only they
+    # have the values from `etcd:secrets` merged in.
     every = (vars_ for c in clusters for vars_ in (*(i.vars for i in c.instances), c.group.vars))
     written = {v.location: v for vars_ in every for name, v in vars_.items() if name in PARAMETERS}
     _warn_of_placeholders(written.values(), diagnostics)
@@ -101,7 +102,8 @@ def _of_permission(permission: Permission, *, of_client: bool) -> str:
     key = permission.key
     if "*" in key:
         prefix = re.sub(r"\.?\*+$", "", key.removeprefix("^"))
-        # The start of `/a/*/b` would grant much more, and vip-manager reads a single key.
+        # Suggest a prefix only for a trailing wildcard: for `/a/*/b`, the prefix `/a/` would grant
+        # much more. Suggest none for a client's `key`, because vip-manager reads a single key.
         is_prefix = "*" not in prefix and not (of_client and permission.scope == "key")
         fix = f"the prefix {shown(prefix)}" if is_prefix else "it without a wildcard"
         return f"etcd has no wildcards, so the * of {shown(key)} matches only a *. Write {fix}"
@@ -139,7 +141,8 @@ def _of_address(builder: InstanceBuilder) -> Iterator[str]:
     others = {ip: each.location for each in located if (ip := _machine_address(str(each.value)))}
     if instance.lost or not others.keys().isdisjoint({node.address, instance.listen_address}):
         return
-    # A machine with an address of each family may use either.
+    # If the member's address is an IP address, ignore the other family: a machine may have both an
+    # IPv4 and an IPv6 address.
     rivals = [ip for ip in others if not node.is_ip or (":" in ip) == (":" in node.address)]
     if rivals:
         warning = Text(

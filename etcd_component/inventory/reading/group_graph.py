@@ -45,7 +45,11 @@ class GraphNode:
 
     name: str
     first: tuple[bool, str] | None = None
-    """Whether the main definition lacks hosts, and its location. One with hosts sorts first."""
+    """Whether the group's main definition lacks hosts, and the location of that definition.
+
+    The main definition is the one with the smallest such pair, so a definition with hosts is
+    preferred.
+    """
     hosts: dict[str, Line] = field(default_factory=dict)
     vars: dict[str, Located] = field(default_factory=dict)
     file_vars: Vars = field(default_factory=dict)
@@ -65,7 +69,7 @@ class GraphNode:
 
 
 class Graph:
-    """The groups of an inventory: `read` each, `close`, then query."""
+    """The groups of an inventory. Call `read` for each group and then `close`, before any query."""
 
     def __init__(self, diagnostics: Diagnostics) -> None:
         """Begin with `all` and `ungrouped` only."""
@@ -100,14 +104,15 @@ class Graph:
             self.read(str(key), f"{location}.children.{key}", child)
 
     def _has_slipped(self, name: str, location: str, body: Any, role: str) -> bool:
-        """Report a wrongly indented key at the depth of a group or host. Return whether it is one.
+        """Report a wrongly indented key, and return whether `name` is such a key.
 
-        Such a key is a parameter, or one of `hosts`, `vars` and `children`.
+        Such a key is a parameter, or one of `hosts`, `vars` and `children`, at the depth of a group
+        or host. `role` is `group` or `host`.
         """
         keys = [*map(str, body)] if isinstance(body, Mapping) else []
         is_host = "etcd_seq" in keys
-        # A host may be named like a parameter that a later release added, so only reserved names
-        # count for it.
+        # A host may be named like a parameter that a later release added. So only a name in
+        # `RESERVED` marks a host with variables as a misplaced parameter.
         names = variables.RESERVED if role == "host" and keys else variables.NAMES
         if name in names and body not in (None, {}) and variables.NAMES.isdisjoint(keys):
             fix = "move it below the vars of a group, or indent it below a host"

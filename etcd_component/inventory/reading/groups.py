@@ -69,7 +69,8 @@ def read_groups(
 
 
 def _how_to_begin(graph: Graph) -> str:
-    # Autobase and Kubespray have such groups, without numbers.
+    # Look for a group with `etcd` in its name first: Autobase and Kubespray have such groups, but
+    # their hosts have no etcd_seq.
     named = (name for name in graph.nodes if "etcd" in name.lower())
     for name in sorted(named, key=lambda name: (name not in {"etcd", "etcd_cluster"}, name)):
         top = graph.nodes[name]
@@ -117,8 +118,8 @@ class _Clusters:
     ) -> None:
         """Read the variable files of these groups and hosts.
 
-        `only_etcd` skips files without an etcd parameter, which matter only for members and their
-        groups.
+        With `only_etcd`, skip the files that have no `etcd_*` parameter. Such files matter only for
+        members and their groups, so they are read once the members are known.
         """
         for node in nodes:
             node.file_vars = folders.vars_of(GROUPS, node.name, only_etcd=only_etcd)
@@ -142,8 +143,8 @@ class _Clusters:
         the same cluster.
         """
         graph, default = self._graph, self._only_cluster()
-        # If all members have the same etcd_cluster and no group has that name, it names the group
-        # `etcd`.
+        # If all members have the same etcd_cluster and no group has that name, take the group
+        # `etcd` as that cluster.
         lines = (line for node in self._with_instances() for line in node.hosts.values())
         names = (line.vars.get("etcd_cluster") for line in lines if "etcd_seq" in line.vars)
         renamed = default if len({each and str(each.value) for each in names}) == 1 else None
@@ -339,7 +340,8 @@ class _Clusters:
                     self._diagnostics.warn(
                         f"{node.vars[name].location} is ignored: the group {node.name} has no hosts"
                     )
-            # Several inventories may share the files.
+            # Only warn of variables in files, because another inventory may share the files and use
+            # them.
             for _, located in _of_etcd(node.file_vars):
                 self._diagnostics.warn(f"{located.location} applies to no instance: {reason}")
 
@@ -366,7 +368,8 @@ class _Clusters:
         self, clusters_of: Mapping[str, Sequence[GraphNode]], groups: Sequence[Group]
     ) -> None:
         reported: set[str] = set()
-        # `ansible-inventory` without --export copies the variables of `all` to other hosts too.
+        # Do not report a value that all members have too: `ansible-inventory` without --export
+        # copies the variables of `all` to every host.
         copied = dict(groups[0].hosts[0].vars)
         for member in (host for group in groups for host in group.hosts):
             copied = _shared(copied, member.vars)

@@ -42,8 +42,9 @@ def _is_foreign(keys: Sequence[str]) -> bool:
 
 
 def _convert(source: Path | str, what: str = "it") -> str:
-    # With its vars plugins, Ansible would copy group_vars and host_vars, and decrypt their vaults.
-    # Without --export, the variables of groups are repeated on each host.
+    # The empty ANSIBLE_VARS_ENABLED keeps Ansible from copying group_vars and host_vars into the
+    # output, with their vaults decrypted. --export keeps it from repeating the variables of groups
+    # on each host.
     return (
         f"convert {what}, and use the output as a new file in the same directory:"
         f" ANSIBLE_VARS_ENABLED= ansible-inventory -i {shlex.quote(str(source))} --list --yaml"

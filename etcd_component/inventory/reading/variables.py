@@ -88,7 +88,7 @@ class VariableReader:
             if name in RETIRED:
                 diagnostics.warn(f"{name} is ignored: {RETIRED[name]}")
             elif name in vars_ and not agree(name, vars_[name].value, value):
-                # The variable has two names.
+                # The variable is set under both of its names, to different values.
                 problem = f"{vars_[name].location} has another value"
                 diagnostics.error(location, problem, "keep only one of them")
             elif name in PARAMETERS or name in IGNORED or name == GROUP_PRIORITY:
@@ -118,7 +118,8 @@ class VariableReader:
     def _is_of_another_role(self, name: str, body: Mapping[Any, Any]) -> bool:
         """Return whether a variable belongs to another Ansible role.
 
-        In a file that playbooks share, so does an unknown name that resembles no parameter.
+        Without `is_strict`, the file may be shared with playbooks. An unknown `etcd_*` name that
+        resembles no parameter then counts as another role's too.
         """
         if parameters.is_for_another_role(name, body):
             return True
@@ -145,7 +146,8 @@ def _is_rest(name: str, value: Any, before: Any, cut: Any) -> bool:
     if not isinstance(cut, str | int) or _meant(name) or parameters.check_name(name):
         return False
     is_secret = PARAMETERS[before].type.is_secret
-    # Other programs have empty variables too, and their names have a prefix.
+    # A name like `prefix_name` is more likely another program's empty variable. Count it only if it
+    # is null and follows a secret.
     return (is_secret and value is None) or not re.fullmatch(r"[a-z]+(_[a-z0-9]+)+", name)
 
 

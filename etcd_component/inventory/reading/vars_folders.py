@@ -60,7 +60,7 @@ class VarsFolders:
         self._entries: dict[tuple[str, str], list[tuple[str, bool]]] = {}
         """By folder and name in it: the path of each file, and whether Ansible would read it."""
         self._unread: dict[tuple[str, str], list[str]] = {}
-        """By folder and group or host: the warnings about what was skipped in its files."""
+        """The warnings about skipped files and variables, by folder and by group or host."""
         self._read: set[str] = set()
         self._names: dict[str, set[str]] = {GROUPS: set(), HOSTS: set()}
         """The groups and hosts of the inventory."""
@@ -217,7 +217,7 @@ class VarsFolders:
         `used` has the folder and name of each group or host that applies to an instance.
         """
         self.warn_of_unread(used)
-        # `warn_of_others` has named the folders of the project's directory.
+        # Skip the project's directory, because `warn_of_others` has already warned of its folders.
         for directory in sorted({*self._others} - {Path.cwd()}):
             with ignoring(InvalidInventory):
                 self._report_other(directory, used)
@@ -284,7 +284,10 @@ def _names_in(path: str) -> list[str]:
 
 
 def with_way_out(error: ConfigurationError, file: Path) -> ConfigurationError:
-    """Add `etcd:varsFolders` to the fix of an error about the folders beside `file`."""
+    """Add the advice to turn off `etcd:varsFolders` to an error about those folders.
+
+    `file` is the inventory's file. Any other error is returned unchanged.
+    """
     folders = tuple(str(file.parent / folder) for folder in (GROUPS, HOSTS))
     if not (error.location.startswith(folders) or error.location == str(file.parent)):
         return error

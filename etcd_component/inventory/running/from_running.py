@@ -40,13 +40,17 @@ class Description:
     hosts: dict[str, dict[str, Any]]
     vars: dict[str, Any]
     users: dict[str, Any] = field(default_factory=dict)
-    """The entries for `etcd_users`. A user declared without its password would get a new one."""
+    """The entries for `etcd_users`, each with a placeholder as its password.
+
+    They are not part of `vars`, because a user that is declared without its password would get a
+    new one.
+    """
     cert_clients: list[str] = field(default_factory=list)
     """The clients that log in by certificate. etcd does not know their kinds."""
     other_roles: list[str] = field(default_factory=list)
     """The roles whose names or permissions an inventory cannot express."""
     targets: dict[str, Any] = field(default_factory=dict)
-    """The backup targets that need a secret."""
+    """The backup targets that need a secret, each with a placeholder for it."""
 
 
 def describe(members: Mapping[str, Found], taken: Collection[str] = ()) -> Description:
@@ -142,7 +146,8 @@ def _settings(members: Collection[Found]) -> dict[str, Any]:
     first, flag = next(iter(members)), "listen-metrics-urls"
     settings = dict(first.settings)
     metrics = dict.fromkeys(each.settings[flag] for each in members if flag in each.settings)
-    # The option applies to all members, so it cannot hold one member's address.
+    # The option applies to all members, so it cannot hold one member's address. If the members
+    # differ, listen on all addresses instead, unless the only URLs are local.
     is_missing = any(flag not in each.settings for each in members)
     if len(metrics) > 1 or (is_missing and not all(map(_LOCAL.fullmatch, metrics))):
         urls = ",".join(metrics).split(",")

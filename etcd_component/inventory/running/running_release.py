@@ -14,10 +14,13 @@ from etcd_component.shared.adoption.found import Found, oldest_version
 
 
 def proposed(members: Collection[Found]) -> str:
-    """Return the newest running release or, if unsuitable, the newest of its minor version.
+    """Return the release that the adoption should give all members.
 
-    If another stack installed all members, return the oldest running release instead. That takes
-    back a half-done change of the version.
+    That is the newest running release. Use the newest release of its minor version instead if it is
+    too old, or if upgrading to it would lock Patroni out of the member list.
+
+    If another stack installed all members, return the oldest running release. That reverts a
+    half-done change of the version.
     """
     if all(found.installed for found in members):
         return oldest_version(members)

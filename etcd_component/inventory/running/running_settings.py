@@ -78,7 +78,8 @@ def _canonical(name: str, text: str, minor: str) -> dict[str, str]:
     try:
         kind = options.kind_of(minor, name)
     except InvalidValue:
-        # etcd ignores unknown variables and keys, but has flags that its file lacks.
+        # Drop an unknown name, since etcd ignores it too. Keep an experimental one: etcd has flags
+        # that its configuration file lacks.
         return {name: text} if name.startswith("experimental-") else {}
     try:
         ((name, value),) = options.read(name, _typed(text, kind), minor).items()

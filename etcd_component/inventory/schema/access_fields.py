@@ -41,7 +41,7 @@ PERMISSION_FIELDS: Final = (
         example=["/queue/a", "/queue/n"],
     ),
 )
-"""A permission has `permission` and one of the others."""
+"""The fields of a permission, which needs `permission` and one of the other three."""
 
 USER_FIELDS: Final = (
     Declaration(

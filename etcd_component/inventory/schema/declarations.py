@@ -47,7 +47,7 @@ class Declaration:
     name: str
     type: ValueType
     description: str
-    """Markdown; links start at `docs/`. The first sentence is a summary of one line."""
+    """Markdown, with links relative to `docs/reference/`. The first sentence is a summary."""
     _: dataclasses.KW_ONLY
     default: Any = None
     """The value that applies when it is unset, as a person writes it; None if none does."""

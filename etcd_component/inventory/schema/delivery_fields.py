@@ -96,4 +96,4 @@ FIELDS: Final = (
         example=True,
     ),
 )
-"""The delivery fields of a client. Each of the others requires `hosts`."""
+"""The delivery fields of a client. `hosts` comes first, and the other fields require it."""

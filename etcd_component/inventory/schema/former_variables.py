@@ -22,7 +22,7 @@ _COMMON: Final = frozenset({
     *("cluster", "version", "port", "data", "arch", "install", "init", "options", "metrics"),
     *("users", "roles", "auth", "log_level", "listen_address"),
 })  # fmt: skip
-"""Parameters without `etcd_` that other programs use, even beside ours."""
+"""Names that other programs use too, so they are not taken for a parameter without `etcd_`."""
 WITHOUT_PREFIX: Final = (
     frozenset(name.removeprefix("etcd_") for name in PARAMETERS if name.startswith("etcd_"))
     - _COMMON
@@ -31,12 +31,15 @@ AMBIGUOUS: Final = frozenset({
     *("root_password", "backup", "restore", "repair", "clients", "quota", "ca_cert", "ca_key"),
     *("archive_url", "archive_file", "archive_sha256", "auth_token", "exporter_port"),
 })  # fmt: skip
-"""Names that count only on a member or in its cluster's group.
+"""Names that get a warning only if a member or its cluster's group sets them.
 
 In other groups they have other meanings.
 """
 PLACES: Final = ("region", "site", "location", "datacenter", "data_center", "dc", "room")
-"""Variables that name zones only if members differ in them. Pigsty's `region` chooses a mirror."""
+"""Variables that are taken for a zone only if their values differ between members.
+
+A value that all members share may mean something else: Pigsty's `region` chooses a mirror.
+"""
 
 
 def _of_environment(*names: str) -> tuple[str, ...]:

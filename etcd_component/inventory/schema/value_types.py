@@ -38,7 +38,10 @@ class ValueType:
     unit: str = ""
     """The unit of time of a number that is written without one, such as `ms`."""
     spellings: Mapping[str, Any] | None = None
-    """The JSON Schema of the other spellings. The types of arguments allow only the usual one."""
+    """The JSON Schema of the other spellings that `read` accepts.
+
+    The generated argument classes allow only the usual spelling, which is in `schema`.
+    """
 
     @property
     def accepted(self) -> Mapping[str, Any]:

@@ -11,7 +11,7 @@ _UNFIT: Final = re.compile(
     r"/(bin|boot|dev|lib\w*|proc|run|sbin|sys|tmp|usr(?!/local)|var/(tmp|run|lock)"
     r"|etc/(ssh|systemd|sudoers\.d|pam\.d|profile\.d|cron\.\w+)|.*/\.ssh)(/.*)?"
 )
-"""Trees of the system, and those that a reboot empties."""
+"""System directories and directories that a reboot empties, with all paths below them."""
 _SHARED: Final = re.compile(
     r"/[^/]*|/home/[^/]+|/usr/local(/(s?bin|etc|lib|share))?|/pg/(bin|cert|conf|data)"
     r"|/var/(lib(/postgresql|/pgsql)?|log|cache|spool|opt|local|mail|backups)"

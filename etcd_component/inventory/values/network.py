@@ -208,7 +208,10 @@ def user_name(value: Any) -> str:
 
 
 def zone(value: Any) -> str:
-    """Read the name of a zone. It may be a number; files give `010` and `1.10` as text."""
+    """Read the name of a zone, which may be a number.
+
+    An ambiguous number such as `010` or `1.10` arrives as text, and so keeps its zeros.
+    """
     value = digits_as_text(value)
     is_decimal = isinstance(value, float) and 0 < value % 1 < 1
     name = not_from_date(text(str(value) if is_decimal else value))

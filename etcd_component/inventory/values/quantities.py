@@ -20,7 +20,7 @@ MAX_SIZE: Final = 100 * 1024**3
 SECOND: Final = 10**9
 DAY: Final = 86400 * SECOND
 _MAX_DURATION: Final = 2**63 - 1
-"""Go's limit, 292 years. All durations here are in nanoseconds."""
+"""The longest duration in Go, in nanoseconds: 292 years."""
 _UNITS: Final = MappingProxyType(
     {
         name: length
