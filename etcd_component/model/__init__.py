@@ -1,4 +1,7 @@
-"""The cluster model: frozen dataclasses without side effects. It imports only `etcd_api`."""
+"""The cluster model: frozen dataclasses without side effects.
+
+Of this package's other folders, the model imports only `advice` and `etcd_api`.
+"""
 
 from typing import Any
 

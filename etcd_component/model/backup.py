@@ -54,13 +54,13 @@ class Backup:
     recipients: tuple[str, ...] = ()
     """Public keys of age, in addition to the public key in `key`."""
     key: AgeKey | None = None
-    """Derived from the passphrase, if there is one."""
+    """The key pair derived from the passphrase; None without a passphrase."""
     password_generation: int = 1
     """Counter: a higher value generates a new password for the user that takes backups."""
     targets: tuple[BackupTarget, ...] = (
         BackupTarget("local", "directory", MappingProxyType({"directory": DIRECTORY})),
     )
-    """Sorted by name."""
+    """The destinations of the backups, sorted by name."""
 
     @property
     def encrypted_for(self) -> tuple[str, ...]:
@@ -85,7 +85,7 @@ class Restore:
     number: int
     """Counter: each restore needs a higher one."""
     source: str = ""
-    """What is restored, as the inventory has it."""
+    """The value of `from`, as the user wrote it."""
     backup: str = ""
     """The name of a backup, or `latest`."""
     file: str = ""
@@ -103,8 +103,8 @@ class Restore:
     skip_backup: bool = False
     """Whether the current data is replaced without a backup of it."""
     done_on: tuple[str, ...] = ()
-    """The instances whose nodes have done this restore, although the state does not show it."""
+    """The instances whose nodes report this restore or a later one, although the state lacks it."""
     last_on_nodes: int = 0
-    """With `done_on`, the highest restore number that a node has done."""
+    """The highest restore number that the nodes in `done_on` report."""
     scopes: tuple[str, ...] = ()
-    """The prefixes of Patroni's scopes that a preview has found."""
+    """The prefixes of Patroni's scopes in the current data and in the data to restore."""

@@ -55,7 +55,7 @@ class Instance:
     zone: str | None = None
     """The machine's failure domain, such as an availability zone."""
     keeps_preference: bool = False
-    """Whether the machine is down, and so keeps its previous list of preferred leaders."""
+    """Whether the node keeps an outdated list of preferred leaders, because it is down."""
 
     @property
     def name(self) -> str:
@@ -84,7 +84,10 @@ class Instance:
 
     @property
     def client_listen_hosts(self) -> tuple[str, ...]:
-        """The addresses that the client port binds to, for URLs. The agent needs the loopback."""
+        """The addresses that the client port binds to, for URLs.
+
+        They always cover 127.0.0.1, which the agent needs, for example for a member behind NAT.
+        """
         hosts = [self.node.listen_host] if self.node.is_ip or not self.listen_address else []
         if address := self.listen_address:
             hosts.append(f"[{address}]" if ":" in address else address)
@@ -216,7 +219,7 @@ class Cluster:
 
     @property
     def client_urls(self) -> tuple[str, ...]:
-        """The client URLs of the voters. Learners serve only a few requests."""
+        """The client URLs of the voters. Learners are left out, as they refuse most requests."""
         return tuple(voter.client_url for voter in self.voters)
 
     @property

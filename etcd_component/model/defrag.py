@@ -14,14 +14,14 @@ class Defrag:
     """The rule of `etcd_defrag`."""
 
     min_free_percent: int = 50
-    """The share of a file that must be free."""
+    """The share of a member's database file that must be free for a defragmentation."""
     min_free_size: int = 100 * 1024**2
-    """The bytes of a file that must be free."""
+    """The number of bytes in that file that must be free too."""
     window: str = ""
     """`HH:MM-HH:MM`, which may cross midnight; empty for any time."""
     time_zone: str = "UTC"
     compact: bool = False
-    """Whether all history is dropped when it fills the quota."""
+    """Whether all history is dropped when data and history fill 80 % of the quota."""
     password_generation: int = 1
     """Counter: a higher value generates a new password for the user."""
 

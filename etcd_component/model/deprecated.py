@@ -15,7 +15,10 @@ from etcd_component.advice.text import Text
 
 RELEASE: Final = "0.1"
 SHAPE: Final = "outputs_of"
-"""The output of a cluster's component that keeps the former shape of the stack's outputs."""
+"""The name of a cluster component's output that marks a stack upgraded from release 0.1.
+
+While it is set, the stack's outputs keep the shape of that release.
+"""
 PARAMETERS: Final = {
     "etcd_reseat": "etcd_rejoin",
     "etcd_undeclared_access": "etcd_unmanaged_access",

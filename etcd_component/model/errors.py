@@ -12,7 +12,10 @@ from etcd_component.model import deprecated
 _PRINTED_ERRORS = 100
 _NAMES = r"password|passphrase|_pass|(?:secret|access|private|ca)_?key|identity(?=\W+AGE-)"
 _SECRET = re.compile(rf"""(?is)(?:({_NAMES})(?:["']:|\s*=|\s*:(?! ))|<hidden>).*""")
-"""From `password:x`, `password=x` or `"password": x` to the end, since a secret may have spaces."""
+"""A secret in a text, such as `password:x`, `password=x` or `"password": x`.
+
+The match extends to the end of the text, because a secret may have spaces.
+"""
 _URN = re.compile(r"'urn:pulumi:[^']*'")
 """A quoted URN in a fix's command. A key's URN has `privateKey:PrivateKey`, which is no secret."""
 

@@ -39,7 +39,11 @@ class Transport(StrEnum):
 
 
 class SudoAttempt(StrEnum):
-    """A group of machines on which a run tries a wrong sudo password only once."""
+    """A group of machines on which a run tries a wrong sudo password only once.
+
+    The servers of clients are a separate group, so that a refusal there does not block the steps on
+    etcd's nodes.
+    """
 
     ETCD = "etcd"
     SERVERS = "servers"
@@ -59,10 +63,12 @@ class KnownMachine:
 
 @dataclass(frozen=True, slots=True)
 class Login:
-    """An SSH login. With the built-in transport, no configuration is read later.
+    """An SSH login.
 
-    `private_key` is PEM or OpenSSH text, or None to use the SSH agent. `host_key` is the expected
-    host key as `ssh-ed25519 AAAA…`, or None if host keys are not checked.
+    With the built-in transport, it is complete: no SSH configuration is read later. `private_key`
+    is PEM or OpenSSH text, or None to use the SSH agent. `host_key` is the expected host key as
+    `ssh-ed25519 AAAA…`. It is None if host keys are not checked, or if the key is yet to be learned
+    (see `first_use`).
     """
 
     host: str
@@ -79,7 +85,11 @@ class Login:
     boot_seconds: int = field(default=0, compare=False)
     """How long an update waits for a new machine."""
     is_personal: bool = field(default=True, compare=False)
-    """False if the program gives the private key or the bastion, and may replace them."""
+    """Whether the private key and the bastion may differ between the people who run updates.
+
+    If so, a step may keep the login recorded in the state. False if the program passes either as an
+    argument, and for OpenSSH.
+    """
     alternatives: "tuple[Login, ...]" = field(default=(), compare=False)
     """The same login with other private keys, to try until the machine has accepted one."""
     known_in: tuple[str, ...] = field(default=(), compare=False)
@@ -87,9 +97,9 @@ class Login:
     known_as: str = field(default="", compare=False)
     """The machine's name in those files."""
     known_machines: tuple[KnownMachine, ...] = field(default=(), compare=False, repr=False)
-    """All machines of the stack, used to tell whose an unexpected host key is."""
+    """All machines of the stack, to find out which one an unexpected host key belongs to."""
     other_host_keys: tuple[str, ...] = field(default=(), compare=False)
-    """Further keys that known_hosts has for the server of a client. `ssh` accepts them too."""
+    """Further host keys that `ssh` accepts besides `host_key`, such as others in known_hosts."""
     obstacle: tuple[str, ...] = ()
     """A problem and its fix, if connections to this server of a client are not allowed."""
     transport: Transport = Transport.BUILTIN

@@ -26,7 +26,7 @@ class Monitor:
     listen_address: str = LISTEN_ADDRESS
     port: int = PORT
     alertmanagers: tuple[str, ...] = ()
-    """URLs. Without one, only the monitor itself shows alerts."""
+    """The URLs of the Alertmanagers. Without any, only the monitor itself shows alerts."""
     runbook_url: str = RUNBOOK_URL
     """The page that alerts link to."""
     rm_data: bool = False
@@ -34,7 +34,7 @@ class Monitor:
     lost: bool = False
     """The machine will never come back: nothing connects to it."""
     former_address: str = ""
-    """Its address in the state, if a review has found it on the same machine at a new one."""
+    """The address in the state, if the review found that the machine has a new one; else empty."""
     terms: Terms = field(default=Terms.INVENTORY, compare=False)
     """Whether messages name inventory parameters or a program's arguments."""
     alerts_port: ClassVar[int] = 8880
@@ -74,7 +74,7 @@ class Monitor:
 
     @property
     def ip_addresses(self) -> tuple[str, ...]:
-        """IP addresses of its certificate, sorted. SSH tunnels end at a loopback address."""
+        """The certificate's IP addresses, sorted. The loopback addresses are for SSH tunnels."""
         addresses = {self.node.address} if self.node.is_ip else set()
         if not ipaddress.ip_address(self.listen_address).is_unspecified:
             addresses.add(self.listen_address)

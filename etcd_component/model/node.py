@@ -24,7 +24,10 @@ class Node:
     login: Login
     """How to connect to the machine over SSH."""
     resource_ids: frozenset[str | None] = frozenset()
-    """Digests of the IDs of the machine's Pulumi resources; None for one that a preview changes."""
+    """Digests of the IDs of the Pulumi resources that the node's address or host key comes from.
+
+    None stands for a resource that the previewed update changes.
+    """
 
     @property
     def is_ip(self) -> bool:
@@ -61,7 +64,8 @@ class Node:
     def with_transport(self, transport: Transport) -> "Node":
         """Return a copy with this transport.
 
-        The recorded steps of a lost machine keep their transport.
+        A lost machine has no login to take the transport from, but its recorded steps must keep
+        theirs.
         """
         return replace(self, login=replace(self.login, transport=transport))
 

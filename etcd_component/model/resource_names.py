@@ -76,7 +76,7 @@ Record = Literal[
 
 
 LOST_DATA: Final = "left alone"
-"""The end of the name of a lost instance's data directory."""
+"""The suffix of the name of a `DataDirectory` resource whose instance is lost."""
 MONITOR: Final = "monitor"
 MONITOR_AS_CLUSTER: Final = "@monitor"
 """How `--cluster` names the monitor, because a cluster may be named `monitor`."""
@@ -249,9 +249,10 @@ def certificate_key(certificate: str, own_generation: int, generation: int) -> s
 
 
 def key_generations(certificate: str, names: Iterable[str]) -> tuple[int, int]:
-    """Return the highest of both generations of `certificate_key` among the names, or else 0.
+    """Return the highest `own_generation` and `generation` among a certificate's key names.
 
-    The name of a client's key may include the label of its ended certificates.
+    `names` may include other resources. Both results are 0 if none is from `certificate_key`. A
+    client's key name may also contain `:ended-N`, the label from `plan.pki.revocations`.
     """
     pattern = re.compile(rf"{re.escape(certificate)}(?::ended-\d+)?(?::(\d+))?(?:-g(\d+))?")
     found = [match for name in names if (match := pattern.fullmatch(name))]

@@ -143,7 +143,7 @@ class Settings:
     adopt: str | None = None
     """ID of the running cluster to take over: lower-case hex without leading zeros."""
     adoption: Adoption | None = None
-    """Not a parameter. What the inspection found, once a review has completed the model."""
+    """What the adoption's inspection found. The review sets it; it is not a parameter."""
     version_is_default: bool = field(default=False, compare=False)
     """Whether `version` is the default, since neither the inventory nor the state names one."""
     final_snapshot: bool = True
@@ -155,7 +155,7 @@ class Settings:
     `prepare` does not allow that yet, but makes a newly generated CA suitable for it.
     """
     leader_zone: str | None = None
-    """The zone whose voters get the leadership in a transfer."""
+    """The zone in which the leader should be. A leader transfer prefers its voters."""
     proxy: str | None = None
     """URL of the HTTP proxy for the archive and for S3, without a login."""
     proxy_login: str | None = field(default=None, repr=False)
@@ -184,7 +184,8 @@ class Settings:
     def authorities(self) -> tuple[Authority, ...]:
         """The trusted CAs, in the order of the bundle."""
         listed = self._listed_authorities
-        # Without the key of the external CA, CA 1 issues certificates, and may sign next.
+        # Without the external CA's key, the generated CA 1 issues new certificates, so it must be
+        # trusted too.
         is_implied = self.keeps_certificates or (self.ca_key is None and self.ca_trusted is None)
         return (EXTERNAL, 1) if is_implied and listed == (EXTERNAL,) else listed
 

@@ -51,9 +51,9 @@ def encoded(deliveries: Mapping[str, Delivery], terms: Terms = Terms.INVENTORY) 
 
 
 def _keyless(login: Login) -> Login:
-    """Return the login without private keys, which its server may not even accept.
+    """Return the login without its private keys and those of its bastion.
 
-    This keeps such keys out of the state.
+    The caller stores this for a server that has an obstacle, to keep unused keys out of the state.
     """
     bastion = _keyless(login.bastion) if login.bastion else None
     return replace(login, private_key=None, private_key_passphrase=None, bastion=bastion)

@@ -30,10 +30,12 @@ def closest(name: object, known: Iterable[str], *, typos_only: bool = False) -> 
     """Return the known name closest to a misspelt one; None if none is close, or several are.
 
     A known name is close if there is at most one typing error (a letter wrong, missing, added, or
-    swapped with the next) for every four letters, and both begin with the same letter or with the
-    first two swapped. A first word that both share, such as `etcd`, does not count. Unless
-    `typos_only`, a known name is also close if it alone begins with the misspelt one, or if the
-    misspelt one has additional filler words, such as `dir`.
+    swapped with the next) for every four letters, up to three. Both names must begin with the same
+    letter, or with the first two swapped. A first word that both share, such as `etcd`, does not
+    count.
+
+    Unless `typos_only`, a known name is also close if the misspelt one abbreviates it by whole
+    words, or adds filler words such as `dir` to it.
     """
     words = _words(str(name))
     distances: dict[str, int] = {}

@@ -15,7 +15,8 @@ _WRAPPED: Final = ("preview", "up", "destroy")
 _WRAPPED_FLAGS: Final = ("--yes", "--skip-preview", "--diff")
 _PULUMI_WITHOUT_STACK: Final = (["login"], ["stack", "init"], ["stack", "ls"], ["stack", "select"])
 
-# The program cannot import the table of the command line, so a test compares these with it.
+# The next three constants repeat facts from the command table of `cli`, which this layer cannot
+# import. A test compares them with that table.
 _WITHOUT_STACK: Final = ("init", "inspect", "checksums", "help", "completion")
 _OPERANDS_AFTER_STACK: Final = {"client": 2, "client-replaced": 1, "monitoring": 1}
 _WITH_SUDO: Final = (
