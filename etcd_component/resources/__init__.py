@@ -5,7 +5,7 @@ Released programs import `sdk`, and released plugins import `provider`, so those
 
 from etcd_component.model import workstation
 
-# Every program comes through here, before the imports that fail on Windows.
+# Every program imports this package first, so refuse here, before the imports that fail on Windows.
 if _refusal := workstation.refusal():
     from etcd_component.resources.messages import display
 

@@ -1,4 +1,7 @@
-"""Serves the components to programs in other languages. The engine starts it once for each run."""
+"""The plugin that serves the components to programs in other languages.
+
+The engine starts the plugin once for each run.
+"""
 
 import asyncio
 import json
@@ -32,11 +35,15 @@ from etcd_component.resources.guards import failed_steps
 from etcd_component.resources.messages import display
 
 _THREADS: Final = 512
-"""A registration holds a thread until its step is done, and members wait for each other."""
+"""The size of the thread pool.
+
+It is large because a registration holds a thread until its step is done, and members wait for each
+other.
+"""
 
 
 class _Clusters(pulumi.runtime.ResourceModule):
-    """Turns a reference among the inputs into the cluster that was registered here."""
+    """A resolver from a resource reference among the inputs to the cluster registered here."""
 
     def __init__(self) -> None:
         self.by_name: dict[str, EtcdCluster] = {}
@@ -146,12 +153,15 @@ class _Servicer(ProviderServicer):
     _in_progress = 0
 
     async def Construct(self, request: Any, context: Any) -> Any:  # noqa: N802
-        """Unlike the SDK, wait for the checks in an `apply`, and refuse without a traceback."""
+        """Construct a component, and wait for the checks that run in an `apply`.
+
+        The SDK's own method does not wait for them. A refusal is reported without a traceback.
+        """
         self._in_progress += 1
         try:
             response = await super().Construct(request, context)
             await wait_for_rpcs()
-            # The error ends the whole update, so it is left to the component that finishes last.
+            # The error ends the whole update, so only the component that finishes last raises it.
             if self._in_progress == 1:
                 self.provider.require_success()
         except pulumi.RunError as error:

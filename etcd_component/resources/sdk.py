@@ -26,7 +26,7 @@ from etcd_component.ssh.workstation import local_failures
 
 
 class _NeverRaised(pulumi.RunError):
-    """Stands in for an exception that only newer SDKs have."""
+    """A substitute for an exception that only newer SDKs have."""
 
 
 # From Pulumi 3.279 on, the launcher of programs names this class in an `except`. With an older SDK,
@@ -39,23 +39,24 @@ class FailedDependency(pulumi.RunError):
 
 
 def is_failed_dependency(error: BaseException) -> bool:
-    """Whether an error only follows from a failed resource, which the engine has reported.
+    """Return whether an error only follows from a failed resource that the engine has reported.
 
-    Older SDKs raise an exception of their own where newer ones leave the outputs unknown.
+    Older SDKs raise an exception of their own where newer SDKs leave the outputs unknown.
     """
     is_from_sdk = type(error).__module__.startswith("pulumi.runtime.")
     return is_from_sdk or isinstance(error, FailedDependency)
 
 
 def is_mocked() -> bool:
-    """Whether the program runs without an engine, as in a unit test."""
+    """Return whether the program runs without an engine, as in a unit test."""
     return isinstance(settings.get_monitor(), mocks.MockMonitor | None)
 
 
 def _invoke(function: str, **arguments: Any) -> Any:
     """Call a function of the engine. Raises RpcError.
 
-    The SDK's `invoke` would forget which values are secret, and let pending resources begin.
+    The SDK's `invoke` is avoided because it would drop the secret flags of values, and let pending
+    resources begin.
     """
     request = resource_pb2.ResourceInvokeRequest(tok=f"pulumi:pulumi:{function}")
     request.args.update(arguments)
@@ -186,7 +187,10 @@ async def _settled(resources: Sequence[pulumi.Resource]) -> None:
 
 
 async def end_of_program() -> bool:
-    """Wait until the program has returned; False if it has failed, or is in another process."""
+    """Wait until the program has returned, and return whether it succeeded.
+
+    Return False also if the program runs in another process.
+    """
     root = pulumi.runtime.get_root_resource()
     while root is not None and not is_mocked() and not vars(root)["_outputs_registered"]:
         await asyncio.sleep(0.05)
@@ -198,9 +202,9 @@ def require(
 ) -> None:
     """Make the dependents of a resource wait until `check` has accepted one of its outputs.
 
-    `check` raises RunError otherwise. A resource that failed (`--continue-on-error`) or was skipped
-    (`--target`) has no output to check. Its URN stays known: Pulumi ignores a dependency without
-    one, and dependent resources would be created.
+    `check` raises RunError to reject the output. A resource that failed (`--continue-on-error`) or
+    was skipped (`--target`) has no output to check. Its URN must still resolve, because Pulumi
+    would ignore a dependency without a URN and create the dependent resources.
     """
     checked = output.apply(shown_once(check))
 
@@ -239,10 +243,10 @@ def show_errors_once() -> None:
 
 
 def wait_for(last: Sequence[pulumi.Resource]) -> None:
-    """Wait for these resources, which depend on all others, before the SDK waits.
+    """Wait for these resources, which depend on all others, before the SDK starts to wait.
 
-    The SDK checks all outputs again whenever one is done. Thirty nodes have nine thousand, and a
-    fifth of the run's processor time went into that. Errors are left to the SDK. Source:
+    The SDK checks all Outputs again whenever one resolves. Thirty nodes have nine thousand Outputs,
+    and that check takes a fifth of the run's processor time. Errors are left to the SDK. Source:
     `wait_for_rpcs` in `pulumi/runtime/stack.py`.
     """
 

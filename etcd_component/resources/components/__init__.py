@@ -1,1 +1,1 @@
-"""Programs call these components and functions, and pass them these arguments."""
+"""The components and functions that Pulumi programs call, and their arguments."""

@@ -7,16 +7,19 @@ from typing import Any, Final
 _BY_NAME: Final = frozenset(
     {"roles", "users", "clients", "options", "archive_sha256", "backup.targets"}
 )
-"""The arguments whose keys are not fields. None does not mean "unset" there."""
+"""The arguments whose keys the user chooses. A value of None is kept in these maps."""
 PASSPHRASE: Final = "backup.passphrase"  # noqa: S105 - a place
-"""In a dict, None stays at this place too: it is most likely a secret that is not configured."""
+"""The path of the one field whose None is kept in a dict, so that it can be warned about.
+
+A None there is most likely a secret that was not configured.
+"""
 
 
 def as_mapping(args: Any, place: str = "") -> Any:
-    """Arguments as nested dicts and lists, without what is unset. Outputs stay as they are.
+    """Convert arguments to nested dicts and lists, omitting unset fields and keeping Outputs.
 
-    An Output may resolve to typed arguments in turn, so apply it to resolved values too, with
-    their `place` among the arguments.
+    An Output may itself resolve to typed arguments. Call this function again on the resolved value,
+    with the Output's path among the arguments as `place`.
     """
     if dataclasses.is_dataclass(type(args)):
         fields = ((field.name, getattr(args, field.name)) for field in dataclasses.fields(args))

@@ -34,14 +34,18 @@ OUTPUTS: Final = {
 
 
 class MadeFrom(Generic[Args_co]):
-    """A cluster as its attributes see it: the type of its `args` decides their types."""
+    """A base class of `EtcdCluster`, whose type parameter selects the types of the attributes."""
 
     def _read(self, attribute: str) -> Any:
         raise NotImplementedError
 
 
 class Attribute(Generic[_OfModel, _OfArguments]):
-    """A descriptor for an attribute of the resources: an Output if they wait for Inputs."""
+    """A descriptor that reads an attribute from the cluster's children.
+
+    The value is an Output if the cluster was made from arguments, because its children are then
+    registered later.
+    """
 
     def __set_name__(self, _: type, name: str) -> None:
         self._name = name

@@ -1,7 +1,7 @@
-"""The way from a cluster's arguments, which may be Outputs, to its reviewed model.
+"""Turn a cluster's arguments, which may be Outputs, into its reviewed model.
 
 A preview does not know every Output. It validates and reviews with an assumed value for each
-unknown one, and reports whatever depends on such a value as unknown.
+unknown Output, and reports whatever depends on such a value as unknown.
 """
 
 import os
@@ -31,7 +31,7 @@ from etcd_component.resources.steps.instance import Sources
 
 
 class ClusterInputs(Inputs):
-    """The arguments of one cluster. The other methods need the result of `review`."""
+    """The arguments of one cluster. Await `review` before calling any other method."""
 
     _values: Mapping[str, Any]
     _configuration: Configuration

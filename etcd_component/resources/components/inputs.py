@@ -1,4 +1,4 @@
-"""The resolution of a component's Inputs, and the registration that has to wait for it."""
+"""Resolve a component's Inputs, and register its children once they are resolved."""
 
 import asyncio
 import inspect
@@ -43,16 +43,18 @@ class Inputs:
         """The resources that Outputs come from, by place, such as `nodes[0].address`."""
 
     async def resolve(self) -> Any:
-        """Dicts and lists, with UNKNOWN for what a preview does not know yet. Raises RunError.
+        """Return the resolved arguments as dicts and lists. Raises RunError.
 
-        The Outputs in a client's `hosts` are UNKNOWN too: they may depend on the cluster itself.
+        Values that a preview does not know yet are UNKNOWN. So are the Outputs in a client's
+        `hosts`, which are not awaited here because they may depend on the cluster itself.
         """
         return await self._resolve(self._args, "")
 
     async def resolve_hosts(self) -> dict[str, Any]:
         """Return the `hosts` of each client, with UNKNOWN for an entry that has failed.
 
-        Call it once the steps are registered, or they would depend on the sources of these Outputs.
+        Call this only after the steps are registered. It adds the resources behind these Outputs to
+        `sources`, and the steps must not depend on those resources.
         """
         return {
             name: await self._resolve_servers(hosts, f"clients.{name}.hosts")
@@ -80,7 +82,7 @@ class Inputs:
         if isinstance(value, pulumi.Output):
             self.sources.setdefault(place, set()).update(await value.resources())
             found = await value.future(with_unknowns=True)
-            # Of a list or dict, parts may be known.
+            # A list or dict may be partly known.
             has_value = await value.is_known() or pulumi.contains_unknowns(found)
             found = as_mapping(found, place) if has_value else pulumi.UNKNOWN
             found = await self._resolve(found, place)
@@ -116,7 +118,7 @@ class Inputs:
         if isinstance(value, list):
             return [await self._resolve(item, f"{place}[{at}]") for at, item in enumerate(value)]
         if isinstance(value, Unknown) and not pulumi.runtime.is_dry_run():
-            # A program that fails deletes nothing, also with --continue-on-error.
+            # Fail the program: Pulumi then deletes nothing, even with --continue-on-error.
             raise sdk.FailedDependency(
                 Text(
                     "{place} is not known, since its resource failed or was skipped; {no_changes}",
@@ -132,7 +134,7 @@ class Inputs:
                 self._note_secret(item)
         elif isinstance(value, str) and (text := value.strip())[2:]:
             quoted = json.dumps(text, ensure_ascii=False)[1:-1]
-            # A message cuts a long value short.
+            # Messages truncate long values, so mask the truncated forms too.
             cut = (f"{quoted[:end]}..." for end in range(3, 60))
             forms = {text, repr(text)[1:-1], quoted, *cut}
             self._secrets |= {*forms, *map(printable_message, forms)}
@@ -148,7 +150,10 @@ class Inputs:
         return in_both(masked, text)
 
     def start(self, subject: str, registration: Coroutine[Any, Any, _T]) -> asyncio.Future[_T]:
-        """Register resources in the background. The program waits for that, and fails with it."""
+        """Run `registration` in the background, and return its future.
+
+        The program waits for the future, and fails if the registration fails.
+        """
 
         async def register() -> _T:
             cause: Exception
@@ -174,11 +179,14 @@ class Inputs:
         return task
 
     def is_output(self, place: str) -> bool:
-        """Whether the value at a place is an Output, or part of one."""
+        """Return whether the value at the path `place` is an Output, or part of one."""
         return place.startswith(tuple(self.sources))
 
     def needed_by(self, node: str = "") -> list[pulumi.Resource]:
-        """The sources of a node, such as `nodes[0]`, and those that all nodes share."""
+        """Return the resources behind the Inputs of `node` and those that all nodes share.
+
+        `node` is a path such as `nodes[0]`.
+        """
         return [
             resource
             for place, resources in self.sources.items()
@@ -196,13 +204,14 @@ def _without_outputs(value: Any) -> Any:
 
 
 async def in_thread(work: Callable[[], _T]) -> _T:
-    """Do blocking work while the program's other resources go on."""
+    """Run blocking work in a thread, so that the program's other resources can proceed."""
     return work() if sdk.is_mocked() else await asyncio.to_thread(work)
 
 
 def output(value: Awaitable[Any], source: pulumi.Resource) -> pulumi.Output[Any]:
-    """An Output of a value that may hold Outputs; it depends on `source` alone."""
+    """Return an Output of `value` that depends only on `source`, even if it holds Outputs."""
     inner = pulumi.Output.from_input(value)
-    # After a refusal, Python would warn of each coroutine that was not awaited.
+    # Wrap both coroutines in tasks. After a refusal nothing awaits them, and Python would warn
+    # about that.
     known, secret = map(asyncio.ensure_future, (inner.is_known(), inner.is_secret()))
     return pulumi.Output({source}, inner.future(), known, secret)

@@ -16,8 +16,8 @@ def prepare_options(
 ) -> pulumi.ResourceOptions:
     """Record whether a component has `depends_on`, and return the options to register it with.
 
-    They refuse a changed parent, for which Pulumi would delete the component with its data. In a
-    preview, they turn the placeholders in the children's inputs back into unknown values.
+    The options refuse a changed parent, for which Pulumi would delete the component with its data.
+    In a preview, they turn the placeholders in the children's inputs back into unknown values.
     """
     if opts and opts.depends_on:
         run.state(Declarations).has_prerequisites = True

@@ -23,7 +23,7 @@ class KeyPair:
 
 
 def exportable(value: Any) -> Any:
-    """The value with a `KeyPair` for each `Identity`."""
+    """Return the value with each `Identity` replaced by a `KeyPair`."""
     if isinstance(value, Identity):
         return KeyPair(value.certificate, value.key, value.serial)
     if isinstance(value, dict):
@@ -32,9 +32,10 @@ def exportable(value: Any) -> Any:
 
 
 class _StrictOutput(pulumi.Output[_T]):
-    """Only for annotations: the objects are ordinary Outputs.
+    """An Output type for annotations only. At run time the objects are ordinary Outputs.
 
-    A type checker lets any Output be iterated and have any attribute, but both fail at run time.
+    A type checker allows iterating over any Output and reading any attribute of it, although both
+    fail at run time. With this type it reports those mistakes.
     """
 
     if TYPE_CHECKING:

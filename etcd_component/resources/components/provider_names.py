@@ -1,4 +1,4 @@
-"""Names in other languages: fields are camelCase, and the keys of users' maps stay as written."""
+"""Argument names in other languages: fields are camelCase, and users' map keys are unchanged."""
 
 import re
 from collections.abc import Iterator, Mapping
@@ -10,14 +10,15 @@ from etcd_component.inventory.arguments.table import CLUSTER, MONITOR, Shape
 
 
 def camel_case(name: str) -> str:
-    """`host_key` becomes `hostKey`."""
+    """Convert a name such as `host_key` to `hostKey`."""
     return re.sub(r"_(.?)", lambda match: match[1].upper(), name)
 
 
 def python_arguments(value: Any, shape: Shape | None, depth: int = 0) -> Any:
-    """Inputs with the field names of `shape`, which is nested in `depth` lists and maps.
+    """Return the inputs with their camelCase fields renamed to the Python names in `shape`.
 
-    What does not fit the shape is left for the validation to report.
+    `depth` is the number of lists and maps around the objects of that shape. Values that do not
+    match the shape are left for the validation to report.
     """
     if isinstance(value, pulumi.output.Unknown):
         return pulumi.Output.from_input(value)
@@ -45,14 +46,14 @@ def _names(shape: Shape) -> Iterator[str]:
 
 
 _NAMES: Final = "|".join({*_names(CLUSTER), *_names(MONITOR)})
-# Not inside a path or a quoted value.
+# Matches an argument's name, except inside a path or a quoted value.
 _ARGUMENT: Final = re.compile(
     rf"""(?<![\w/"'-])({_NAMES})(?![\w/-])(=(?:True|False|(?=["'\d])))?"""
 )
 
 
 def in_schema_terms(text: str) -> str:
-    """A message for Python with the schema's names: `rm_data=True` becomes `rmData: true`."""
+    """Rewrite a message with the schema's names: `rm_data=True` becomes `rmData: true`."""
     return _ARGUMENT.sub(
         lambda match: camel_case(match[1]) + (match[2] or "").replace("=", ": ").lower(), text
     )

@@ -13,7 +13,7 @@ from etcd_component.state import formats
 
 
 def recorded_outputs(children: ClusterResources, *, protect: bool, retain: bool) -> dict[str, Any]:
-    """Return the values that the state has in no child, such as the key that decrypts backups."""
+    """Return the values to store that no child records, such as the key that decrypts backups."""
     model, plan = children.model, children.plan
     key = model.settings.backup.key if model.settings.backup else None
     outputs = {

@@ -1,1 +1,1 @@
-"""What an update does on the servers of clients around its steps. It registers no resource."""
+"""The delivery to the clients' servers before and after an update's steps, without resources."""

@@ -1,8 +1,8 @@
-"""When a run of Pulumi delivers, and what waits for that.
+"""The delivery after the steps: when it runs, and what waits for it.
 
-A delivery is no Command: one that fails would block every deletion, and one that hides its failure
-would never run again. It begins only if all steps have succeeded, so no server gets a certificate,
-a CA or an endpoint that the members lack.
+A delivery is not a Command. A Command that fails would block every deletion, and a Command that
+hides its failure would never run again. The delivery begins only if all steps have succeeded, so no
+server gets a certificate, a CA or an endpoint that the members lack.
 """
 
 import asyncio
@@ -39,18 +39,24 @@ from etcd_component.ssh.errors import WorkstationError
 from etcd_component.status.collect import scopes, visit
 
 _OUTPUTS_SECONDS = 30
-"""A change of password waits so long for the Outputs in `hosts`, which may wait for its result."""
+"""How long a password change waits for the Outputs in `hosts`.
+
+The wait is limited because those Outputs may in turn wait for the changed password.
+"""
 
 _Servers = Mapping[str, Delivery]
 
 
 class Deliveries:
-    """The delivery to the clients of one cluster, which starts by itself."""
+    """The delivery to the clients of one cluster. The constructor schedules it."""
 
     left: pulumi.Output[CredentialRotations]
-    """The rotations that stay open. It waits for the delivery only if the plan has any."""
+    """The credential rotations that stay open after this update.
+
+    The Output waits for the delivery only if the plan has a hold.
+    """
     done: pulumi.Output[Any]
-    """Resolves after the delivery, or once that runs beside the deletions."""
+    """An Output that resolves when the delivery ends, or starts to run beside the deletions."""
 
     def __init__(
         self,
@@ -61,7 +67,11 @@ class Deliveries:
         passwords: Mapping[str, pulumi.Output[str]],
         credentials: Sequence[pulumi.Output[str]],
     ) -> None:
-        """Take the declared bundles and passwords, and the `credentials` of `primaries.report`."""
+        """Schedule the delivery, unless this is a preview or there is nothing to deliver.
+
+        `bundles` and `passwords` are the declared values. `credentials` are the same as for
+        `primaries.report`.
+        """
         self._context, self._steps, self._servers = context, steps, servers
         self._plan = plan = context.plan.delivery
         self._bundles, self._credentials = bundles, credentials
@@ -69,11 +79,13 @@ class Deliveries:
         self._later: list[asyncio.Future[None]] = []
         self.left = self.done = pulumi.Output.from_input(plan.rotations)
         if pulumi.runtime.is_dry_run():
-            # A saved plan must hold whether or not the servers answer.
+            # Which rotations stay open depends on which servers answer. Preview them as unknown, so
+            # that a saved plan is valid either way.
             if plan.hold:
                 self.left = self.left.apply(lambda _: cast("Any", pulumi.UNKNOWN))
         elif (plan.clients or plan.hold) and not sdk.is_mocked():
-            # A silent server could delay the logins of an operation through the same bastion.
+            # Do not log in early during an operation: a server that does not answer could delay the
+            # operation's logins through the same bastion.
             if run.keeps_connections() and not (context.plan.has_operation or plan.hold):
                 self._later.append(asyncio.ensure_future(self._log_in()))
             left: pulumi.Output[CredentialRotations] = pulumi.Output.from_input(self._deliver())
@@ -106,7 +118,8 @@ class Deliveries:
             return self._plan.rotations
         has_failed = await ordering.unfinished(self._steps).future() or self._has_failed_step()
         ran = [await rerun_triggers.has_run(step) for step in self._steps]
-        # Pulumi does not see a delivery, and would certify that nothing has changed.
+        # Pulumi does not see a delivery, so --expect-no-changes would pass although files on the
+        # servers changed.
         must_not_change = line.is_on("expect-no-changes") and not any(ran)
         prepared = await self._prepare()
         if prepared and line.is_whole_update and not (has_failed or must_not_change):
@@ -120,12 +133,16 @@ class Deliveries:
         return procedure.left
 
     def _has_failed_step(self) -> bool:
-        """A step that fails in an update may keep its former outputs."""
+        """Return whether one of the cluster's steps has failed in this run.
+
+        The outputs do not show this, because a step that fails in an update may keep its previous
+        outputs.
+        """
         failed = run.current().failed
         return any(step.pulumi_resource_name in failed for step in self._steps)
 
     async def _prepare(self) -> tuple[Goal, Site] | None:
-        """Return None if a step has left a value unknown."""
+        """Return the delivery's goal and site, or None if a step has left a value unknown."""
         context, plan = self._context, self._plan
         known = await pulumi.Output.all(
             self._bundles(), self._passwords, context.owner, context.root.logins, *self._credentials
@@ -152,7 +169,8 @@ class Deliveries:
         may_be_circular = goal.passwords and not all(d.is_complete for d in declared.values())
         await asyncio.wait([servers], timeout=_OUTPUTS_SECONDS if may_be_circular else None)
         is_resolved = servers.done()
-        # Until then, the servers of the last update stand for those that use the old password.
+        # If `hosts` has not resolved in time, assume that the servers of the last update are the
+        # ones that use the old password.
         known = {n for n, d in self._context.plan.previous.deliveries.items() if d.is_complete}
         recorded = {
             name: replace(each, is_complete=each.is_complete or name in known)
@@ -162,7 +180,8 @@ class Deliveries:
             _with_servers(goal, servers.result() if is_resolved else recorded), site
         )
         running = self._start(procedure)
-        # A package for another language does not learn when the deletions end.
+        # As a package for another language, we are not told when the deletions end, so we cannot
+        # deliver beside them.
         is_program = pulumi.runtime.get_root_resource() is not None
         if self._context.plan.deletes_instances and is_program and not self._plan.hold:
             interceptor.around_deletions(partial(_ending_with, running))
@@ -173,7 +192,10 @@ class Deliveries:
         return procedure.left
 
     async def _catch_up(self, first: Procedure, servers: Awaitable[_Servers]) -> None:
-        """Give the servers that were not known in time the login that the outputs have."""
+        """Deliver to the servers whose `hosts` resolved too late for the first delivery.
+
+        These servers get the same password as the stack's outputs.
+        """
         deliveries = await servers
         served = {place for place, each in first.deployer.reports.items() if each.has_answered}
         places = {

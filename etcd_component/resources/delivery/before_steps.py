@@ -1,6 +1,7 @@
 """The delivery before the steps, to each Patroni that could not log in after a restart.
 
-It brings only what the state has recorded, so it waits for no Output and advances no rotation.
+Only files that the state has recorded are delivered, so this delivery waits for no Output and
+advances no credential rotation.
 """
 
 from collections.abc import Callable, Collection, Sequence
@@ -25,7 +26,11 @@ _NOT_RELOADED = "It was not reloaded, because that failed on a replica"
 def redeliver(
     plan: ClusterPlan, seen: LoginsView, trials: Sequence[Trial], visit: Visit, look: _Look
 ) -> LoginsView:
-    """Deliver and reload. Return what `look` finds on those servers afterwards, with any errors."""
+    """Deliver the recorded files to the servers of `trials`, and reload Patroni there.
+
+    Return `seen`, updated with what `look` finds on those servers afterwards and with any errors of
+    the delivery.
+    """
     places = {ClientOnServer(each.client, each.address) for each in trials}
     deployer = _deliver(plan, seen, places, visit)
     # A visit must name all clients of its server.
@@ -70,7 +75,11 @@ def _deliver(
 
 
 def _supersedes(now: DeliveryReport, before: DeliveryReport) -> bool:
-    """Return whether the new report replaces the old. A rejection stands until etcd answers."""
+    """Return whether the new report replaces the previous report.
+
+    The new report must have tried the same members. A member's rejection of the login counts until
+    that member has answered again.
+    """
     tried = {each.member for each in now.stored_logins}
     answered = {each.member for each in now.stored_logins if each.is_rejected or not each.error}
     return all(e.member in (answered if e.is_rejected else tried) for e in before.stored_logins)

@@ -1,4 +1,4 @@
-"""What an update says of its delivery: what it has done, and which servers are behind."""
+"""The messages after a delivery: what it has done, and which servers are not up to date."""
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator
@@ -42,7 +42,7 @@ def achievements(done: Procedure) -> Iterator[str]:
 
 
 def next_steps(done: Procedure, plan: ClusterPlan) -> Iterator[Message]:
-    """Ask for the start of Patroni on the servers that have got their first files."""
+    """Yield a note to start Patroni on the servers that have received their first files."""
     for client in done.goal.plan.clients:
         reports, new = done.deployer.reports_of(client.name), new_servers(plan, client)
         written = _addresses(client, done.deployer.written)
@@ -54,12 +54,15 @@ def next_steps(done: Procedure, plan: ClusterPlan) -> Iterator[Message]:
 
 
 def _is_ready_to_start(report: DeliveryReport) -> bool:
-    """A Patroni that runs with another DCS has to be moved instead."""
+    """Return whether the delivery had no error, and no program runs or has a problem.
+
+    A Patroni that already runs with another DCS must be migrated instead of started.
+    """
     return not (report.error or any(each.is_running or each.problem for each in report.programs))
 
 
 def warnings(done: Procedure) -> Iterator[Message]:
-    """Yield what is left open: first the consequences, then each cause once, then what to do."""
+    """Yield warnings about unfinished work: first the consequences, then causes, then the fix."""
     reading = done.site.read_scopes() if done.deployer.written or done.finished else ScopesReading()
     rotations = done.left.unfinished
     if stuck := [each for each in rotations if not done.obstacles.get(each.client)]:
@@ -83,7 +86,7 @@ def warnings(done: Procedure) -> Iterator[Message]:
 
 
 def notes(done: Procedure) -> Iterator[str]:
-    """Yield what else the servers have remarked."""
+    """Yield the notes in the servers' reports."""
     for place, report in done.deployer.reports.items():
         yield from (f"client {place.client} on {place.address}: " + note for note in report.notes)
 
@@ -94,7 +97,7 @@ def _addresses(client: Client, places: Collection[ClientOnServer]) -> list[str]:
 
 
 def _former(done: Procedure, rotation: CredentialRotation) -> tuple[list[str], list[str]]:
-    """Name the users and the certificates that the end of a rotation takes away."""
+    """Return phrases for the users and the certificates that the end of a rotation invalidates."""
     declared = {each.user for each in done.goal.bundles.values()} | done.goal.passwords.keys()
     count = len(done.goal.plan.revoked.intersection(rotation.hold.serials))
     return (
@@ -104,14 +107,20 @@ def _former(done: Procedure, rotation: CredentialRotation) -> tuple[list[str], l
 
 
 def _replaces_password(done: Procedure, rotation: CredentialRotation) -> bool:
-    """False if an earlier update has set the password, or if the edit was taken back."""
+    """Return whether this update has to replace the password of the rotation's user.
+
+    It does not if an earlier update has already set the password, or if the edit was reverted.
+    """
     declared = done.goal.passwords.get(rotation.client)
     planned = done.goal.plan.rotations.of(rotation.client) or rotation
     return declared not in planned.passwords[:1]
 
 
 def _retired(done: Procedure, rotation: CredentialRotation) -> list[str]:
-    """Name what a finished rotation has taken away; nothing after a reverted revocation."""
+    """Return phrases for the credentials that a finished rotation has invalidated.
+
+    The list is empty after a reverted revocation.
+    """
     users, certificates = _former(done, rotation)
     if rotation.client in done.goal.passwords:
         users.append(_OLD_PASSWORD if _replaces_password(done, rotation) else _TEMPORARY)
@@ -124,7 +133,10 @@ def _ended(done: Procedure, rotation: CredentialRotation) -> str:
 
 
 def _open_rotation(done: Procedure, rotation: CredentialRotation) -> str:
-    """Say which of the former credentials still work. A failed request leaves that unknown."""
+    """Return a sentence that says which credentials of an open rotation still work.
+
+    After a failed request to etcd, the sentence says only that they may still work.
+    """
     name, (users, certificates) = rotation.client, _former(done, rotation)
     held = _VALID if done.obstacles.get(name) else _UNKNOWN
     has_released = {*rotation.hold.users} <= {*done.released_users}
@@ -149,7 +161,10 @@ def _open_rotation(done: Procedure, rotation: CredentialRotation) -> str:
 def _of_servers(
     done: Procedure, waiting: list[CredentialRotation], reading: ScopesReading
 ) -> Iterator[Message]:
-    """Yield one paragraph for all clients, because a server may have several of them."""
+    """Yield one warning about the servers that are not up to date or that block a rotation.
+
+    The warning covers all clients, because one server may have several clients.
+    """
     heads = [_open_rotation(done, each) for each in waiting]
     obstacles = [each for rotation in waiting for each in done.obstacles[rotation.client]]
     causes = [(each.server, str(each)) for each in obstacles]
@@ -197,10 +212,10 @@ def _behind(clients: list[str], lost: str) -> str:
 def _faults(
     done: Procedure, client: Client, reading: ScopesReading
 ) -> Iterator[tuple[str, str, str]]:
-    """Yield the server and the line of each fault, and the value that the line reports."""
+    """Yield each fault as the server's address, the line to show, and the error in that line."""
     reports = done.deployer.reports_of(client.name)
     if not reports and done.lacks_password(client.name):
-        return  # No server was asked, because etcd has not said which password it has.
+        return  # No server was visited, because it is unknown which password etcd accepts.
     lenient = {address: _without_proofs(each) for address, each in reports.items()}
     others = done.deployer.reports.values()
     for each in verification.unverified(
@@ -228,7 +243,10 @@ def _values(line: object) -> Iterator[object]:
 
 
 def _without_proofs(report: DeliveryReport) -> DeliveryReport:
-    """Count as done what only a rotation has to prove: a login, and a reload that is not due."""
+    """Return the report without the demands that apply only to a credential rotation.
+
+    A login counts as working unless it has failed, and as loaded unless a reload is due.
+    """
     programs = (
         replace(
             each,

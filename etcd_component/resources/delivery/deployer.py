@@ -1,4 +1,4 @@
-"""Rounds of visits to the servers of a cluster's clients, and what they have found."""
+"""Visit the servers of a cluster's clients in rounds, and collect their reports."""
 
 import time
 from collections import defaultdict
@@ -35,15 +35,15 @@ LEADER_SECONDS, POLL_SECONDS = 45.0, 1.0
 
 @dataclass(frozen=True, slots=True)
 class Payload:
-    """What the servers of one client get."""
+    """The files and checks for the servers of one client."""
 
     client: Client
     bundle: ClientBundle
     former_names: tuple[str, ...]
     proves: verification.Successor
-    """What a rotation needs to see in use there."""
+    """The new credentials that a rotation must see in use on these servers."""
     probed_endpoints: tuple[str, ...] = ()
-    """The new voters, which each server tries after it has got its files."""
+    """The endpoints of the new voters, which each server probes after receiving its files."""
 
 
 class ClientOnServer(NamedTuple):
@@ -64,7 +64,7 @@ class _Target(NamedTuple):
 
 
 class Deployer:
-    """The visits of one update. A server that does not answer once is not visited again."""
+    """The server visits of one update. A server that fails to answer is not visited again."""
 
     def __init__(
         self,
@@ -73,7 +73,14 @@ class Deployer:
         accepted: Collection[str],
         payloads: Iterable[Payload],
     ) -> None:
-        """Take the ways to a server and to Patroni's keys, `etcd_accept_demotion`, all clients."""
+        """Prepare the visits, without connecting.
+
+        Args:
+            visit: Runs requests on one server.
+            read: Reads Patroni's keys from etcd.
+            accepted: The scopes in `etcd_accept_demotion`.
+            payloads: The payloads of all clients, including those that are not delivered to.
+        """
         self._visit, self._read, self._accepted = visit, read, accepted
         self._silent: dict[Login, str] = {}
         self._colocated: dict[object, dict[str, Payload]] = defaultdict(dict)
@@ -81,11 +88,11 @@ class Deployer:
             for key in target.server.machine_keys:
                 self._colocated[key][target.payload.client.name] = target.payload
         self.reports: dict[ClientOnServer, DeliveryReport] = {}
-        """The latest of each."""
+        """The latest report for each client on each server."""
         self.written: set[ClientOnServer] = set()
         self.reloaded: set[ClientOnServer] = set()
         self.spared: set[ClientOnServer] = set()
-        """The primaries that were not reloaded, because that failed on a replica."""
+        """The primaries that were not reloaded, because the reload failed on a replica."""
         self.probe_failures: dict[str, set[ProbeFailure]] = defaultdict(set)
         """The probed endpoints that a server cannot use, by its address."""
         self.has_acted = False
@@ -96,7 +103,7 @@ class Deployer:
         return {at.address: each for at, each in self.reports.items() if at.client == client}
 
     def look(self, payloads: Iterable[Payload]) -> None:
-        """Fetch reports, and change nothing."""
+        """Fetch a report from each server without changing anything there."""
         self._round(_targets(payloads), LOOK)
 
     def deliver(self, payloads: Iterable[Payload]) -> None:
@@ -109,13 +116,18 @@ class Deployer:
         self._restart([target for target in due if target.payload.client.kind != PATRONI])
 
     def _reload_replicas_first(self, targets: Sequence[_Target]) -> None:
-        """Order the Patronis and not the servers, since one server may run several scopes."""
+        """Reload the replicas, then each primary whose replicas have loaded the new login.
+
+        The order applies to Patroni processes and not to servers, because one server may run
+        several scopes.
+        """
         reading = self._read()
         due = [(target.place, each) for target in targets for each in self._to_reload(target)]
         replicas = [(at, each) for at, each in due if not _leads(each, reading)]
         primaries = [(at, each) for at, each in due if _leads(each, reading)]
         self._reload(targets, replicas)
-        # In an accepted scope the old login ends anyway, so the primary needs the new one.
+        # If a scope's demotion is accepted, its old login ends anyway. So its primary is reloaded
+        # even if a replica has failed.
         troubled = {
             each.prefix
             for at, each in replicas
@@ -135,7 +147,11 @@ class Deployer:
         self._round(visits, RELOAD)
 
     def _restart(self, targets: Sequence[_Target]) -> None:
-        """vip-manager misses a key that is created while it starts, and then takes no address."""
+        """Restart the programs other than Patroni, each vip-manager once its leader key exists.
+
+        vip-manager misses a key that is created while it starts, and then never takes the virtual
+        IP. If the key does not appear in time, skip the restart and record an error.
+        """
         missing = self._await_leaders({_leader_key(target) for target in targets} - {""})
         self._round([target for target in targets if _leader_key(target) not in missing], RELOAD)
         for target in targets:
@@ -148,7 +164,7 @@ class Deployer:
                 self.reports[target.place] = replace(report, error=report.error or error)
 
     def _await_leaders(self, keys: set[str]) -> set[str]:
-        """Return those of the keys that a quorum has not confirmed in time."""
+        """Wait for the leader keys, and return those that a quorum has not confirmed in time."""
         end = time.monotonic() + LEADER_SECONDS
         while keys:
             reading = self._read()
@@ -191,7 +207,8 @@ class Deployer:
                     DeliveryReport(r.client, self._silent[login], has_answered=False)
                     for r in requests
                 ]
-            # The guest would take a client that it is not asked about for a former name of another.
+            # Name every client of this server. The guest would mistake a client that is not in the
+            # request for a previous name of another client.
             keys = by_login[login][0].server.machine_keys
             colocated = {name: each for key in keys for name, each in self._colocated[key].items()}
             others = sorted(colocated.keys() - {each.client for each in requests})
@@ -245,7 +262,7 @@ def _request(payload: Payload, mode: Mode) -> DeliveryRequest:
 
 
 def _leader_key(target: _Target) -> str:
-    """Return the key of Patroni that a vip-manager follows; empty for any other program or key."""
+    """Return the Patroni leader key that a vip-manager watches, or else an empty string."""
     client = target.payload.client
     key = client.permission.key
     return key if client.kind == VIP_MANAGER and key.endswith("/leader") else ""

@@ -1,7 +1,7 @@
-"""The order in which an update delivers files, and ends what they succeed.
+"""The order in which an update delivers new credentials, and then invalidates the old ones.
 
-Nothing records how far it has got. Each step leaves every server with a login that works, and the
-next update asks etcd and the servers what they have.
+No progress is recorded. Each step leaves every server with a login that works, and the next update
+asks etcd and the servers which credentials they have.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -22,28 +22,31 @@ from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.collect.visit import Visit
 
 _OUT_OF_REACH = {Reason.NO_ANSWER, Reason.UNLISTED, Reason.UNKNOWN_SERVERS}
-"""No delivery removes these obstacles, so a change of password does not begin with one."""
+"""The obstacles that no delivery can remove. A password change does not begin while one exists."""
 
 
 class HeldLogins(Protocol):
-    """etcd's held logins. Passwords are by user, and each method may raise InspectionError."""
+    """Operations on the etcd users that a hold keeps valid.
+
+    `passwords` maps user names to passwords. Each method may raise InspectionError.
+    """
 
     def outdated(self, passwords: Mapping[str, str]) -> set[str]:
         """Return the users for which etcd does not accept these passwords."""
 
     def admit_interim(self, passwords: Mapping[str, str]) -> dict[str, str]:
-        """Return the name of an interim user for each user, which has that password."""
+        """Give each user an interim user with its password, and return their names by user."""
 
     def set_passwords(self, passwords: Mapping[str, str]) -> None:
-        """End the former passwords."""
+        """Set these passwords, which invalidates the previous ones."""
 
     def release(self, ended: Hold, passwords: Mapping[str, str]) -> None:
-        """Carry out what this part of the hold has deferred."""
+        """Apply the changes that were deferred by `ended`, a part of the hold."""
 
 
 @dataclass(frozen=True, slots=True)
 class Site:
-    """All that a delivery can see and change."""
+    """The interfaces through which a delivery observes and changes etcd and the servers."""
 
     access: HeldLogins
     visit: Visit
@@ -53,36 +56,36 @@ class Site:
 
 @dataclass(frozen=True, slots=True)
 class Goal:
-    """What the stack declares."""
+    """The declared state that a delivery works towards."""
 
     plan: DeliveryPlan
     bundles: Mapping[str, ClientBundle] = field(repr=False)
-    """By client."""
+    """The bundle of each client, by name."""
     passwords: Mapping[str, str] = field(repr=False)
-    """Those of the held users that stay."""
+    """The declared password of each held user that is not being removed."""
     accept_demotion: Sequence[str] = ()
     new_endpoints: tuple[str, ...] = ()
     """The endpoints of the voters that this update has added."""
 
 
 class Procedure:
-    """One delivery to all clients of a cluster. Its attributes say what has come of it."""
+    """One delivery to all clients of a cluster. The attributes hold its results."""
 
     def __init__(self, goal: Goal, site: Site) -> None:
-        """Prepare it, without a connection."""
+        """Prepare the delivery, without connecting."""
         self.goal, self.site = goal, site
         self.finished: list[CredentialRotation] = []
         self.obstacles: dict[str, list[ServerObstacle]] = {}
-        """Why a rotation stays open, by its client."""
+        """The reasons why each open rotation cannot finish, by client."""
         self.errors: list[str] = []
-        """What the members have failed to do."""
+        """The errors of the requests to the members."""
         self.released_users: tuple[str, ...] = ()
         """The held users whose former logins have ended, although their rotation stays open."""
         self.has_acted = False
-        """Whether it has asked etcd to change a login or to revoke a certificate."""
+        """Whether etcd was asked to change a login or to revoke a certificate."""
         self._clients = {each.name: each for each in goal.plan.clients}
         self._in_etcd: dict[str, str] = {}
-        """The password that each held user is known to have; empty if it is none of ours."""
+        """The password that etcd accepts for each held user, or "" if no known one works."""
         payloads = map(self._payload, goal.plan.clients)
         self.deployer = Deployer(site.visit, site.read_scopes, goal.accept_demotion, payloads)
 
@@ -98,7 +101,10 @@ class Procedure:
         self._release()
 
     def find_passwords(self) -> None:
-        """Ask etcd which password each held user has, which an interruption leaves open."""
+        """Ask etcd which password each held user has.
+
+        After an interrupted update, etcd may have either the previous or the declared password.
+        """
         for user, declared in self.goal.passwords.items():
             rotation = self.goal.plan.rotations.of(user)
             candidates = dict.fromkeys([*(rotation.passwords if rotation else ()), declared])
@@ -110,7 +116,10 @@ class Procedure:
                 return
 
     def deliver(self, interim: Mapping[str, str]) -> None:
-        """Give each client its interim user, or its own with the password that etcd has now."""
+        """Deliver to each client its interim user, or else its own user with the current password.
+
+        Skip a held user that has no interim user and whose current password is unknown.
+        """
         payloads = [
             self._payload(client, interim.get(name, ""))
             for name, client in self._clients.items()
@@ -132,18 +141,18 @@ class Procedure:
         return replace(planned, unfinished=tuple(unfinished))
 
     def lacks_password(self, user: str) -> bool:
-        """Tell whether etcd is not known to have the declared password of a held user."""
+        """Return whether etcd is not known to have the declared password of a held user."""
         return self._in_etcd.get(user) != self.goal.passwords.get(user)
 
     def knows_password(self, user: str) -> bool:
-        """Tell whether etcd has accepted one of the passwords of a held user."""
+        """Return whether etcd has accepted one of the known passwords of a held user."""
         return bool(self._in_etcd.get(user))
 
     def _is_changing(self, client: Client) -> bool:
         return client.name in self._in_etcd and self.lacks_password(client.name)
 
     def _able_to_change(self, clients: Sequence[Client]) -> list[str]:
-        """Return the clients that move to an interim user, or have begun to."""
+        """Return the clients that can move to an interim user, or have already begun to move."""
         if not clients:
             return []
         self.deployer.look(map(self._payload, clients))
@@ -168,7 +177,10 @@ class Procedure:
             return {}
 
     def _set_passwords(self, interim: Mapping[str, str]) -> list[str]:
-        """Set the passwords of the clients whose servers all use the interim user; return them."""
+        """Set the password of each client whose servers all use the interim user.
+
+        Return the names of the clients whose password is then known to be set.
+        """
         if not interim:
             return []
         reading = self.site.read_scopes()
@@ -214,7 +226,10 @@ class Procedure:
             self._in_etcd |= passwords
 
     def _recover(self, error: InspectionError, users: Iterable[str]) -> None:
-        """Note a failed request, which may have set the passwords of these users all the same."""
+        """Record a failed request, and ask etcd again for the passwords of these users.
+
+        The request may have set the passwords despite the error.
+        """
         self.errors.append(str(error))
         for user in users:
             former = self._in_etcd.pop(user, "")

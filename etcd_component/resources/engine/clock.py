@@ -1,4 +1,4 @@
-"""The local clock as an output, so that a saved plan leaves the time open."""
+"""The local clock as an Output, so that a saved plan does not fix the time."""
 
 import time
 
@@ -13,7 +13,10 @@ from etcd_component.resources.engine import ordering, rerun_triggers
 def read(
     plan: ClusterPlan, opts: pulumi.ResourceOptions
 ) -> tuple[pulumi.Resource, pulumi.Output[int]]:
-    """Return a Command and its seconds since 1970, which are outdated unless `plan.reads_clock`."""
+    """Register a Command that reads the clock, and return it with the seconds since 1970.
+
+    The Command runs again only if `plan.reads_clock`. Otherwise do not rely on the time.
+    """
     name = resource_names.clock(plan.cluster.name)
     count, printed_before = rerun_triggers.clock_reading(name, again=plan.reads_clock)
     command = local.Command(
@@ -26,9 +29,11 @@ def read(
 
     def seconds(printed: str | None) -> int:
         if not (printed and printed.strip().isdecimal()):
-            return 0  # Mocks run nothing. The agent takes 0 for an unknown time.
-        # `--target` may skip the Command, and an old time would make revisions go back.
+            return 0  # Mocks run nothing. The agent treats 0 as an unknown time.
+        # `--target` may skip the Command. Use the current time then, because an old time would make
+        # revisions go backwards.
         return int(time.time() if printed == printed_before else printed)
 
-    # A transform may make the output secret, and with it what the next update must read.
+    # A transform may make the output secret. That would spread to values that the next update must
+    # read from the state.
     return command, ordering.awaited(pulumi.Output.unsecret(command.stdout.apply(seconds)))

@@ -13,7 +13,10 @@ class Declarations:
     names: set[str] = field(default_factory=set)
     """The names of the clusters whose constructor was called."""
     reported_missing: set[str] = field(default_factory=set)
-    """Recorded clusters that the program has ended without. An `apply` may still declare them."""
+    """Recorded clusters that were undeclared when the program ended.
+
+    An `apply` callback may still declare them.
+    """
     has_prerequisites: bool = False
     """Whether a component depends on other resources, which may set up its SSH logins."""
     _models: dict[str, Cluster] = field(default_factory=dict, repr=False)

@@ -17,7 +17,7 @@ class _Hashes(dict[str, str]):
 
 
 def sha256(source: str) -> str:
-    """Return the hash of a file, which a run reads once. Raises RunError."""
+    """Return the SHA-256 of a file, which is read only once in each run. Raises RunError."""
     known = run.current().state(_Hashes)
     if source not in known:
         try:
@@ -31,7 +31,10 @@ def sha256(source: str) -> str:
 
 
 def offered(source: str) -> str:
-    """Return the hash of a file, by which the launcher finds it in an update. Raises RunError."""
+    """Make a file available to the launcher under its hash, and return the hash.
+
+    A preview only computes the hash. Raises RunError.
+    """
     name = sha256(source)
     if not (sdk.is_mocked() or pulumi.runtime.is_dry_run()):
         with sdk.as_run_error(), launcher.using_own_directory():
@@ -40,9 +43,10 @@ def offered(source: str) -> str:
 
 
 def offer_launcher(step: str, *scripts: str) -> None:
-    """Install the launcher for each stub among the scripts with which a step may run.
+    """Install the launcher file for each of `scripts` that is a stub.
 
-    The file is checked just before the step, because /tmp may be cleaned during a long update.
+    `scripts` are those with which the step may run. The file is checked just before the step,
+    because /tmp may be cleaned during a long update.
     """
 
     def install() -> None:
@@ -55,9 +59,11 @@ def offer_launcher(step: str, *scripts: str) -> None:
 
 
 def link(source: str, name: str) -> None:
-    """Offer a file to the launcher, by a link that no run in another checkout replaces.
+    """Link a file into the launcher's directory under `name`, with and without a suffix.
 
-    The launcher of an earlier release knows only the link without a suffix, which all runs share.
+    The suffix is derived from the file's path, so a run in another checkout does not replace that
+    link. The launcher of an earlier release knows only the link without a suffix, which all runs
+    share.
     """
     directory, target = launcher.own_directory(), Path(source).absolute()
     checkout = hashlib.sha256(bytes(target)).hexdigest()[:16]

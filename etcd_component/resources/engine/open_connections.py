@@ -17,25 +17,25 @@ _POLL_SECONDS: Final = 0.5
 
 
 class OpenConnections:
-    """A thread for each login, which holds its connection until the run's event loop is closed.
+    """One thread for each login, which holds its connection until the event loop is closed.
 
-    A failure is left to the steps, which retry and report it.
+    A failed login is ignored here, because the steps retry and report it.
     """
 
     def __init__(self) -> None:
-        """Open none yet."""
+        """Start without any connection."""
         self._first: dict[Login, Future[None]] = {}
         self._holders: dict[Login, threading.Thread] = {}
 
     def hold(self, login: Login) -> None:
-        """Keep a connection open, and log in for that in the background if there is none."""
+        """Keep a connection for `login` open, logging in from a background thread if needed."""
         if login in self._holders and self._holders[login].is_alive():
             return
         tried = Future[None]()
         tried.set_running_or_notify_cancel()  # A step that stops waiting must not cancel it.
         self._first.setdefault(login, tried)
         has_ended = asyncio.get_running_loop().is_closed
-        # The process must not wait for a machine that is down.
+        # Use a daemon thread, so that the process can exit while a machine does not answer.
         holder = threading.Thread(target=_hold, args=(login, tried, has_ended), daemon=True)
         self._holders[login] = holder
         holder.start()
@@ -63,7 +63,7 @@ def _hold(login: Login, tried: Future[None], has_ended: Callable[[], bool]) -> N
 
 
 def _is_connected(client: socket.socket) -> bool:
-    """Return False once the connection has ended, as after a reboot. It waits for that a little."""
+    """Return whether the connection is still open, waiting up to the socket's timeout."""
     try:
         return bool(client.recv(4096))
     except TimeoutError:

@@ -17,7 +17,10 @@ _Value = TypeVar("_Value")
 
 
 def unfinished(resources: Iterable[pulumi.Resource]) -> pulumi.Output[list[pulumi.Resource]]:
-    """Wait for the resources, and return those that failed or were skipped; none in a preview."""
+    """Wait for the resources, and return those that failed or were skipped.
+
+    In a preview the result is empty.
+    """
 
     async def wait(awaited: Sequence[pulumi.Resource]) -> list[pulumi.Resource]:
         return [resource for resource in awaited if not await _succeeds(resource)]
@@ -46,7 +49,7 @@ def after(
 
 
 def awaited(value: pulumi.Output[_Value]) -> pulumi.Output[_Value]:
-    """Return `value` without its dependencies, unless one of those failed or was skipped."""
+    """Return `value` without its dependencies, unless a dependency failed or was skipped."""
 
     async def chosen() -> Any:
         if await unfinished(await value.resources()).future():

@@ -1,4 +1,4 @@
-"""What a saved plan must leave open: values derived from a placeholder, and unknown secrets."""
+"""Keep values derived from a placeholder, and unknown secrets, unknown in a saved plan."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -10,7 +10,7 @@ from etcd_component.model import resource_types
 
 
 def masked(value: Any) -> Any:
-    """An Input whose texts with a placeholder are unknown in a preview."""
+    """Return the Input with each string that contains a placeholder made unknown in a preview."""
     if not pulumi.runtime.is_dry_run():
         return value
     if isinstance(value, pulumi.Output):
@@ -21,25 +21,25 @@ def masked(value: Any) -> Any:
 
 
 def derived(source: object, value: Any) -> Any:
-    """An Input that is unknown in a preview if `source` has a placeholder."""
+    """Return `value`, or an unknown in a preview if `source` contains a placeholder."""
     if value is None or not (has_placeholder(source) and pulumi.runtime.is_dry_run()):
         return value
-    # A plan compares dependencies too.
+    # Keep the value's dependencies, because a saved plan compares those too.
     return pulumi.Output.from_input(value).apply(lambda _: pulumi.UNKNOWN)
 
 
 def mask_inputs(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult:
-    """A transformation that masks the inputs of a component's children."""
+    """Mask the inputs of a component's child. This is a Pulumi transformation."""
     return pulumi.ResourceTransformationResult(masked(args.props), args.opts)
 
 
 def leave_secrets_open(
     args: pulumi.ResourceTransformationArgs,
 ) -> pulumi.ResourceTransformationResult | None:
-    """A transformation that sends an unknown secret as a plain unknown; it follows `mask_inputs`.
+    """Send each unknown secret as a plain unknown. This transformation follows `mask_inputs`.
 
-    From 3.261 on, the SDK marks an unknown value as secret. The plugin `command` answers that with
-    an empty secret, which a saved plan would then demand of the update.
+    From 3.261 on, the SDK keeps the secret flag on an unknown value. The `command` plugin answers
+    that with an empty secret, which a saved plan would then require of the update.
     """
     if not (pulumi.runtime.is_dry_run() and args.type_.startswith(resource_types.PLUGINS)):
         return None

@@ -1,7 +1,8 @@
 """Random values that are generated once and kept in the state.
 
-The program draws none itself: an update would have other inputs than its saved plan. Each value is
-the digest of a private key of its own, so a preview does not know it, and no value reveals another.
+The program generates no randomness itself, because an update would then have other inputs than its
+saved plan. Each value is the digest of its own private key resource, so a preview does not know the
+value, and no value reveals another.
 """
 
 import base64
@@ -21,24 +22,29 @@ def stash(
     make: Callable[[pulumi.Output[bytes]], pulumi.Input[Any]],
     opts: pulumi.ResourceOptions,
 ) -> pulumi.Stash:
-    """A Stash of what `make` derives from 32 random bytes, unless the state has its value."""
+    """Register a Stash with the value that `make` derives from 32 random bytes.
+
+    If the state already has a value for the Stash, that value is kept.
+    """
     if rerun_triggers.is_stashed_without_key(name):
-        # It was configured, or release 0.2 drew it. The recorded value takes the place of this one.
+        # The value was configured, or release 0.2 generated it. No key is needed, because the
+        # recorded value replaces the one made from these zero bytes.
         return persisted_value(name, make(pulumi.Output.from_input(bytes(32))), opts=opts)
     unprotected = opts.merge(pulumi.ResourceOptions(protect=False))
     key = tls.PrivateKey(name, algorithm="ECDSA", ecdsa_curve="P256", opts=unprotected)
     random = key.private_key_pem.apply(lambda pem: hashlib.sha256(f"{name}{pem}".encode()).digest())
-    # Also once the value is recorded: a refused destroy deletes what nothing depends on.
+    # Depend on the key even after the value is recorded. A destroy that is refused still deletes
+    # the resources that nothing depends on.
     opts = opts.merge(pulumi.ResourceOptions(depends_on=[key]))
     return persisted_value(name, make(ordering.awaited(random)), opts=opts)
 
 
 def identifier(random: pulumi.Output[bytes]) -> pulumi.Output[str]:
-    """16 hexadecimal digits, not secret."""
+    """Return 16 hexadecimal digits that are not marked as secret."""
     return pulumi.Output.unsecret(random.apply(lambda data: data[:8].hex()))
 
 
 def password(random: pulumi.Output[bytes]) -> pulumi.Output[str]:
-    """32 characters that need no quoting anywhere."""
+    """Return a secret of 32 characters that need no quoting anywhere."""
     text = random.apply(lambda data: base64.urlsafe_b64encode(data[:24]).decode())
     return pulumi.Output.secret(text)

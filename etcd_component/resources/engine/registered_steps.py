@@ -1,4 +1,7 @@
-"""The Commands that a run has registered so far. Pulumi deletes the other recorded ones."""
+"""The Commands that a run has registered so far.
+
+Pulumi deletes recorded Commands not among them.
+"""
 
 from collections.abc import Callable
 

@@ -1,23 +1,26 @@
 """The inputs that make Pulumi run a Command again, or skip it.
 
 The provider has one rule: it runs a Command again whenever any input differs from the state. A
-program cannot say "run this" or "skip that". So where the rule gives the wrong answer, a Command
-is registered with an input that is made up, or taken from the state instead of the configuration:
+program cannot say "run this" or "skip that". So where the rule gives the wrong answer, a Command is
+registered with an input that is made up, or taken from the state instead of the configuration:
 
-- It must run with the same inputs, because its last run left no proof, or because an update that
-  is now reverted may have run it without a record: `logging` changes between two values that mean
-  the same. An upload has no such input, so `triggers_of_copy` counts up.
-- It must not run for another person's login: `login_and_scripts` keeps the recorded one.
-- It must not run for another release's launcher: `kept_launcher` keeps the recorded one.
-- It must not run for a line that matters only to its next run: `line_unless_idle` keeps the
-  recorded one.
-- It must not run until its first change: `deferred` gives its line as `update`, without `create`.
+- A Command must run with unchanged inputs, because its last run left no proof, or because an
+  update that was since reverted may have run it without a record. `logging` then toggles between
+  two values that mean the same. An upload has no such input, so `triggers_of_copy` counts up.
+- A Command must not run just because another person logs in. `login_and_scripts` keeps the
+  recorded login.
+- A Command must not run just because the launcher is from another release. `kept_launcher` keeps
+  the recorded launcher.
+- A Command must not run for a command line that matters only to its next run. `line_unless_idle`
+  keeps the recorded line.
+- A Command must not run until its first change. `deferred` passes its line as `update`, without
+  `create`.
 
-Other steps are run again by a number in their command line or input that the node does not need
-for the work itself: see `Steps.counters`, `Steps.move`, `Steps.generation` and `clock_reading`.
+Other steps are run again by a number in their command line or input that the node does not need for
+the work itself: see `Steps.counters`, `Steps.move`, `Steps.generation` and `clock_reading`.
 
-No other module reads the inputs with which resources were last registered. This one decides
-whether Pulumi runs a step, never what becomes of a cluster.
+No other module reads the inputs with which resources were last registered. The code here decides
+only whether Pulumi runs a step, never what happens to a cluster.
 """
 
 from collections.abc import Callable, Container, Sequence
@@ -51,7 +54,7 @@ class Scripts:
     delete: pulumi.Input[str] | None = None
 
     def for_login(self, keeps: pulumi.Output[bool], before: Login) -> "Scripts":
-        """Return the scripts, with or without sudo as the login `before` needs if it is kept."""
+        """Return the scripts, with sudo added or removed for the login `before` if `keeps`."""
 
         def line(script: pulumi.Input[str]) -> pulumi.Output[str]:
             return pulumi.Output.all(keeps, script).apply(
@@ -78,13 +81,16 @@ def first_value(name: str, value: pulumi.Input[Any]) -> pulumi.Input[Any]:
 
 
 def is_stashed_without_key(name: str) -> bool:
-    """Whether a Stash has a value that was not derived from a private key of the same name."""
+    """Return whether a Stash has a recorded value, but no private key of the same name."""
     former = _former()
     return bool(former.stashes.get(name)) and name not in former.keys
 
 
 def clock_reading(name: str, *, again: bool) -> tuple[int, str]:
-    """Return the clock's input and its last output. `again` increments the input, so it runs."""
+    """Return the clock Command's counter and its last output.
+
+    `again` increments the counter, which makes the Command run.
+    """
     count, printed = _former().readings.get(name, (0, ""))
     return (count + 1 if again else count), printed
 
@@ -107,7 +113,7 @@ def is_new_output(name: str, stdout: str) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class RerunTriggers:
-    """The choice of these inputs for one machine. Methods take a resource's logical name."""
+    """The choice of rerun inputs for one machine. Methods take a resource's logical name."""
 
     login: Login
     """The login that the current configuration gives."""
@@ -125,8 +131,9 @@ class RerunTriggers:
     def logging(self, name: str, *, again: bool = False) -> str | None:
         """Return a Command's input `logging`, toggled if the Command must run again.
 
-        It must run if `again` or `must_run` says so, or if its last output does not prove that its
-        script ran. Both values have the same effect: None is the default, and the other names it.
+        The Command must run if `again` or `must_run` says so, or if its last output does not prove
+        that its script ran. The two values have the same effect: None selects the default, and
+        `DEFAULT_LOGGING` names the default explicitly.
         """
         return None if self.lost else self.desired_logging(name, again=again)
 
@@ -203,7 +210,7 @@ class RerunTriggers:
     def will_run(
         self, name: str, scripts: Scripts, stdin: pulumi.Input[str] | None, ignored: Sequence[str]
     ) -> pulumi.Output[bool]:
-        """Whether the update connects to the machine to create or update this Command."""
+        """Return whether the update connects to the machine to create or update this Command."""
         if not self.has_command(name):
             return pulumi.Output.from_input(scripts.create is not None)
         if "*" in ignored or (scripts.create is None and scripts.update is None):
@@ -271,10 +278,10 @@ class RerunTriggers:
     def deferred(
         self, name: str, line: pulumi.Input[str], stdin: pulumi.Input[str] | None
     ) -> Scripts | None:
-        """Return the scripts of a Command that first runs when an input changes; None for others.
+        """Return the scripts of a Command that first runs when an input changes, or else None.
 
-        Until then `line` is its `update`, and it has no `create`. From the first change on, `line`
-        is its `create`, so that a replacement runs it too.
+        Until that change, `line` is the Command's `update`, and it has no `create`. From the first
+        change on, `line` is its `create`, so that a replacement runs the line too.
         """
         before, waiting = self._inputs.commands.get(name), Scripts(update=line)
         if before is None:
@@ -300,15 +307,19 @@ class RerunTriggers:
         return login is not None and (login.host, login.port) == (self.login.host, self.login.port)
 
     def has_command(self, name: str) -> bool:
-        """Whether the state has a Command, which stays only if it is registered again."""
+        """Return whether the state has this Command.
+
+        Pulumi deletes a recorded Command unless it is registered again.
+        """
         return name in self._inputs.commands
 
 
 def interchangeable(login: Login | None, current: Login) -> Login | None:
-    """Return the recorded `login` if it is for the same machine as the current one, or else None.
+    """Return the recorded `login` if a step may keep it instead of `current`, or else None.
 
-    Another address, port or host key counts as another machine. A login that the program gives is
-    the same for all people, so it always replaces the recorded one.
+    Both must be for the same machine: another address, port or host key counts as another machine.
+    A login that the program specifies is the same for every person, so it always replaces the
+    recorded login.
     """
     if login is None or (login.host, login.port) != (current.host, current.port):
         return None
@@ -318,10 +329,11 @@ def interchangeable(login: Login | None, current: Login) -> Login | None:
 
 
 def _same_machine(recorded: str | None, current: str | None) -> bool:
-    """Whether two host keys may be of one machine.
+    """Return whether two host keys may belong to the same machine.
 
-    A machine has a key of each type, and two people's known_hosts may have different ones. A pinned
-    key is not given up for a login that pins none.
+    A machine has one key of each type, and two people's known_hosts files may hold different types.
+    If `current` is None, return True, so that the step keeps its pinned key. If only `recorded` is
+    None, return False, so that the step starts to pin a key.
     """
     if recorded is None or current is None:
         return current is None

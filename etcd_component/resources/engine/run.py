@@ -1,4 +1,7 @@
-"""What the components of one preview or update share. A process may have many runs at once."""
+"""The state that the components of one preview or update share.
+
+One process may have many runs at once.
+"""
 
 import os
 import shutil
@@ -63,7 +66,7 @@ class EngineRun:
     clean_ups: list[Callable[[], None]] = field(default_factory=list)
     """The functions that remove temporary private keys if the run is interrupted."""
     omit_advice: Callable[[], None] = lambda: None
-    """Withdraws the advice for Ctrl-C, because a failed step has its own."""
+    """A function that withdraws the advice for Ctrl-C, because a failed step gives its own."""
 
     _states: dict[type, object] = field(default_factory=dict, repr=False)
 
@@ -78,15 +81,16 @@ class EngineRun:
 
     @contextmanager
     def key_directory(self, prefix: str) -> Iterator[Path]:
-        """A temporary directory for private keys, which an interruption removes too."""
+        """Yield a temporary directory for private keys, which is also removed on SIGINT."""
         with tempfile.TemporaryDirectory(prefix=prefix) as directory:
             self.clean_ups.append(partial(shutil.rmtree, directory, ignore_errors=True))
             yield Path(directory)
 
     def may_affect_clients(self, plan: ClusterPlan) -> bool:
-        """Return whether this update may have affected a cluster's clients. Ask after its delivery.
+        """Return whether this update may have affected a cluster's clients.
 
-        Pulumi does not report deletions to a program, so each deletion that is due counts.
+        Call this after the cluster's delivery. Pulumi does not report deletions to a program, so
+        each deletion that is due counts.
         """
         deletable = {e.name for e in self.previous.deletions if e.cluster == plan.cluster.name}
         deleted = deletable - self.state(RegisteredSteps).names
@@ -99,7 +103,7 @@ _MOCKED: ContextVar[EngineRun] = ContextVar("run")
 
 @contextmanager
 def one_run() -> Iterator[None]:
-    """Under mocks, have all components share a run of an empty stack."""
+    """Make all components under mocks share one run of an empty stack."""
     token = _MOCKED.set(EngineRun())
     try:
         yield
@@ -108,12 +112,12 @@ def one_run() -> Iterator[None]:
 
 
 def current() -> EngineRun:
-    """The run of the calling program; the first call reads the state. Raises RunError.
+    """Return the run of the calling program. The first call reads the state. Raises RunError.
 
-    Tests share Pulumi's mocks, so there each call gives a new run, except within `one_run`.
+    Tests share Pulumi's mocks, so under mocks each call returns a new run, except within `one_run`.
     """
     if sdk.is_mocked():
-        # The import takes a tenth of a second.
+        # Imported only here, because the import takes a tenth of a second.
         from etcd_component.resources.testing import mock_outputs
 
         mock_outputs.install()
@@ -123,11 +127,14 @@ def current() -> EngineRun:
 
 @contextmanager
 def reading_state() -> Iterator[None]:
-    """Read the state meanwhile, which is mostly waiting for Pulumi. Raises RunError."""
+    """Read the state in a thread while the body of the `with` runs. Raises RunError.
+
+    The read mostly waits for Pulumi.
+    """
     if sdk.is_mocked() or __name__ in vars(pulumi.runtime.settings.get_monitor()):
         yield
         return
-    _start_log(warn=lambda _: None)  # `_current` warns.
+    _start_log(warn=lambda _: None)  # `_current` shows any warning later.
     with ThreadPoolExecutor(1) as pool:
         state = pool.submit(copy_context().run, partial(_read, inline=is_inline()))
         yield
@@ -135,7 +142,7 @@ def reading_state() -> Iterator[None]:
 
 
 def _current(read: Callable[[], reading.Past]) -> EngineRun:
-    # The connection to the engine lives exactly as long as the run.
+    # Store the run on the resource monitor, which lives exactly as long as the run.
     own: dict[str, EngineRun] = vars(pulumi.runtime.settings.get_monitor())
     if __name__ not in own:
         _start_log(display.warn)
@@ -161,16 +168,24 @@ def _watch_failures(run: EngineRun) -> None:
 
 
 def is_inline() -> bool:
-    """Whether the Automation API runs the program, without the environment of its workspace."""
+    """Return whether the Automation API runs the program inline.
+
+    An inline program does not have the environment variables of its workspace.
+    """
     return threading.current_thread() is not threading.main_thread()
 
 
 def can_hook() -> bool:
-    """Whether hooks would answer. If one does not, its error may hide that of the step.
+    """Return whether this run can use resource hooks.
 
-    With `--continue-on-error`, the program may end before its steps. An inline program or a package
-    shares its process with other runs, so it starts no server for hooks. After Ctrl-C a hook
-    may fail too, so `etcd-cluster` does their work itself, from Pulumi's events.
+    A hook that does not answer causes an error that may hide the step's own error. So besides
+    previews and mocks, there are no hooks in these cases:
+
+    - With `--continue-on-error`, because the program may end before its steps.
+    - In an inline program or a package, which shares its process with other runs and so starts
+      no server for hooks.
+    - Under `etcd-cluster`, because a hook may fail after Ctrl-C. That command does the work of the
+      hooks itself, from Pulumi's events.
     """
     if message_protocol.runs_under_cli():
         return False
@@ -181,7 +196,10 @@ def can_hook() -> bool:
 
 
 def keeps_connections() -> bool:
-    """Return whether the run keeps its machines' connections. `--target` may need none of them."""
+    """Return whether the run keeps SSH connections to its machines open.
+
+    A limited update, such as with `--target`, does not, because it may need no connection.
+    """
     if sdk.is_mocked() or pulumi.runtime.is_dry_run():
         return False
     line = current().invoked.line
@@ -209,7 +227,8 @@ def _read(*, inline: bool) -> reading.Past:
     try:
         return reading.read(stack, sdk.resource_outputs, may_export=may_export, verify=not inline)
     except (pulumi.RunError, reading.IncompleteAnswerError) as error:
-        # The engine's function is internal, so a later Pulumi may lack it, or answer otherwise.
+        # The engine's function is internal, so a later Pulumi may lack it or change its answer.
+        # Fall back on an export of the state.
         if not inline:
             with ignoring(ReportedError, OSError):
                 return reading.read_export(stack)
@@ -233,7 +252,7 @@ def _interrupt_quietly(run: EngineRun) -> None:
     The engine interrupts a program after a failed step, and the tracebacks would hide its error.
     """
     if is_inline():
-        return  # Its host handles signals.
+        return  # The program that embeds this run handles signals.
     former = signal.getsignal(signal.SIGINT)
 
     def interrupted(number: int, _: FrameType | None) -> None:

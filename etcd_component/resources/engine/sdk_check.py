@@ -53,7 +53,7 @@ def _unsupported_sdk(problem: str) -> pulumi.RunError:
 
 
 def _missing() -> Iterator[str]:
-    # An Output answers for any attribute with another Output.
+    # Check the class, because an Output instance returns another Output for any attribute.
     for name in ("future", "is_known", "resources"):
         if not hasattr(pulumi.Output, name):
             yield f"Output.{name}"

@@ -1,4 +1,4 @@
-"""The lines of steps in the log, when `etcd-cluster` does not take them from Pulumi's events.
+"""Log the output of steps, unless `etcd-cluster` takes it from Pulumi's events.
 
 A program sees a step's output only after the step has ended, and never after a successful deletion.
 """
@@ -16,7 +16,10 @@ from etcd_component.resources.engine import rerun_triggers, run
 
 _LOG = logging.getLogger(__name__)
 _SHORTEST_ECHO = 8
-"""A shorter line of input, such as `done`, is also part of ordinary sentences."""
+"""The minimum length of a line of input that is filtered from the log.
+
+A shorter line, such as `done`, also occurs in ordinary output.
+"""
 
 
 @dataclass(slots=True)
@@ -31,7 +34,7 @@ def _is_wanted() -> bool:
 
 
 def follow(name: str, stdout: pulumi.Output[str], stdin: pulumi.Input[str] | None) -> None:
-    """Log the lines of a step if this update runs it with success."""
+    """Log the output of a step if this update runs the step successfully."""
 
     def log(known: list[Any]) -> None:
         output = known[0] or ""
@@ -61,7 +64,8 @@ async def _log_failure(failed: pulumi.ErrorHookArgs) -> bool:
 
 
 def _log_lines(name: str, output: str, stdin: str | None) -> None:
-    # A login shell may echo its input, and Pulumi masks no secrets in what it gives a program.
+    # Drop lines that repeat the step's input. A login shell may echo that input, and Pulumi masks
+    # no secrets in the output that it gives to a program.
     sent = [
         line for line in map(str.strip, (stdin or "").split("\n")) if len(line) >= _SHORTEST_ECHO
     ]

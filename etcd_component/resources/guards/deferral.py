@@ -19,7 +19,7 @@ def barrier(
 ) -> pulumi.Resource:
     """Return a resource that fails the program after `earlier`, and so never reaches the state.
 
-    No step that waits for it runs, and the engine deletes nothing.
+    No step that waits for the resource runs, and the engine deletes nothing.
     """
 
     async def fail() -> Sequence[pulumi.Resource]:
@@ -33,7 +33,10 @@ def barrier(
 
 
 async def _remove_members(context: ClusterContext, names: Sequence[str]) -> None:
-    """Have members leave now. They keep their data until a complete update uninstalls them."""
+    """Remove these members from the cluster now.
+
+    They keep their data until a complete update uninstalls them.
+    """
     owner, logins = await context.owner.future(), await context.root.logins.future()
     for member in context.plan.leaving:
         if member.name in names and member.node:

@@ -1,4 +1,4 @@
-"""Members and clusters are deleted only after an update has finished what may replace them."""
+"""The guard that deletes members and clusters only after their possible replacements are ready."""
 
 from collections import Counter
 from collections.abc import Sequence
@@ -15,13 +15,14 @@ from etcd_component.resources.messages import display
 
 
 def only_after(run: EngineRun, plan: ClusterPlan, steps: Sequence[pulumi.Resource]) -> None:
-    """Delete none of its members, and no other cluster, if one of these steps was left out.
+    """Prevent the deletion of members and of other clusters if one of `steps` was left out.
 
-    `--target` and `--exclude` do that without an error; `failed_steps` covers all errors. The
-    engine deletes nothing if the program fails.
+    `--target` and `--exclude` leave out steps without an error. This guard then fails the program,
+    after which the engine deletes nothing. `failed_steps` covers the steps that fail.
     """
     previous, cluster = run.previous, plan.cluster
-    # After a failed update with another parent, the state has a name twice.
+    # Count the names: after a failed update that changed a cluster's parent, the state has that
+    # name twice.
     recorded = Counter(
         each.name for each in previous.resources if each.kind == resource_types.CLUSTER
     )
@@ -31,7 +32,7 @@ def only_after(run: EngineRun, plan: ClusterPlan, steps: Sequence[pulumi.Resourc
         return bool(not previous.available or gone)
 
     def check(unfinished: Sequence[pulumi.Resource]) -> None:
-        # Asked again now, when the program has registered its other clusters.
+        # Call `deletes` again, because the program has registered its other clusters by now.
         if unfinished and not run.failed and deletes():
             raise display.run_error(
                 Text(

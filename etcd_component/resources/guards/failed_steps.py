@@ -17,10 +17,10 @@ from etcd_component.resources.messages import display
 
 
 def watch(failed: list[str], recorded: Container[str]) -> None:
-    """Collect the names of the resources that fail, and let the program fail at its very end.
+    """Append each resource that fails to `failed`, and fail the program at its very end.
 
     The SDK signals that end when all resources are done, so other clusters are still updated.
-    `recorded` are the URNs in the state.
+    `recorded` holds the URNs in the state.
     """
 
     def record_failure(name: str, response: resource_pb2.RegisterResourceResponse) -> None:

@@ -1,7 +1,8 @@
-"""The guard that places a hold on a member before a step could take something away from a client.
+"""The guard that places a hold on a member before a step could invalidate a client's credentials.
 
-It is no Command and changes no input, so saved plans hold. It connects only to a machine on which
-such a step is about to run, so one that is down fails no update that would succeed without it.
+The guard is not a Command and changes no input, so saved plans stay valid. It connects only to a
+machine on which such a step is about to run, so a machine that is down fails no update that would
+otherwise succeed.
 """
 
 import asyncio
@@ -33,10 +34,11 @@ def before(
     takes_away: bool,
     even_if_idle: bool = False,
 ) -> pulumi.ResourceOptions:
-    """Return options with which the Command `name` waits for the hold.
+    """Return options that make the Command `name` wait until the hold is placed.
 
-    The agent is up to date once `after` is done. If the Command `takes_away` something that is
-    held, a failure ends the program, so that the engine neither runs it nor deletes anything.
+    `after` is the step that brings the agent up to date. `takes_away` says that the Command would
+    invalidate held credentials. A failure to place the hold then fails the program, so that the
+    engine neither runs the Command nor deletes anything.
     """
     hold, model = steps.plan.delivery.hold, steps.model
     if not hold or model.lost or model.is_absent or pulumi.runtime.is_dry_run() or sdk.is_mocked():
@@ -46,7 +48,7 @@ def before(
     async def placed() -> Sequence[pulumi.Resource]:
         if failed := await ordering.unfinished([after]).future():
             return failed
-        # The state records the credential rotations together with the bundle.
+        # Wait for the CA bundle, with which the state records the credential rotations.
         await steps.context.pki.bundle.future()
         line = await steps.command("hold").future()
         if line and (even_if_idle or await will_run.future()):
@@ -59,10 +61,10 @@ def before(
 
 
 def _place(login: Login, line: str, hold: Hold) -> str:
-    """Return why the hold is not placed; an empty text if it is.
+    """Place the hold, and return the reason for a failure, or "" on success.
 
-    The installed agent runs the line. So one of an earlier release, which would ignore the hold,
-    fails here.
+    The installed agent runs the command. An agent of an earlier release, which would ignore the
+    hold, therefore fails here.
     """
     try:
         Agent(login).call_installed("hold", line, json.dumps(asdict(hold)))

@@ -1,4 +1,4 @@
-"""The guard that stops a member that contradicts its origin, even if no review could read that."""
+"""The guard that refuses a change to a member's immutable fields, even without a review."""
 
 from collections.abc import Sequence
 
@@ -10,7 +10,7 @@ from etcd_component.resources.messages import display
 
 
 def require_match(member: MemberPlan, stashed: Sequence[str] | None, cluster: Cluster) -> None:
-    """Compare a member with the origin that the engine returns for its Stash. Raises RunError."""
+    """Raise RunError if a member differs from the origin that the engine returns for its Stash."""
     model, has_moved = member.instance, member.move is not None
     error = immutable_fields.refusal(cluster, model, stashed, has_moved=has_moved)
     if error and not model.lost:

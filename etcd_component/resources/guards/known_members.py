@@ -1,7 +1,8 @@
-"""The guard that takes a member away only when Patroni is sure to know another one.
+"""The guard that takes a member away only when Patroni is sure to know another member.
 
-The wait is no Command and changes no input, so it has no time limit, holds no lock on a node, and
-saved plans hold. The engine deletes nothing while the program waits, or after its interruption.
+The wait is not a Command and changes no input. So it has no time limit, holds no lock on a node,
+and leaves saved plans valid. The engine deletes nothing while the program waits, or after the
+program is interrupted.
 """
 
 import asyncio
@@ -26,14 +27,18 @@ def wait_before(
     change: DepartureKind,
     earlier: Sequence[pulumi.Resource] = (),
 ) -> pulumi.ResourceOptions:
-    """Return options that hold a resource back for any wait, which begins after `earlier`."""
+    """Return options that delay a resource until Patroni knows another member.
+
+    The wait, if one is needed, begins after `earlier`.
+    """
     departures = [each for each in plan.departures if each.change is change]
     if patroni is None or not departures:
         return pulumi.ResourceOptions()
     unfinished, failed = ordering.unfinished(earlier), run.current().failed
 
     async def waited() -> Sequence[pulumi.Resource]:
-        # A new step that `--target` leaves out is unfinished too, but it stops no deletion.
+        # Skip the wait only after a real failure. A new step that `--target` leaves out is
+        # unfinished too, but the deletions still happen then.
         has_stopped = await unfinished.future() and failed
         if has_stopped:
             return []
@@ -49,7 +54,8 @@ def wait_before(
 async def sit_out(plan: ClusterPlan, wait: Wait) -> None:
     """Announce a wait, and show its progress until it is over."""
     text = f"{plan.place}: {wait.text}.\n  " + wait.advice + "."
-    # A wait ends the danger. Without one, Patroni may be left with no member that it knows.
+    # A wait removes the risk, so its message is minor. Without a wait, Patroni may be left with no
+    # member that it knows.
     display.show(Message(text, rank=Rank.MINOR if wait.seconds else Rank.URGENT))
     for left in range(wait.seconds, 0, -_PROGRESS_SECONDS):
         display.progress(

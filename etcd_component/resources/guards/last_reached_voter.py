@@ -32,12 +32,12 @@ from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.status.collect import scopes
 
 _OUTPUTS_SECONDS = 5
-"""The check waits so long for the Outputs in `hosts`, which may in turn wait for the cluster."""
+"""How long the check waits for the Outputs in `hosts`, which may in turn wait for the cluster."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Removal:
-    """The voters that leave one cluster, and the function that looks at its database servers."""
+    """The voters that leave one cluster, and the function that checks its database servers."""
 
     plan: ClusterPlan
     departure: Departure
@@ -56,16 +56,18 @@ def guard_removal(
     credentials: Sequence[pulumi.Output[str]],
     settled: Any,
 ) -> Any:
-    """Check the cluster's removal once `settled` has resolved, and return it as a `depends_on`.
+    """Arrange the check of a voter's removal after `settled`, and return a `depends_on` value.
 
-    `credentials` are those of `primaries.report`. An update that removes no voter is left as it is.
+    If the update removes no voter, return `settled` unchanged. `credentials` are the same as for
+    `primaries.report`.
     """
     guarded = context.patroni.guarded_removal if context.patroni else None
     if guarded is None:
         return settled
     current = run.current()
     current.state(HeldSummaries).hold()
-    # A package for another language does not learn when the deletions begin.
+    # As a package for another language, we are not told when the deletions begin, so the check runs
+    # as soon as the steps have finished.
     is_package = pulumi.runtime.get_root_resource() is None
     removals = current.state(_Removals)
     if not (is_package or removals.is_guarded):
@@ -86,13 +88,14 @@ def guard_removal(
             removals.append(removal)
         return []
 
-    # The recorded dependencies stay those of the preview, so that a saved plan holds.
+    # `prepare` adds no dependency, so the dependencies match the preview and a saved plan stays
+    # valid.
     prepared = pulumi.ResourceOptions(depends_on=pulumi.Output.from_input(prepare()))
     return pulumi.ResourceOptions(depends_on=settled).merge(prepared).depends_on
 
 
 async def _resolve_servers(plan: ClusterPlan, servers: Servers) -> Mapping[str, Delivery]:
-    """Return the servers by client. Those of the last update stand for ones that are not known."""
+    """Return the servers by client, assuming those of the last update where they are unknown."""
     declared = plan.cluster.settings.deliveries
     resolved = asyncio.ensure_future(servers.resolved())
     is_complete = all(each.is_complete for each in declared.values())
@@ -104,7 +107,8 @@ async def _resolve_servers(plan: ClusterPlan, servers: Servers) -> Mapping[str, 
 def _read_scopes(context: ClusterContext, credentials: Sequence[Any] | None) -> ScopesReading:
     """Read Patroni's keys again, because the steps and the wait may have taken many minutes.
 
-    If that fails, or a scope has no primary now, the one from the start is still protected.
+    If the read fails, or a scope has no primary now, assume the primary from the start of the
+    update, so that it is still protected.
     """
     assert context.patroni
     reading = ScopesReading(error="this update has left out the cluster's credentials")

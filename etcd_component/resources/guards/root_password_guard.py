@@ -16,10 +16,11 @@ def checked_passwords(
     *,
     is_recorded: bool,
 ) -> list[str]:
-    """Return the new password, then the one before if it differs. Raises RunError.
+    """Return root's new password, and then the previous one if it differs. Raises RunError.
 
-    `current` and `before` are the records of two generations. A cluster's first has none before.
-    `is_recorded` says whether the state has the current one after this run.
+    `current` and `before` are the records of this generation and of the previous generation. A
+    cluster's first generation has no previous record. `is_recorded` says whether the state has the
+    current record after this run.
     """
     passwords = [current["password"], before.get("password", "")]
     is_first = cluster.settings.root_password_generation == 1 or current["begun"] == owner

@@ -17,7 +17,7 @@ def require_recorded(previous: StackRecord, model: Cluster | Monitor) -> None:
 
 
 def as_recorded_if_lost(previous: StackRecord, monitor: Monitor) -> Monitor:
-    """Return a lost monitor with the transport of its frozen steps, and any other as it is."""
+    """Return the monitor, with the recorded transport of its frozen steps if it is lost."""
     recorded = previous.transports.get("")
     if not (monitor.lost and recorded):
         return monitor

@@ -1,6 +1,6 @@
-"""The guard that holds back a member's step until Patroni is seen to survive those before it.
+"""The guard that delays a member's TLS change until Patroni has survived the earlier members'.
 
-The check is no Command and changes no input, so it restarts nothing and saved plans hold.
+The check is not a Command and changes no input, so it restarts nothing and saved plans stay valid.
 """
 
 import asyncio
@@ -26,7 +26,10 @@ class TrustGuard:
     """The guard of a cluster's restarts, or of the installation of its certificates."""
 
     def __init__(self, context: ClusterContext, *, restarts: bool) -> None:
-        """The guard does nothing in a preview, or if Patroni has no other voter to use."""
+        """Select the members to guard.
+
+        There are none in a preview, or if Patroni has no other voter to use.
+        """
         self._context, self._restarts = context, restarts
         change = context.plan.trust_change
         self._voters = change.voters
@@ -37,7 +40,7 @@ class TrustGuard:
         self._proven = context.patroni.ready_for_tls_change if context.patroni else frozenset()
 
     def before(self, name: str, earlier: Sequence[pulumi.Resource]) -> pulumi.ResourceOptions:
-        """Return the options for a member's step, which is checked after the `earlier` ones."""
+        """Return options that make a member's step wait for `earlier`, and then for the check."""
         if name not in self._pending:
             return pulumi.ResourceOptions()
 
@@ -54,7 +57,7 @@ class TrustGuard:
         return pulumi.ResourceOptions(depends_on=pulumi.Output.from_input(checked()))
 
     async def _check(self, name: str, members: Members) -> None:
-        """Raises RunError if the member must not change."""
+        """Check Patroni's connections, and raise RunError if the member must not change."""
         plan = self._context.plan
         unchanged = self._pending[self._pending.index(name) :]
         changed = [each for each in self._voters if each not in unchanged]
@@ -65,7 +68,8 @@ class TrustGuard:
         try:
             await asyncio.to_thread(self._watch.check, changed, unchanged)
         except (outcomes.UnprovenError, InspectionError) as error:
-            # Until the last member, Patroni has another one, and a later check may succeed.
+            # Warn only at the last member. Before that, Patroni still has an unchanged member, and
+            # a later check may succeed.
             if len(unchanged) == 1:
                 text = f"{plan.place}: " + outcomes.unproven(name, error, plan)
                 display.show(Message(text, rank=Rank.URGENT))

@@ -1,4 +1,4 @@
-"""Refuses a component whose URN has changed: Pulumi would delete it, and create another."""
+"""The guard against a changed URN, for which Pulumi would delete and recreate a component."""
 
 from collections.abc import Sequence
 
@@ -13,7 +13,7 @@ from etcd_component.state.records.stack import StackRecord
 def same_place(
     previous: StackRecord, kind: str, name: str, opts: pulumi.ResourceOptions | None
 ) -> pulumi.ResourceOptions:
-    """`opts` with which a component is only registered if it continues the one in the state.
+    """Return `opts` that register a component only if its URN or an alias matches the state.
 
     Otherwise the program ends with a RunError that names the alias to add.
     """
@@ -32,7 +32,7 @@ def same_place(
 
     aliases: Sequence[pulumi.Input[str]]
     if isinstance(opts.parent, pulumi.resource.DependencyResource):
-        # Of a parent in another process the SDK has only the URN, so no aliases are inherited.
+        # The SDK knows only the URN of a parent in another process, so no aliases are inherited.
         aliases = [collapse_alias_to_urn(a, name, kind, opts.parent) for a in opts.aliases or ()]
     else:
         aliases = all_aliases(opts.aliases, name, kind, opts.parent)
@@ -49,5 +49,5 @@ def same_place(
 
 
 def _path(urn: str) -> str:
-    """The types and the name in a URN. The engine omits the type of the stack."""
+    """Return the types and the name in a URN, without the stack's type, which the engine omits."""
     return urn.split("::", 2)[-1].removeprefix("pulumi:pulumi:Stack$")

@@ -13,15 +13,18 @@ _SOON = timedelta(days=EXPIRY_DAYS)
 
 
 def warn(subject: str, end: pulumi.Output[str], fix: str) -> None:
-    """Warn about a certificate in the state, by the end of its validity (RFC 3339).
+    """Warn if a certificate in the state expires soon. `end` is its expiry, in RFC 3339.
 
-    In a preview the end of a new or renewed certificate is unknown, and there is no warning.
+    In a preview the expiry of a new or renewed certificate is unknown, and there is no warning.
     """
     end.apply(lambda text: _warn(subject, datetime.fromisoformat(text), fix) if text else None)
 
 
 def warn_pem(subject: str, pem: str, fix: str) -> None:
-    """Warn about a CA by its PEM. Unreadable text is ignored: the inventory reports it."""
+    """Warn if a CA in the PEM text expires soon.
+
+    Unreadable text is ignored here, because the inventory's validation reports it.
+    """
     try:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.load_verify_locations(cadata=pem)
@@ -34,7 +37,7 @@ def warn_pem(subject: str, pem: str, fix: str) -> None:
 
 
 def now() -> datetime:
-    """The current time, which tests replace."""
+    """Return the current time. Tests replace this function."""
     return datetime.now(UTC)
 
 

@@ -1,4 +1,4 @@
-"""All messages that the program gives to Pulumi. They are filtered, as they may quote a node."""
+"""Send the program's messages to Pulumi. Their text is sanitized, because it may quote a node."""
 
 import pulumi
 
@@ -29,7 +29,10 @@ def warn(text: str) -> None:
 
 
 def summary(text: str, rank: Rank = Rank.NOTE, *, on_success: str | None = None) -> None:
-    """Show what an update will do or has done. `on_success` words it after the deletions."""
+    """Show what an update will do or has done.
+
+    `on_success` is the wording to use once the deletions have succeeded.
+    """
     show(Message(text, rank=rank, afterwards=on_success, is_summary=True))
 
 
@@ -39,7 +42,10 @@ def progress(text: str) -> None:
 
 
 def run_error(text: str, kind: type[pulumi.RunError] = pulumi.RunError) -> pulumi.RunError:
-    """The error that ends the program with this message, which keeps both its vocabularies."""
+    """Return the error that ends the program with this message.
+
+    The message keeps both wordings, for an inventory and for arguments.
+    """
     return kind(in_both(printable_message, _with_typed_commands(text)))
 
 

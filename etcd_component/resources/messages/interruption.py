@@ -1,7 +1,8 @@
 """The advice after Ctrl-C in a plain `pulumi up`.
 
-A program learns nothing of Ctrl-C until the engine ends it, which may be with SIGKILL. So a child
-process gives the advice when its input ends, on the standard error that the engine still reads.
+A program learns nothing of Ctrl-C until the engine ends it, possibly with SIGKILL. So a child
+process prints the advice when its standard input closes. It writes to the program's standard error,
+which the engine still reads.
 """
 
 import atexit
@@ -12,7 +13,8 @@ from typing import Final
 from etcd_component.advice.text import Text
 from etcd_component.resources.engine import interceptor
 
-# The failure of a resource that is no step ends the program in the same way.
+# The advice says "if", because the failure of a resource that is not one of our steps ends the
+# program in the same way.
 _ADVICE: Final = Text(
     "The update has stopped early. If you interrupted it, run {pulumi:up} again: it goes on safely,"
     " and repeats any unfinished step."
@@ -20,7 +22,10 @@ _ADVICE: Final = Text(
 
 
 def advise_if_stopped() -> Callable[[], None]:
-    """Start that process. Return the function that ends it in silence, as a normal exit does."""
+    """Start the process that prints the advice, and return a function that ends it silently.
+
+    That function also runs when the program exits normally.
+    """
     child = subprocess.Popen(
         ["/bin/sh", "-c", 'read -r line; echo "$0" >&2', _ADVICE],
         stdin=subprocess.PIPE,

@@ -1,7 +1,7 @@
-"""A hook explains the errors that Pulumi's plugin has for a machine that goes away.
+"""An error hook that explains the plugin's errors for a machine that has become unreachable.
 
 The engine ends a program after a failed step, so only an error hook can add to that error. A
-destroy runs no program; the engine then ignores the hook that the state names.
+destroy runs no program, and the engine then ignores the hook that the state names.
 """
 
 from collections.abc import Callable
@@ -17,7 +17,7 @@ from etcd_component.ssh.diagnosis.plugin_errors import explanation
 from etcd_component.status.collect import signs_of_life
 
 _CANCELLED = "context canceled"
-"""The error of a step that Ctrl-C has ended before it had a connection."""
+"""The error of a step that Ctrl-C ended before it had a connection."""
 
 
 @dataclass(slots=True)
@@ -28,7 +28,7 @@ class _RunState:
 
 
 def explained(name: str, address: str, port: int) -> pulumi.ResourceOptions:
-    """The options of the step `name`, which connects to the machine with this address and port."""
+    """Return options that explain a connection error of the step `name` to this address."""
     if not run.can_hook():
         return pulumi.ResourceOptions()
     current = run.current()

@@ -1,7 +1,7 @@
-"""Puts the warnings of nodes among Pulumi's closing diagnostics.
+"""Show the warnings of nodes among Pulumi's closing diagnostics.
 
-The plugin shows a step's output only in its row, while it runs. The error of a failed step quotes
-all of its output, so only the steps that succeed are treated here.
+The plugin shows a step's output only in the step's row, while it runs. The error of a failed step
+quotes all of its output, so only the steps that succeed are handled here.
 """
 
 from collections import deque
@@ -45,10 +45,10 @@ def show(current: EngineRun, step: str, stdout: str) -> None:
 
 
 def hooks() -> pulumi.ResourceOptions:
-    """The options of a Command that show its warnings when it has run.
+    """Return the options that show a Command's warnings after it has run.
 
-    The engine waits for a hook. It does not wait for the program to read a step's output once
-    another step has failed.
+    Hooks are used because the engine waits for them. Once another step has failed, the engine does
+    not wait for the program to read a step's output.
     """
     if not run.can_hook():
         return pulumi.ResourceOptions()
@@ -92,7 +92,7 @@ def follow_step(command: StepCommand) -> None:
 def follow_deletions() -> None:
     """Show the warnings of this update's deletions, whose output the plugin discards.
 
-    `etcd-cluster` needs no such help, because it reads the rows.
+    Do nothing under `etcd-cluster`, which reads the output from the steps' rows itself.
     """
     if sdk.is_mocked() or pulumi.runtime.is_dry_run():
         return
@@ -110,16 +110,16 @@ def _following(current: EngineRun) -> Iterator[None]:
     logins, context = {each.login for each in deleted}, copy_context()
 
     def follow(keys: Path, login: Login) -> Follower | None:
-        # Pulumi's log finds the engine in the context, which a new thread lacks.
+        # Pulumi's log functions find the engine in context variables, which a new thread lacks.
         in_context: Callable[..., None] = context.copy().run
-        # A warning's annotation is the line before it.
+        # Keep two lines, because a warning's annotation is the line before it.
         recent: deque[str] = deque(maxlen=2)
 
         def take(line: str) -> None:
             recent.append(line)
             in_context(show, current, login.host, "\n".join(recent))
 
-        # The deletions must run nevertheless.
+        # A node that cannot be followed must not prevent the deletions.
         with ignoring(InspectionError, WorkstationError, OSError):
             return Follower(login, keys, take)
         return None

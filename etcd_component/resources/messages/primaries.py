@@ -1,7 +1,8 @@
-"""The closing lines of an update on what has happened to PostgreSQL.
+"""The closing lines of an update about what has happened to the PostgreSQL primaries.
 
-It compares after the deletions, because those remove users and members. No resource waits for it.
-An update that has touched nothing reads the keys once, and waits for no renewal.
+Patroni's keys are compared after the deletions, because those remove users and members. No resource
+waits for the comparison. An update that has changed nothing reads the keys once, and does not wait
+for Patroni to renew them.
 """
 
 import asyncio
@@ -41,10 +42,11 @@ def report(
     finished: pulumi.Output[Any],
     *credentials: pulumi.Output[str],
 ) -> None:
-    """Compare the scopes with those that the review has read, if any of them had a member.
+    """Schedule a comparison of Patroni's scopes with those that the review has read.
 
-    `credentials` are the CAs, a client's certificate and key, and root's password after `steps`.
-    The comparison waits until the delivery and the leader transfer are `finished`.
+    Nothing is compared if no scope had a member. `credentials` are the CAs, a client's certificate
+    and key, and root's password, as they are after `steps`. The comparison waits for `finished`,
+    which covers the delivery and the leader transfer.
     """
     if patroni is None:
         return
@@ -58,7 +60,8 @@ def report(
             return
         updated = as_updated(plan.cluster, *known[2:])
         joined = 0 if known[0] else time.time()
-        # A package for another language does not learn when the deletions end.
+        # As a package for another language, we are not told when the deletions end, so we compare
+        # before them.
         is_package = pulumi.runtime.get_root_resource() is None
 
         def compare() -> tuple[str, bool]:
@@ -89,7 +92,7 @@ def _deletes_later(plan: ClusterPlan) -> bool:
 def as_updated(
     cluster: Cluster, ca: str, certificate: str, key: str, password: str
 ) -> DesiredCluster:
-    """Return the way to a cluster after its steps."""
+    """Return the addresses and credentials with which to reach a cluster after its steps."""
     version = cluster.settings.version
     members = tuple(
         DesiredMember(

@@ -1,7 +1,7 @@
 """Warnings about members that do not answer, in a preview and after an update.
 
-Pulumi compares the inventory with the state and connects to no machine, so it would not notice one
-that is off or has lost its disk.
+Pulumi compares the inventory with the state and connects to no machine, so it would not notice a
+machine that is off or has lost its disk.
 """
 
 import asyncio
@@ -32,7 +32,7 @@ from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.collect import signs_of_life
 
 _SECONDS = 1.0
-"""Timeout of a connection."""
+"""The timeout for connecting to a client port."""
 
 
 def report(
@@ -74,7 +74,7 @@ def report(
 async def _find_silent(cluster: Cluster) -> dict[str, Message]:
     """Return the warnings of `silent`. A local failure gets its own, and fails no update."""
     try:
-        # Beside the event loop, which has other resources to register.
+        # Use a thread, so that the event loop can go on registering resources.
         return await asyncio.get_running_loop().run_in_executor(None, silent, cluster)
     except WorkstationError as error:
         display.warn(f"the members' client ports were not checked, because {error}")
@@ -82,10 +82,10 @@ async def _find_silent(cluster: Cluster) -> dict[str, Message]:
 
 
 def before_update(previous: ClusterRecord, cluster: Cluster) -> Cluster:
-    """The cluster with the client ports that its members listen on until the update.
+    """Return the cluster with the client ports that its members use before the update.
 
-    It lacks members that an interrupted update may not have restarted yet, whose port the state
-    does not have any more. The check for drift covers them.
+    Omit members that an interrupted update may not have restarted yet, because the state has lost
+    their previous port. The drift check covers those members.
     """
     instances = (
         replace(each, client_port=urlsplit(applied.client_url).port or each.client_port)
@@ -96,11 +96,11 @@ def before_update(previous: ClusterRecord, cluster: Cluster) -> Cluster:
 
 
 def silent(cluster: Cluster) -> dict[str, Message]:
-    """A warning for each instance that does not answer, by name.
+    """Return a warning for each instance whose client port does not answer, by name.
 
-    If none answers, a firewall may block all client ports from here, so only refused connections
-    count. A member that any node reaches is behind such a firewall, and gets no warning.
-    Behind a person's proxy, only the nodes are asked.
+    If no member answers, a firewall may block all client ports from here, so only refused
+    connections count. A member that any node can reach is behind such a firewall, and gets no
+    warning. A member behind the user's own SSH proxy is probed only from the nodes.
     """
     instances = cluster.present
     hidden = [each for each in instances if _is_behind_own_proxy(each.node.login)]
@@ -134,7 +134,10 @@ def _is_behind_own_proxy(login: Login) -> bool:
 
 
 def _obstacle_of_nodes(instance: Instance, instances: Sequence[Instance]) -> str:
-    """Return why the nodes cannot connect to a member; empty if one can, or if none answers."""
+    """Return why the nodes cannot connect to a member.
+
+    Return an empty string if one node can connect, or if no node answers.
+    """
     peers = [each for each in instances if each is not instance][:2]
     found = ""
     for asked in (instance, *peers):
@@ -146,7 +149,7 @@ def _obstacle_of_nodes(instance: Instance, instances: Sequence[Instance]) -> str
 
 
 def _answers_a_node(instance: Instance, instances: Sequence[Instance]) -> bool:
-    # Each further login would count towards a firewall's rate limit.
+    # Ask at most two peers, because each login counts towards a firewall's rate limit.
     peers = [each for each in instances if each is not instance][:2]
     logins = {each.name: each.node.login for each in (instance, *peers)}
     return bool(signs_of_life.first_to_reach(logins, instance.node.address, instance.client_port))

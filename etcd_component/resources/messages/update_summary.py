@@ -15,10 +15,10 @@ from etcd_component.status.output.update_summary import done
 
 
 class HeldSummaries:
-    """The summaries that announce a deletion, while a guard may still prevent all deletions."""
+    """The summaries that announce a deletion, withheld while a guard may still prevent it."""
 
     def __init__(self) -> None:
-        """Hold nothing back, until a guard asks for that."""
+        """Show summaries at once, until a guard calls `hold`."""
         self._waiting: list[Callable[[bool], None]] = []
         self._deletes: bool | None = True
 
@@ -46,10 +46,10 @@ def report(
     rollouts: Mapping[str, StepCommand],
     earlier: Sequence[StepCommand],
 ) -> None:
-    """Show what the update did once all members are rolled out, or which ones are not finished.
+    """Show what the update did once all members are rolled out, or which members are unfinished.
 
     With `--continue-on-error` an update goes on with other clusters after an error, and each of
-    them gets its summary. `earlier` are the Commands that restore, or remove lost members.
+    them gets its summary. `earlier` are the Commands that restore a backup or remove lost members.
     """
     if pulumi.runtime.is_dry_run():
         return

@@ -1,4 +1,4 @@
-"""The identification of an update's machines, the wait for their boot, and the trial of logins."""
+"""Identify an update's machines, wait for them to boot, and try their logins."""
 
 import asyncio
 import hashlib
@@ -35,14 +35,17 @@ async def identified(
             for source in arguments.sources.get(places[instance.seq] + part, ())
             for each in await sdk.ids_of(source)
         ]
-        # An ID may be long, or secret.
+        # Keep only a digest, because an ID may be long or secret.
         digests = (hashlib.sha256(each.encode()).hexdigest()[:16] if each else None for each in ids)
         nodes[instance.name] = replace(instance.node, resource_ids=frozenset(digests))
     return machines.with_nodes(configuration, nodes)
 
 
 def asked(plan: StackPlan, run: EngineRun) -> StackPlan:
-    """Add the answers of new, moved and replaced machines. An update waits while they boot."""
+    """Query new, moved and replaced machines, and return the plan with their answers.
+
+    An update waits while the machines boot. A preview does not.
+    """
     wanted, configuration = machines.to_ask(plan), plan.configuration
     if not wanted or configuration.unknown or (plan.run.is_preview and not configuration.drift):
         return plan
@@ -56,7 +59,11 @@ def asked(plan: StackPlan, run: EngineRun) -> StackPlan:
 
 
 def recognised(plan: StackPlan, run: EngineRun) -> StackPlan:
-    """Add the host keys of first uses, and the former address of a monitor that has moved."""
+    """Return a new plan that includes what the machines' answers have revealed.
+
+    That is the host keys trusted on first use, and the previous address of a monitor that has
+    moved.
+    """
     configuration, answers = plan.configuration, plan.observed.machines.items()
     if nodes := {each.name: replace(each.node, login=answer.login) for each, answer in answers}:
         configuration = machines.with_nodes(configuration, nodes)
@@ -64,7 +71,10 @@ def recognised(plan: StackPlan, run: EngineRun) -> StackPlan:
 
 
 async def with_refused_logins(plan: StackPlan, run: EngineRun) -> StackPlan:
-    """Try the logins of the steps that will run. Call it once all steps are registered."""
+    """Try the logins of the steps that will run, and add the refused logins to the plan.
+
+    Call this after all steps are registered.
+    """
     names = [
         name
         for name, node in plan.configuration.nodes.items()
@@ -74,7 +84,7 @@ async def with_refused_logins(plan: StackPlan, run: EngineRun) -> StackPlan:
 
 
 def _with_moved_monitor(configuration: Configuration, run: EngineRun) -> Configuration:
-    """Add the monitor's former address, if the same machine has only got a new one."""
+    """Add the monitor's previous address, if its machine is the same and has a new address."""
     monitor, is_offline = (
         configuration.monitor,
         pulumi.runtime.is_dry_run() and not configuration.drift,

@@ -1,4 +1,4 @@
-"""Each function here asks the machines one thing, and returns the plan with their answers."""
+"""Observations of the machines. Each asks one question, and adds the answers to the plan."""
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
@@ -53,9 +53,10 @@ def connections(plan: StackPlan) -> StackPlan:
 
 
 def adoptions(stack: StackPlan, warn: _Warn) -> StackPlan:
-    """Complete the clusters that are adopted from their members. Raises InvalidInventory.
+    """Inspect the members of each adopted cluster to complete its model.
 
-    It connects also without `drift`, because the resources of an adoption depend on what runs.
+    Connect even if `drift` is off, because the resources of an adoption depend on what runs on the
+    nodes. Raises InvalidInventory.
     """
     clusters, waiting, views = [], {}, {**stack.observed.patroni}
     stopped: list[str] = []
@@ -100,7 +101,7 @@ def restores(
 
 
 def other_etcd(stack: StackPlan) -> StackPlan:
-    """In a preview, look for an etcd that runs in the place of a new cluster."""
+    """In a preview, look for an etcd that already runs on the machines of a new cluster."""
     if not (stack.run.is_preview and _may_connect(stack)) or stack.observed.silent_ports:
         return stack
     names = {name for plan in stack.clusters for name in running_etcd.observed(plan)}
@@ -120,14 +121,17 @@ def patroni_logins(stack: StackPlan) -> StackPlan:
 
 
 def prepare_removal_check(stack: StackPlan, plan: ClusterPlan) -> GuardedRemoval | None:
-    """Return the one question that cannot be asked now, because it must follow the joins."""
+    """Return the check to run before voters leave, or None if no check is needed.
+
+    The review cannot run this check itself, because it must follow the joins.
+    """
     if departure := find_guarded_removal(stack, plan):
         return GuardedRemoval(departure, partial(reachability.check_removal, plan, departure))
     return None
 
 
 def deletions(plan: StackPlan) -> StackPlan:
-    """Try the logins that Pulumi deletes with, and look at the data of a cluster that shrinks."""
+    """Try the logins of Pulumi's deletions, and inspect the data of each cluster that shrinks."""
     seen = replace(plan.observed, outdated_logins=outdated_logins.of_deletions(plan))
     return last_sound_data.observed(replace(plan, observed=seen))
 
@@ -141,6 +145,9 @@ def _may_connect(plan: StackPlan) -> bool:
 
 
 def _is_booting(plan: StackPlan) -> bool:
-    """Tell whether a preview has met a machine that is not ready. An update has waited for it."""
+    """Return whether a preview has found a machine that is not ready.
+
+    This is never so in an update, which has waited for its machines.
+    """
     answers = plan.observed.machines.items()
     return plan.run.is_preview and any(machine.delay(answer) for machine, answer in answers)

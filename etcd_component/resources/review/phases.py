@@ -105,7 +105,7 @@ class UpdateReview:
         self.check_logins(finished)
 
     def check_logins(self, registered: pulumi.Output[Any]) -> None:
-        """In a preview, try the logins of the steps that will run, once those are `registered`."""
+        """In a preview, try the logins of the steps that will run, once `registered` resolves."""
         if self._may_connect and self._plan.run.is_preview:
             registered.apply(self._check_logins)
 
@@ -122,7 +122,7 @@ class UpdateReview:
             launcher.require_own_directory()
 
     def _plan_update(self) -> None:
-        """Compare the configuration with the state, and read what the checks of that edit need."""
+        """Compare the configuration with the state, and gather the facts for the edit's checks."""
         plan = self._in_context(planning.first_plan(self._requested, self._run))
         self._plan = edit.observed(plan, may_connect=self._may_connect)
 
@@ -144,7 +144,7 @@ class UpdateReview:
         return self._has_machines or stage not in OF_MACHINES
 
     def _observed_for(self, stage: CheckStage, plan: StackPlan) -> StackPlan:
-        """Ask the machines what the checks of a stage read."""
+        """Return the plan with the facts from the machines that the checks of a stage need."""
         match stage:
             case CheckStage.MACHINES:
                 return machines.asked(plan, self._run)
@@ -171,7 +171,10 @@ class UpdateReview:
                 self._servers = PreviewLook(self._plan)
 
     def _can_skip_client_servers(self) -> bool:
-        """Return whether a confirmed update without changes follows, which visits them anyway."""
+        """Return whether a confirmed update without changes follows this preview.
+
+        That update visits the clients' servers anyway, so the preview need not.
+        """
         line, request = self._run.invoked.line, message_protocol.request()
         is_confirmed = line.is_confirmed_update or bool(
             request and request.update_follows and request.is_confirmed
@@ -232,7 +235,11 @@ class UpdateReview:
                 await self._guard_primaries(names)
 
     async def _guard_primaries(self, names: Set[str]) -> None:
-        """An `apply` may yet declare these clusters, so only the end of an update can refuse."""
+        """Check whether deleting these undeclared clusters would demote a primary.
+
+        An `apply` may still declare the clusters. So an update refuses only just before its
+        deletions, and a preview only warns.
+        """
         line = self._run.invoked.line
         if not self._plan.run.is_preview and (line.is_whole_update or not line.command):
             interceptor.around_deletions(partial(self._refusing_demotions, names))

@@ -1,4 +1,4 @@
-"""A review takes the inputs of its plan from the state and from the running program."""
+"""Build a review's plan from the state and from the running program."""
 
 import time
 from dataclasses import replace
@@ -46,7 +46,10 @@ def final_plan(result: ReviewResult, model: Cluster, previous: StackRecord) -> C
 
 
 def context(run: EngineRun, *, whole_stack: bool) -> RunContext:
-    """Describe the run as it is now. The program goes on while a review waits for machines."""
+    """Describe the run as it is at this moment.
+
+    The result changes over time, because the program continues while a review waits for machines.
+    """
     line, declarations = run.invoked.line, run.state(Declarations)
     recorded = {instance.cluster for instance in run.previous.instances.values()}
     handled = {*declarations.names, *declarations.reported_missing, *run.state(ReviewedClusters)}
@@ -74,9 +77,11 @@ def _completed(previous: ClusterRecord, cluster: Cluster) -> Cluster:
 
 
 def _with_running_version(previous: ClusterRecord, cluster: Cluster) -> Cluster:
-    """Give the cluster its running version, if it was loaded without one outside the program.
+    """Replace a cluster's default version with the version that the state records.
 
-    Raises RunError for another minor version, against which its options were not validated.
+    A cluster has the default if it was loaded outside the program and sets no version. Raises
+    RunError if the recorded minor version differs, because the options were not validated against
+    it.
     """
     settings = cluster.settings
     kept = previous.release

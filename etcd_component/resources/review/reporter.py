@@ -1,4 +1,4 @@
-"""A review shows its refusals, its warnings, the summary and the drift through this module."""
+"""The output of a review: its refusals, its warnings, the summary and the drift."""
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
@@ -52,7 +52,7 @@ class Reporter:
     words: Callable[[str], str] = str
 
     def show(self, message: Message) -> None:
-        """Show a message in the reader's words."""
+        """Show a message after `words` has rewritten it."""
         display.show(message.rendered(self.words))
 
     def warn(self, *messages: str | Problem) -> None:
@@ -61,14 +61,17 @@ class Reporter:
             self.show(each.as_message() if isinstance(each, Problem) else Message(each))
 
     def configuration(self, plan: StackPlan) -> None:
-        """Show the warnings about the settings, which every run has until an edit ends them."""
+        """Show the warnings about the settings, which recur until the settings are edited."""
         for each in plan.configuration.warnings:
             code = code_of(each)
             rank = Rank.URGENT if code == DEMOTION_ACCEPTED else Rank.MINOR
             self.show(Message(each, code=code, rank=rank))
 
     def backup_to_restore(self, cluster: str, backup: FoundBackup) -> None:
-        """Name the backup of a restore. Its age grows, so the update words it differently."""
+        """Show which backup a restore uses.
+
+        The text includes the backup's age, and so differs between a preview and its update.
+        """
         text = f"cluster {cluster}: " + Text("{etcd_restore} brings back {backup}", backup=backup)
         subject = f"{cluster}/{backup.entry.name}"
         self.show(Message(text, code="backup-to-restore", subjects=(subject,), rank=Rank.MINOR))
@@ -102,7 +105,8 @@ class Reporter:
                 sdk.show_errors_once()
                 raise display.run_error(lines)
             case CheckStage.PRECONDITION | CheckStage.EDIT:
-                # A value without effect may be the cause.
+                # Show the warnings about the settings, because a value without effect may be the
+                # cause.
                 self.configuration(plan)
         raise InvalidInventory(each.as_error() for each in plan.refusals)
 
@@ -111,7 +115,8 @@ class Reporter:
         clusters, occupants = plan.configuration.clusters, plan.observed.occupants
         reviewed = review_scope.concerned(plan)
         leaving = [*removals.leaving(reviewed, plan.clusters, occupants=occupants)]
-        # A removal deletes data, so it is a warning. A preview has it within its summary.
+        # A removal deletes data, so it is shown as a warning. A preview makes it part of the
+        # summary.
         removal = Message(
             join(".\n  ", leaving), code="removal", subjects=(*reviewed.clusters,), rank=Rank.MINOR
         )
@@ -159,10 +164,10 @@ class Reporter:
                 display.summary(self.words(change))
 
     def client_notices(self, stack: StackPlan) -> None:
-        """Show what the update asks of clients.
+        """Show what the update requires of clients.
 
-        An update shows it before it begins: after a failure, the state may no longer reveal the
-        edit to the next run. Pulumi repeats all messages at the end.
+        An update shows these notices before it begins, because after a failure the state may no
+        longer reveal the edit to the next run. Pulumi repeats all messages at the end.
         """
         request = message_protocol.request()
         for plan in stack.clusters:
@@ -181,7 +186,7 @@ class Reporter:
             self.info(connection_resets(plan, seen, Evidence(stack, plan).proven_scopes()))
 
     def servers(self, stack: StackPlan, further: Seen) -> None:
-        """Show in a preview which servers of clients are behind."""
+        """Show in a preview which servers of clients are not up to date."""
         seen = {**stack.observed.servers, **further}
         for plan in stack.clusters:
             reports = seen.get(plan.cluster.name, {})
@@ -190,7 +195,7 @@ class Reporter:
             self.warn(*unreached(plan, reports))
 
     def drift(self, stack: StackPlan, reports: Iterable[Report], failure: str = "") -> None:
-        """Show what the status finds. `failure` says why it could not observe a cluster."""
+        """Show the drift in the status reports. `failure` says why a cluster was not observed."""
         plans = {plan.cluster.name: plan for plan in stack.clusters}
         for report in reports:
             plan = plans.get(report.cluster.name)
@@ -198,7 +203,8 @@ class Reporter:
             if not plan or plan.adopting:
                 continue
             self.warn(*dependent_units.warnings((row.name, row.facts) for row in report.rows))
-            # Members that move were asked at their former addresses.
+            # Skip a cluster whose members move, because they were queried at their previous
+            # addresses.
             if not plan.moving:
                 self._drift_of_members(plan, report)
         if failure:

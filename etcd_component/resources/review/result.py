@@ -13,11 +13,11 @@ from etcd_component.shared.patroni.scope import ScopesReading
 
 @dataclass(frozen=True, slots=True, repr=False)
 class GuardedRemoval:
-    """Voters that leave only after a look at the servers of Patroni's clients."""
+    """Voters that leave only after a check of the servers that run Patroni."""
 
     departure: Departure
     check: Callable[[Mapping[str, Delivery], Callable[[], ScopesReading]], RemovalCheck]
-    """Takes that look, given the servers by client and a function that reads Patroni's keys."""
+    """The check. It takes the servers by client, and a function that reads Patroni's keys."""
 
 
 @dataclass(frozen=True, slots=True, repr=False)
@@ -27,7 +27,7 @@ class PatroniBaseline:
     reading: Future[ScopesReading]
     """Patroni's keys in etcd, which a thread reads while the resources are registered."""
     required_wait: Callable[[Sequence[Departure]], Wait | None]
-    """Asks the nodes how long to wait until Patroni knows a member that stays."""
+    """A function that asks the nodes how long Patroni needs to learn of a member that stays."""
     ready_for_tls_change: frozenset[str] = frozenset()
     """The prefixes of the scopes whose servers are known to accept this update's TLS change."""
     guarded_removal: GuardedRemoval | None = None

@@ -1,7 +1,8 @@
-"""Authentication, roles and users.
+"""The steps for authentication, roles and users.
 
-One node changes them, one after another: etcd refuses a request that crosses a change of
-authentication, and a user needs its roles. It is the first voter's, to which all `steps` belong.
+The first voter's node runs all of these steps, one after another, and each `steps` argument belongs
+to that node. The order matters: etcd refuses a request that overlaps a change of authentication,
+and a user needs its roles.
 """
 
 import functools
@@ -24,8 +25,9 @@ from etcd_component.shared.access.names import excluding
 def enable_authentication(steps: Steps, opts: pulumi.ResourceOptions) -> pulumi.Resource:
     """Create user and role root, set root's password, and run `auth enable` unless it stays off."""
     cluster = steps.cluster
-    # Where the password changes, the agent refuses to remove a role or user in the same update:
-    # that would log in with the password before. So it needs to know which ones remain.
+    # If root's password changes, the agent refuses to remove a role or user in the same update,
+    # because the removal would log in with the previous password. So tell the agent which roles and
+    # users remain.
     remaining = []
     if cluster.settings.root_password_generation > 1:
         remaining.append(("--peers", cluster.peers_of(steps.model)))
@@ -40,11 +42,12 @@ def enable_authentication(steps: Steps, opts: pulumi.ResourceOptions) -> pulumi.
 
 
 def _command(steps: Steps, subcommand: str, *options: str | Sequence[str]) -> pulumi.Output[str]:
-    """A command line of the agent on the first voter."""
+    """Return a command line for the agent on the first voter."""
     context, first, machine = steps.context, steps.model, steps.machine
-    # Not `--name`, which is that of a role or user.
+    # Use `--instance`, because `--name` names the role or user here.
     subject = ("--cluster", first.cluster, "--instance", first.name, "--owner")
-    # The users and passwords of a restored cluster are those of the backup.
+    # These numbers make the step run again. A restored cluster needs that, because it has the users
+    # and passwords of the backup.
     numbers = [("--repair", first.repair), ("--restored", context.plan.restore_number)]
     raised = [(flag, str(number)) for flag, number in numbers if number]
     off = [] if context.cluster.settings.requires_login else ["--auth-off"]
@@ -62,13 +65,13 @@ class DeclaredAccess:
     """
 
     passwords: dict[str, pulumi.Output[str]]
-    """By user, including those of clients that have one; known once etcd accepts them."""
+    """The password of each user and client that has one. It resolves once etcd accepts it."""
     desired_passwords: dict[str, pulumi.Output[str]]
-    """The same, known at once."""
+    """The same passwords, which resolve without waiting for etcd."""
     done: list[pulumi.Resource]
-    """The Commands, in order."""
+    """The Commands for the roles and users, in order."""
     enabled: pulumi.Resource
-    """The Command before them, which sets root's password."""
+    """The earlier Command that sets root's password and enables authentication."""
 
     def __init__(
         self,
@@ -78,11 +81,14 @@ class DeclaredAccess:
         passwords: dict[str, pulumi.Output[str]],
         opts: pulumi.ResourceOptions,
     ) -> None:
-        """Create roles before users, which need them, and remove them after.
+        """Register the roles before the users that need them, so that they are removed after.
 
-        `first` is the membership of the first voter: they are removed through it, so before it
-        leaves. `enabled` turns authentication on. Only `pulumi destroy` deletes that, for the whole
-        cluster or as a dependent of one member, and neither is a reason to remove a user.
+        `first` is the membership of the first voter. Roles and users are removed through that
+        member, and so before it leaves.
+
+        `enabled` turns authentication on. If it is deleted too, no role or user is removed. Only
+        `pulumi destroy` deletes it, for the whole cluster or as a dependent of one member, and
+        neither is a reason to remove a user.
         """
         cluster = steps.cluster
         self._steps, self.enabled = steps, enabled
@@ -108,19 +114,23 @@ class DeclaredAccess:
             }
 
     def _remove_on_delete(self, kind: str, name: str, content: pulumi.Input[str]) -> None:
-        """Register a Command that removes a role or user when it is deleted.
+        """Register a Command that removes a role or user when the Command is deleted.
 
-        `content` makes a preview show a change. It follows root's login on standard input, where
-        the agent ignores it.
+        `content` serves only to make a preview show a change. It follows root's login on standard
+        input, where the agent ignores it.
         """
         delete = _command(self._steps, f"drop-{kind}", ("--name", name))
         self._run(f"{kind}-{name}", content, delete=delete)
 
     def _retire_held(self) -> bool:
-        """Return whether the engine deletes the Command of a held user or role on the first voter.
+        """Disarm the deletions of held users and roles that would run on a previous first voter.
 
-        On a former first voter, which may leave with an older agent, no hold would protect them.
-        Such a Command stays for this update, and loses its script: the release does its work.
+        That node may leave with an older agent, so no hold would protect the users and roles there.
+        Such a Command stays for this update without its delete script, and the release of the hold
+        removes the user or role instead.
+
+        Return whether the engine deletes the Command of a held user or role on the current first
+        voter.
         """
         steps, cluster = self._steps, self._steps.cluster
         held = steps.plan.delivery.hold
@@ -187,7 +197,10 @@ class DeclaredAccess:
 def user_passwords(
     context: ClusterContext, opts: pulumi.ResourceOptions
 ) -> dict[str, pulumi.Output[str]]:
-    """The password of each declared user that has one. Call it once for a cluster."""
+    """Return the password of each declared user that has one, by name.
+
+    This registers resources, so call it only once for a cluster.
+    """
     users = context.cluster.all_users
     return {user.name: _password(context, user, opts) for user in users if user.has_password}
 
@@ -195,7 +208,7 @@ def user_passwords(
 def _password(
     context: ClusterContext, user: User, opts: pulumi.ResourceOptions
 ) -> pulumi.Output[str]:
-    """The configured password, or one that is generated once per generation."""
+    """Return the configured password, or one that is generated once per generation."""
     if user.password is not None:
         return pulumi.Output.secret(user.password)
     name = resource_names.user_password(context.cluster.name, user.name, user.password_generation)
@@ -210,7 +223,7 @@ def _present(password: str | None) -> str:
 
 
 def _role_line(role: Role) -> str:
-    """A role as a line of JSON, in the form of logins."""
+    """Return a role as one line of JSON, in the same format as a login."""
     permissions = [access.permission_words(permission) for permission in role.permissions]
     return json.dumps({"name": f"role {role.name}", "permissions": permissions}) + "\n"
 

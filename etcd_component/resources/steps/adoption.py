@@ -17,7 +17,8 @@ from etcd_component.resources.steps.instance import Instance
 def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi.Resource]:
     """Record what the inspection found. This must happen before any node is claimed.
 
-    Raises RunError for a model that no review has completed: it would turn authentication on.
+    Raises RunError if no review has completed the model, because such a model would turn
+    authentication on.
     """
     adoption, cluster = context.plan.adoption, context.cluster
     if adoption is None:
@@ -40,7 +41,7 @@ def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi
 def authenticated(
     context: ClusterContext, enabled: pulumi.Resource, opts: pulumi.ResourceOptions
 ) -> list[pulumi.Resource]:
-    """Remember that a cluster which came without authentication has it now."""
+    """Record that authentication was enabled on a cluster that was adopted without it."""
     adoption = context.plan.adoption
     if adoption is None or not adoption.enables_auth:
         return []
@@ -53,7 +54,8 @@ def guard_order(
     """Return the options of an instance's guard. `guards` are those of the earlier instances."""
     adoption = context.plan.adoption
     if adoption and adoption.is_pending:
-        # Deleting a guard hands its member back, which restarts it: one at a time.
+        # Deleting a guard hands its member back, which restarts the member. Chain the guards, so
+        # that they are deleted one at a time.
         return pulumi.ResourceOptions(depends_on=list(guards))
     if not (adoption and adoption.orders_guards):
         return pulumi.ResourceOptions()
@@ -67,9 +69,10 @@ def finish(
     done: Sequence[pulumi.Resource],
     opts: pulumi.ResourceOptions,
 ) -> list[pulumi.Resource]:
-    """Record that all in `done` have succeeded, and only then tell the nodes.
+    """Record the adoption as finished once `done` has succeeded, and then notify the nodes.
 
-    A node that knows it deletes its data in a destroy, so none may know it before the state does.
+    A notified node deletes its data in a destroy, so no node may be notified before the state has
+    the record.
     """
     adoption, cluster = context.plan.adoption, context.cluster
     if adoption is None:

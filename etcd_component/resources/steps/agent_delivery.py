@@ -35,18 +35,27 @@ def claim(
     generation: str = "",
     first_address: str = "",
 ) -> StepCommand:
-    """Upload the agent, and have it claim the machine for `name`.
+    """Upload the agent, and run it to claim the machine for `name`.
 
-    `scripts` makes the command lines from the agent's path, which is relative to the login's home.
-    Nothing runs before `ready` is known; everything runs again for another `generation`. With
-    another address, the former machine is uninstalled first, unless it is the same machine,
-    which was claimed at `first_address` and has moved since. `options` makes the options of
-    a resource from those it depends on; `more` is for the claim alone. Raises RunError if the agent
-    cannot be packed.
+    Args:
+        machine: The machine to claim.
+        name: The name of the instance or monitor.
+        scripts: Makes the command lines from the agent's path, which is relative to the login's
+            home.
+        ready: Nothing runs before this Output is known.
+        options: Makes a resource's options from the resources that it depends on.
+        more: Further options, for the claim alone.
+        generation: A change of this value runs all steps again.
+        first_address: The address at which the machine was claimed, if it has moved since. Any
+            other change of address means another machine, and the previous machine is uninstalled
+            first.
+
+    Raises:
+        pulumi.RunError: The agent cannot be packed.
     """
     program = Path(machine.program).name
-    # Another login has another home, and another address is another machine. The launcher runs
-    # every step in root's home.
+    # The path includes the user and the address, because another user has another home and another
+    # address is another machine. The launcher runs every step in root's home.
     user = DEFAULT_USER if machine.login.uses_openssh else machine.login.user
     user = re.sub(r"[^A-Za-z0-9_.-]", "_", user)
     prefix, suffix = f"{DIRECTORY}/{program}-{name}-", f"-{machine.address}{generation}"
@@ -66,8 +75,8 @@ def claim(
 
     keeps: pulumi.Input[bool] = recorded_path == current_path
     if not keeps and recorded_path.startswith(prefix) and recorded_path.endswith(suffix):
-        # The current login cannot read the files of the recorded one: either everything is uploaded
-        # again, or nothing.
+        # The current login cannot read the files of the recorded login. So either everything is
+        # uploaded again, or nothing is.
         recorded = lines_for(pulumi.Output.from_input(recorded_path))
         if machine.reruns.has_current_login(contact):
             # `switch-transport` recorded the current login, but did not prepare its home directory.
@@ -81,7 +90,7 @@ def claim(
     login = machine.run(
         contact,
         create=ready.apply(lambda _: machine.first_contact()),
-        # In another generation the machine may lack the directory.
+        # Run again for a new generation, because the machine may then lack the directory.
         stdin=log_in(program) + (f"# {generation[1:]}\n" if generation else ""),
         keep_login=keeps,
         again=again,
@@ -103,7 +112,8 @@ def claim(
 def _with_terms(lines: Scripts, terms: Terms, is_unchanged: pulumi.Output[bool]) -> Scripts:
     """Add --terms to the command lines of a claim, unless that alone would run it again.
 
-    So a change from an inventory to arguments has no diff, and the next claim brings the new words.
+    A change from an inventory to arguments therefore shows no diff. The node gets the new terms the
+    next time that the claim runs.
     """
 
     def claiming(line: pulumi.Input[str] | None) -> pulumi.Output[str] | None:

@@ -1,4 +1,4 @@
-"""The resources that issue a client's certificate, and keep all former serial numbers."""
+"""The resources that issue a client's certificate, and keep all its previous serial numbers."""
 
 from collections.abc import Sequence
 
@@ -15,16 +15,16 @@ from etcd_component.resources.steps.pki import Identity, Pki, Revoked
 class ClientCertificates(pulumi.ComponentResource):
     """The component that holds the certificates of a declared client.
 
-    etcd revokes by serial number, and a renewed certificate gets another one while the former is
-    still valid. So the serial numbers of all generations are kept while the client is declared.
-    When it is removed, `plan.pki.revocations` takes them over.
+    etcd revokes by serial number, and a renewed certificate gets a new number while the previous
+    certificate is still valid. So the serial numbers of all generations are kept while the client
+    is declared. When the client is removed, `plan.pki.revocations` takes them over.
     """
 
     revoked: pulumi.Output[list[Revoked]]
     """Every certificate of the client's revoked generations."""
 
     def __init__(self, args: Model, plan: CertificatePlan, opts: pulumi.ResourceOptions) -> None:
-        """Register the serial numbers of all generations but the current one."""
+        """Register the serial numbers of all generations except the current one."""
         super().__init__(resource_types.CLIENT, plan.name, None, opts)
         self._model, self._plan = args, plan
         frozen = pulumi.ResourceOptions(parent=self, ignore_changes=["*"])
@@ -45,14 +45,14 @@ class ClientCertificates(pulumi.ComponentResource):
     def certify(self, pki: Pki, after: Sequence[pulumi.Resource]) -> Identity:
         """Issue or renew the current certificate, once all in `after` are done."""
         identity = pki.issue(self._plan, ordering.after(after, pulumi.ResourceOptions(parent=self)))
-        # As a dependent of the certificate, this record would be deleted early in a destroy, which
-        # the nodes may still refuse.
+        # Record no dependency on the certificate. A destroy would then delete this record early,
+        # although the nodes may still refuse the destroy.
         current = ordering.awaited(identity.serial)
         # Its output collects the serial number of each run, which is hex and so safe in a shell.
         local.Command(
             self._serials(self._model.cert_generation),
             create=current.apply(lambda serial: f"echo {serial}"),
-            # The provider passes the output in the state.
+            # The provider sets PULUMI_COMMAND_STDOUT to the previous output from the state.
             update=current.apply(lambda serial: f'echo "$PULUMI_COMMAND_STDOUT" {serial}'),
             opts=ordering.after([identity.resource], pulumi.ResourceOptions(parent=self)),
         )

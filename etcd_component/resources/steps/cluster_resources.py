@@ -115,11 +115,12 @@ class ClusterResources:
     def add_safeguard(self, finished: pulumi.Resource) -> None:
         """Register the resource that the engine refuses to delete while `etcd_safeguard` is true.
 
-        It depends on all others, so `pulumi destroy` meets it first.
+        The resource depends on all others, so `pulumi destroy` reaches it first.
         """
         # A refused destroy still deletes whatever no protected resource depends on.
         guarded = [finished, *self._context.clients.values()]
-        # Once the safeguard is lifted, a dead machine's guard must not keep the cluster protected.
+        # Depend on the machines only while the safeguard is on. Once it is off, the guard of a dead
+        # machine must not keep the cluster protected.
         if self.model.settings.safeguard:
             guarded += self._machines
         opts = self._context.protected_options.merge(pulumi.ResourceOptions(depends_on=guarded))
@@ -144,18 +145,18 @@ class ClusterResources:
 
     @property
     def client_bundles(self) -> pulumi.Output[dict[str, Any]]:
-        """Return each client's credentials and configuration by name, once it can log in."""
+        """Each client's credentials and configuration by name, known once it can log in."""
         bundles = client_bundles(self.model, self._certificates, self._granted, self.passwords)
         return bundles.apply(lambda known: {name: each.output for name, each in known.items()})
 
     @property
     def user_passwords(self) -> pulumi.Output[dict[str, str]]:
-        """Return the passwords of declared users and clients, by name."""
+        """The passwords of declared users and clients, by name."""
         return pulumi.Output.secret(pulumi.Output.all(**self.passwords))
 
     @property
     def monitored(self) -> pulumi.Output[MonitoredCluster]:
-        """Return what a monitor needs to know. The value is secret, because it includes a key."""
+        """The targets and credentials for a monitor. The value is secret, because it has a key."""
         identity = self.monitoring_client
         return pulumi.Output.secret(
             pulumi.Output.all(self.ca_cert, identity.certificate, identity.key).apply(
@@ -165,5 +166,5 @@ class ClusterResources:
 
     @property
     def monitoring(self) -> pulumi.Output[dict[str, Any]]:
-        """Return values and ready-made files for the user's own monitoring system."""
+        """Values and ready-made files for the user's own monitoring system."""
         return self.monitored.apply(bundle.output)

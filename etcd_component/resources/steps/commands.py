@@ -90,7 +90,7 @@ class Machine:
     def agent(self, subcommand: str, subject: Sequence[str], *options: str | Sequence[str]) -> str:
         """Return the command line of one run of the agent.
 
-        `subject` are the options that say what the run is for. They never change, so they are on
+        `subject` holds the options that say what the run is for. They never change, so they are on
         the first line. `options` are flags, or flags with their values, each on a line of its own.
         """
         return command_line([*self._sudo, self.program, subcommand, *subject], options)
@@ -102,9 +102,10 @@ class Machine:
     def through_upload(
         self, path: pulumi.Output[str], subject: Any, step: str, check: str, options: Sequence[Any]
     ) -> pulumi.Output[str]:
-        """Return the command line for the script `command_line.start`, which runs an upload.
+        """Return the command line that claims or uninstalls with the uploaded agent at `path`.
 
-        `subject` and `options` may hold Outputs.
+        The line expects the script `command_line.start` on standard input. `subject` and `options`
+        may hold Outputs.
         """
         return pulumi.Output.all(path, subject, options).apply(
             lambda known: self.first_contact(step, known[0], check, *known[1], options=known[2])
@@ -195,22 +196,25 @@ class Machine:
     def _require_proof(
         self, command: StepCommand, name: str, *, shown: bool, deferred: bool
     ) -> None:
-        """Let dependent resources wait until the Command's output proves that it ran.
+        """Make dependent resources wait until the Command's output proves that the agent ran.
 
-        `shown`: whether an error may quote the output, which may repeat standard input.
-        `deferred`: whether it need not have run.
+        `shown` says whether an error may quote the output, which can repeat standard input.
+        `deferred` says that the Command need not have run.
         """
 
         def check(stdout: str | None) -> None:
             if not proves(stdout or ""):
                 if self.login.uses_openssh:
-                    sharing.drop(self.login)  # It would keep a forced command after its removal.
+                    # Close the shared connection, which would keep a forced command even after the
+                    # user has removed it.
+                    sharing.drop(self.login)
                 where = "@".join(filter(None, (self.login.user, self.login.host)))
                 error = no_proof(name, where, (stdout or "") if shown else None)
                 raise display.run_error(render(error, self.terms))
 
         if deferred:
-            # Only its outputs show whether it was due to run: `--target` may have left it out.
+            # Only the Command's outputs show whether it was due to run, because `--target` may have
+            # left it out.
             outputs = pulumi.Output.all(command.update, command.stdout)
             sdk.require(command, outputs, lambda known: None if known[0] else check(known[1]))
         else:
@@ -219,14 +223,16 @@ class Machine:
     def upload(
         self, name: str, source: str, path: pulumi.Input[str], opts: pulumi.ResourceOptions
     ) -> pulumi.CustomResource:
-        """Copy a local file to the node. `path` should contain the node's address.
+        """Copy a local file to the node.
 
-        The built-in transport does not copy again when only the connection changes.
+        `path` should contain the node's address, because the built-in transport does not copy again
+        when only the connection changes.
         """
         if self.lost and self.login.uses_openssh:
             return self.freeze_copy(name, opts)
         if triggers := self.reruns.triggers_of_copy(name):
-            # The SDK replaces the resource for a changed element, but not for the first one.
+            # A changed element of `triggers` replaces the resource anyway, but adding the first
+            # element does not.
             opts = opts.merge(pulumi.ResourceOptions(replace_on_changes=["triggers"]))
         is_copied = partial(self.reruns.is_copied, name, source, path)
         opts = self._after_connection(opts, lambda: is_copied().apply(lambda stays: not stays))
@@ -255,9 +261,11 @@ def persisted_value(
 ) -> pulumi.Stash:
     """Register a Stash whose `output` keeps its first value permanently.
 
-    The `output` is known in the first preview if the value is. It is secret if the value, or a part
-    of it, is. Without `permanent` it takes the value of this run. Later runs pass the recorded
-    value, which has no dependencies, so give an Output to `ordering.awaited` first.
+    The `output` is known in the first preview if the value is known. It is secret if any part of
+    the value is secret. Without `permanent`, the Stash takes the value of this run instead.
+
+    Later runs pass the recorded value, which has no dependencies. So that the Stash does not change
+    then, pass an Output through `ordering.awaited` first.
     """
     # Updating a Stash keeps its output; only a replacement takes the new value.
     changes = (

@@ -42,12 +42,12 @@ class ClusterContext:
 
     @property
     def cluster(self) -> Cluster:
-        """Return the declared cluster."""
+        """The declared cluster."""
         return self.plan.cluster
 
     @property
     def owner(self) -> pulumi.Output[str]:
-        """Return the ID of the stack that created the cluster. Nodes refuse any other stack."""
+        """The ID of the stack that created the cluster. Nodes refuse any other stack."""
         return self.owner_record.output
 
     def remember(

@@ -10,10 +10,10 @@ from etcd_component.resources.steps.context import ClusterContext
 
 
 def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi.Stash]:
-    """Register a Stash for each machine.
+    """Register a Stash for each machine that missed a restore.
 
-    Only a safeguard that is on may depend on them: `pulumi state delete`, which forgets a machine
-    that is wiped, refuses a resource with dependents.
+    Nothing except an active safeguard may depend on these Stashes. The user forgets a wiped machine
+    with `pulumi state delete`, which refuses a resource that has dependents.
     """
     plan, cluster = context.plan, context.cluster
     stashes = [
@@ -26,7 +26,10 @@ def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi
 
 
 def guard_options(context: ClusterContext) -> list[tuple[str, str]]:
-    """Return the options of `guard` that make a node's fence connect to those machines."""
+    """Return the options of `guard` that name the machines which missed a restore.
+
+    A node's fence connects to those machines.
+    """
     machines = context.plan.fencing.left_behind
     peers = ",".join(f"{each.name}={each.peer_url}" for each in machines if each.peer_url)
     return [("--left-behind", peers)] if peers else []

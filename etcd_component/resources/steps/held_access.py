@@ -1,6 +1,6 @@
-"""What the program asks of the members during a credential rotation, after the update's steps.
+"""The requests to the members during a credential rotation, after the update's steps.
 
-Each method blocks, may be repeated, and raises InspectionError.
+Each method blocks, is idempotent, and may raise InspectionError.
 """
 
 import json
@@ -19,37 +19,44 @@ from etcd_component.ssh.errors import InspectionError
 
 
 class PartlyReleasedError(InspectionError):
-    """The former logins have ended, but a member may still accept the former certificates."""
+    """The previous logins are invalid, but a member may still accept the previous certificates."""
 
 
 class HeldAccess:
-    """The held logins and certificates of a cluster. All passwords are the new ones, by user."""
+    """The held logins and certificates of a cluster.
+
+    Each `passwords` argument maps user names to their new passwords.
+    """
 
     def __init__(self, plan: ClusterPlan, owner: str, logins: str) -> None:
-        """Take the stack's ID, and root's logins as the agent reads them."""
+        """Store the stack's ID `owner`, and root's `logins` in the format that the agent reads."""
         self._cluster, self._owner, self._logins = plan.cluster, owner, logins
 
     def outdated(self, passwords: Mapping[str, str]) -> set[str]:
-        """Return the users that lack their new password; all while authentication is off."""
+        """Return the users that lack their new password, or all users if authentication is off."""
         if not passwords:
             return set()
         return {*self._on_a_voter("outdated-logins", passwords).document["outdated"]}
 
     def admit_interim(self, passwords: Mapping[str, str]) -> dict[str, str]:
-        """Return the name of an interim user for each user, with its roles and its new password."""
+        """Give each user an interim user, and return their names by user.
+
+        An interim user has its user's roles and new password.
+        """
         if not passwords:
             return {}
         return {**self._on_a_voter("interim-users", passwords).document["interim"]}
 
     def set_passwords(self, passwords: Mapping[str, str]) -> None:
-        """End the former passwords. The interim users stay."""
+        """Set the new passwords, which invalidates the previous ones. The interim users stay."""
         if passwords:
             self._on_a_voter("retire", passwords)
 
     def release(self, ended: Hold, passwords: Mapping[str, str]) -> None:
-        """Carry out what this part of the hold has deferred. What is declared again stays.
+        """Apply the changes that were deferred by `ended`, a part of the hold.
 
-        A member that fails does not keep the others from revoking.
+        Users and roles that are declared again stay. If one member fails, the others still revoke
+        the certificates.
         """
         cluster = self._cluster
         if ended.users or ended.roles:

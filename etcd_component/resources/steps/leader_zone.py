@@ -1,7 +1,7 @@
-"""Each node learns the voters of the leader's zone, and an update ends with the leader there.
+"""Tell each node the voters of the leader's zone, and end an update with the leader there.
 
-That last transfer is no Command. A Command would not run again after an election, which changes
-none of its inputs, and it would fail the update if its machine were down.
+That final leader transfer is not a Command. A Command would not run again after an election, which
+changes none of its inputs, and it would fail the update if its machine were down.
 """
 
 import asyncio
@@ -29,7 +29,7 @@ from etcd_component.state import results
 
 
 def configure(plan: ClusterPlan, instances: Iterable[Instance]) -> list[pulumi.Resource]:
-    """Tell each node which voters its leader transfers prefer; nothing without a leader's zone."""
+    """Tell each node which voters its leader transfers prefer, if a leader's zone is set."""
     zones = Zones.of(plan.cluster)
     voters = (PLACEHOLDER,) if has_placeholder(str(zones)) else plan.zones.preferred_leaders
     commands: list[pulumi.Resource] = []
@@ -50,9 +50,9 @@ def configure(plan: ClusterPlan, instances: Iterable[Instance]) -> list[pulumi.R
 def with_leader_placed(
     context: ClusterContext, steps: Sequence[pulumi.Resource]
 ) -> pulumi.Input[Sequence[pulumi.Resource]]:
-    """Return `steps` as an output that resolves after them and the transfer to the leader's zone.
+    """Return `steps` as an Output that resolves after them and after the leader transfer.
 
-    Pulumi deletes later, so a member that leaves is no longer the leader by then.
+    Pulumi deletes resources later, so a member that leaves is not the leader by then.
     """
     cluster = context.cluster
     voters = Zones.of(cluster).preferred(each.name for each in cluster.voters if not each.is_absent)
@@ -99,10 +99,9 @@ async def _place_and_report(
 
 
 def _place(cluster: Cluster, voters: Sequence[str], owner: str, logins: str) -> str:
-    """Hand the leadership over.
+    """Transfer the leadership to one of `voters`, and return the new leader.
 
-    Return the new leader, or an empty text if one of the `voters` leads already. Raises
-    InspectionError.
+    Return an empty string if one of `voters` already leads. Raises InspectionError.
     """
     options = [word for name in voters for word in ("--voter", name)]
     agents = (Agent.of(each, owner) for each in cluster.voters if each.name in voters)

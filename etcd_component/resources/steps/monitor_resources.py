@@ -26,7 +26,7 @@ class MonitorResources:
     """The children of a `Monitor`."""
 
     values: Sequence[str | pulumi.Output[str]]
-    """Users reach the monitor with this URL, CA, user and password."""
+    """The URL, CA, user and password with which users reach the monitor."""
 
     def __init__(
         self,
@@ -35,10 +35,11 @@ class MonitorResources:
         clusters: Sequence[ClusterResources],
         sources: Sequence[pulumi.Resource],
     ) -> None:
-        """The program's resources in `sources` make the monitor's machine."""
+        """Register the children. `sources` are the program's resources that create the machine."""
         self._parent, self._plan, self._sources = parent, plan, sources
         model = plan.model
-        # Resources of a lost machine stay in the state as they are, and are deleted from it alone.
+        # The resources of a lost machine stay in the state as they are. Deleting them only removes
+        # them from the state.
         self._frozen = pulumi.ResourceOptions(
             ignore_changes=["*"] if model.lost else None, retain_on_delete=model.lost or None
         )
@@ -54,7 +55,8 @@ class MonitorResources:
             terms=model.terms,
             format_record=format_record,
         )
-        # Another machine is another monitor: the former one is uninstalled.
+        # The name includes the address, so a new machine gets new resources and the previous
+        # machine is uninstalled.
         self._name = resource_names.monitor_on(model.node.address)
 
         self._create_credentials(resource_names.MONITOR)
@@ -62,7 +64,7 @@ class MonitorResources:
         config = _complete(plan.files)
         dashboards = _complete(bundle.vmui_dashboards(monitored))
         claimed = self._child([self._claim_node()])
-        # Dashboards are thousands of lines of JSON.
+        # Hide the diff, because the dashboards are thousands of lines of JSON.
         hidden = claimed.merge(pulumi.ResourceOptions(hide_diffs=["stdin"]))
         installed = [
             self._run("software", claimed),
@@ -133,7 +135,8 @@ class MonitorResources:
         safeguard = any(cluster.model.settings.safeguard for cluster in self._clusters)
         protect = safeguard and model.rm_data and not model.lost
         steps = [step for cluster in self._clusters for step in cluster.steps]
-        # Renamed, not replaced: nothing is uninstalled at the former address.
+        # An alias renames the resource of a moved machine instead of replacing it, so nothing is
+        # uninstalled at the previous address.
         former = model.former_address and resource_names.monitor_on(model.former_address)
         aliases = [pulumi.Alias(name=resource_names.of_step(former, "node"))] if former else None
         return agent_delivery.claim(
@@ -154,8 +157,8 @@ class MonitorResources:
     def _serve(self, config: str, installed: Sequence[pulumi.Resource]) -> None:
         """Start the services, and restart them when the configuration changes.
 
-        They reload certificates by themselves. The Command then checks that all targets accept
-        them, so it runs again when one changes.
+        The services reload certificates by themselves. The Command still runs again when a
+        certificate changes, to check that all targets accept it.
         """
         authorities = [cluster.ca_cert for cluster in self._clusters]
         certificates = [cluster.monitoring_client.certificate for cluster in self._clusters]
@@ -171,5 +174,8 @@ class MonitorResources:
 
 
 def _complete(files: Mapping[str, str]) -> str:
-    """Append an empty section `end`, without which the agent refuses the files as cut off."""
+    """Join the files, with an empty last section `end`.
+
+    Without that section the agent refuses the input as truncated.
+    """
     return join_sections({**files, "end": ""})

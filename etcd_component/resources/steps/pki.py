@@ -42,13 +42,13 @@ _ORGANISATION = "etcd"
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """An identity has a certificate and its key in PEM, and the resource that issues it."""
+    """A certificate and its key in PEM, with the resource that issues the certificate."""
 
     certificate: pulumi.Output[str]
     key: pulumi.Output[str]
     resource: tls.LocallySignedCert
     serial: pulumi.Output[str]
-    """The serial number is in lower-case hex, without leading zeros."""
+    """The serial number in lower-case hex, without leading zeros."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,7 +58,7 @@ class Revoked:
     label: str
     """`CLIENT:GENERATION`, or empty if the certificate was revoked by serial number."""
     serial: str
-    """The serial number has the same format as in `Identity`."""
+    """The serial number, in the same format as in `Identity`."""
 
     def __str__(self) -> str:
         return f"{self.label}={self.serial}" if self.label else self.serial
@@ -68,7 +68,7 @@ class Revoked:
 class _Authority:
     certificate: pulumi.Output[str]
     key: pulumi.Output[str] | None
-    """The key is None for an external CA that is configured without it, and so cannot sign."""
+    """The private key, or None for an external CA that is configured without one."""
 
 
 class Pki(pulumi.ComponentResource):
@@ -77,9 +77,9 @@ class Pki(pulumi.ComponentResource):
     bundle: pulumi.Output[str]
     """The certificates of all trusted CAs, as PEM text."""
     token_key: tls.PrivateKey | None = None
-    """All members sign and verify tokens with it. It is None unless `etcd_auth_token` is `jwt`."""
+    """The key that all members use for auth tokens. None unless `etcd_auth_token` is `jwt`."""
     revoked: pulumi.Output[list[str]]
-    """A preview and the result of a node list the revocations under these names."""
+    """The names under which a preview and a node's result list the revocations."""
     crl: pulumi.Output[str]
     """The certificate revocation list with all revocations, as DER in base64."""
 
@@ -111,7 +111,8 @@ class Pki(pulumi.ComponentResource):
             lambda by_client: [*chain.from_iterable(by_client), *by_serial]
         )
         planned = plan.revocations
-        # Without their serial numbers, which would let a command line grow for ever.
+        # List ended revocations by label only. Their serial numbers would make the command line
+        # grow without limit.
         labels = planned.ended_labels.values()
         self.revoked = self._listed.apply(lambda listed: [*map(str, listed), *labels])
         ended = [*chain.from_iterable(planned.ended.values())]
@@ -136,7 +137,7 @@ class Pki(pulumi.ComponentResource):
 
     @property
     def secret(self) -> pulumi.Output[str]:
-        """Return the key of the signing CA, from which other secrets can be derived."""
+        """The key of the signing CA, from which other secrets can be derived."""
         assert self._signer.key is not None
         return pulumi.Output.secret(self._signer.key)
 
@@ -156,8 +157,8 @@ class Pki(pulumi.ComponentResource):
         signs = number == self._settings.issuer
         child = pulumi.ResourceOptions(parent=self, protect=self._settings.safeguard and signs)
         key = _key(name, child)
-        # An expired or postdated certificate is replaced, and keeps its key. Another validity must
-        # not replace a valid one, because all members would restart.
+        # An expired or postdated certificate is replaced, and keeps its key. A changed validity
+        # setting must not replace a valid certificate, because all members would restart.
         own = (
             pulumi.ResourceOptions(protect=False)
             if ca.is_renewed
@@ -184,7 +185,7 @@ class Pki(pulumi.ComponentResource):
     def issue(self, plan: CertificatePlan, opts: pulumi.ResourceOptions) -> Identity:
         """Register a key and its certificate.
 
-        That of a member is for both its ports and for client use, because peers and the gRPC
+        A member's certificate serves both its ports and client use, because peers and the gRPC
         gateway present their server certificate.
         """
         name, member = plan.name, plan.holder if isinstance(plan.holder, Instance) else None
@@ -195,7 +196,7 @@ class Pki(pulumi.ComponentResource):
         if plan.changes_signer:
             # The provider would keep the certificate if the former CA's text was not strict PEM.
             opts = opts.merge(pulumi.ResourceOptions(replace_on_changes=["caCertPem"]))
-        # Made from a secret, but not secret itself.
+        # The request is derived from the secret key, but is not secret itself.
         request = pulumi.Output.unsecret(
             key.private_key_pem.apply(
                 lambda pem: csr.request(
@@ -282,17 +283,21 @@ _ROTATE = "renew or rotate the CA: see `etcd-cluster help certificates`"
 
 
 def _former_files(plan: FormerFilesPlan) -> object:
-    """Return the output. A saved plan leaves it open, as `client-replaced` may run before it."""
+    """Return the output that records the clients' previous files.
+
+    If the value changes, a preview leaves it unknown, because `client-replaced` may run between a
+    saved plan and its update.
+    """
     if plan.changes and pulumi.runtime.is_dry_run():
         return pulumi.UNKNOWN
     return {name: asdict(files) for name, files in plan.by_client.items()}
 
 
 def _hours(validity: Validity, kind: str, name: str) -> int:
-    """Return the planned validity, or another if a saved plan expects a new certificate.
+    """Return the planned validity, or a different one if a saved plan expects a new certificate.
 
-    A saved plan that has left the names open has left the validity open too. The engine then
-    demands the replacement, even if the names turn out to be the same.
+    If a certificate's names were unknown in the saved plan, its validity was unknown too. The
+    engine then requires the replacement, even if the names turn out to be unchanged.
     """
     saved = run.current().saved_plan
     is_expected = saved and saved.may_change(kind, name, "validityPeriodHours")

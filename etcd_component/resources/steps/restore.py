@@ -43,16 +43,17 @@ def register(
 ) -> list[StepCommand]:
     """Register the steps of `etcd_restore`.
 
-    Returns the seed's `restore-switch` first, then the last step of each other member; after them,
-    members can join the restored cluster.
+    Return the seed's `restore-switch` first, and then the last step of each other member. After
+    these steps, members can join the restored cluster.
 
-    Root and the users get the stack's passwords, whatever they were in the backup. A restore that
-    is done stays in the state as it is, whatever happens to the machines.
+    Root and the users get the stack's passwords, whatever they were in the backup. The steps of a
+    finished restore stay in the state as they are, whatever happens to the machines.
     """
     cluster, restore, root = context.cluster, context.plan.restore, context.root
     if restore is None:
         if cluster.settings.restore:
-            # If they were gone, a preview without an edit would say that it deletes something.
+            # Keep the steps of the finished restore. Otherwise a preview without any edit would
+            # show deletions.
             for instance in instances.values():
                 instance.steps.freeze(*RESTORE_STEPS, "restore-snapshot")
         return []
@@ -120,11 +121,11 @@ def _prepare(
         backup = cluster.settings.backup
         secrets["targets"] = stores(backup, cluster.settings) if backup else {}
 
-    # Secret, since the password is.
+    # The document is secret, because the password is.
     def document(password: str, key: str, now: int, of_users: Mapping[str, str]) -> str:
         users = [*map(asdict, _logins(context.plan, of_users))]
         login = {**root_certificate.issue(key, now), "password": password}
-        # This machine's clock: that of a node which was just installed may be far off.
+        # Pass this machine's time, because the clock of a freshly installed node may be far off.
         return json.dumps({**secrets, "root": login, "logins": users, "now": now})
 
     secret = first.identity.key if first.identity else context.pki.secret
@@ -136,7 +137,8 @@ def _prepare(
 def _logins(plan: ClusterPlan, passwords: Mapping[str, str]) -> list[EtcdLogin]:
     """Return the declared logins, and those that servers may still use during their rotation.
 
-    The switch corrects the held ones by the members' current data, if any is left.
+    The step `restore-switch` corrects the held logins from the members' current data, if any is
+    left.
     """
     cluster = plan.cluster
     declared = access.logins(cluster.all_roles, cluster.all_users, passwords)
@@ -165,11 +167,12 @@ def _back_up(
     def document(known: Sequence[str]) -> str:
         owner, logins, now = known
         text = settings(cluster, backup, cluster.voters[0], owner, password="")
-        # Each attempt runs the Commands again: the cluster may have served since the last one.
+        # The time makes each attempt run the Commands again, because the cluster may have accepted
+        # writes since the last attempt.
         return json.dumps({"settings": text, "logins": logins, "attempt": now})
 
     known = pulumi.Output.all(context.owner, context.root.logins, context.now)
-    # Secret, since the logins are.
+    # The document is secret, because the logins are.
     stdin, flags = known.apply(document), (("--seed", first.steps.model.name), _peers(cluster))
     steps: list[StepCommand] = []
     for instance in [*(each for each in others if not each.steps.model.learner), first]:
@@ -181,7 +184,7 @@ def _back_up(
 def clean_up(
     cluster: Cluster, instances: Mapping[str, Instance], after: Sequence[pulumi.Resource]
 ) -> list[StepCommand]:
-    """Delete the data from before a restore that is done, if the inventory asks for that."""
+    """Delete the data from before a finished restore, if the inventory asks for that."""
     wanted = cluster.settings.restore
     if wanted is None or not wanted.rm_former_data:
         return []
@@ -194,7 +197,10 @@ def clean_up(
 def record(
     context: ClusterContext, done: Sequence[pulumi.Resource], opts: pulumi.ResourceOptions
 ) -> list[pulumi.Resource]:
-    """Remember the number, and a declared source, once all members are in the restored cluster."""
+    """Record the restore's number and its declared source.
+
+    The record waits for `done`, so it is written once all members are in the restored cluster.
+    """
     number, wanted = context.plan.restore_number, context.cluster.settings.restore
     if not number:
         return []

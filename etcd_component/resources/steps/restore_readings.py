@@ -1,7 +1,7 @@
-"""The passing of Patroni's current keys from the stopped members to the seed of a restore.
+"""Pass Patroni's current keys from the stopped members to the seed of a restore.
 
 The seed may have fallen behind, or be a new machine. The keys may hold passwords, so the program
-passes them over SSH itself: the input and the output of a Command would be in the state.
+passes them over SSH itself: the input and the output of a Command would be stored in the state.
 """
 
 import asyncio
@@ -23,10 +23,10 @@ from etcd_component.shared.io.parallel import for_each
 def passed_on(
     context: ClusterContext, seed: Instance, number: int, after: Sequence[pulumi.Resource]
 ) -> pulumi.Output[None]:
-    """Pass the keys to the seed after the steps in `after`. The output resolves when that is done.
+    """Pass the keys to the seed after `after`, and return an Output that resolves then.
 
-    A failure is only a warning: the cluster is down by then, and the seed leaves out what it
-    cannot confirm.
+    A failure is only a warning, because the cluster is already down and the seed omits the keys
+    that it cannot confirm.
     """
     others = [each for each in context.cluster.present if each.name != seed.name]
 
@@ -50,7 +50,7 @@ def passed_on(
 
 
 def transfer(others: Sequence[Instance], seed: Instance, owner: str, number: int) -> list[str]:
-    """Read the others, and give the seed their readings. Returns what has failed."""
+    """Read the keys on the other members and send them to the seed. Return the errors."""
     faults: list[str] = []
     options = "--number", str(number)
 

@@ -1,6 +1,6 @@
 """The resources that keep root's password, generated or configured, for each generation.
 
-To change it, a run needs the password before: it logs in with that one.
+To change the password, a run must log in with the previous one.
 """
 
 import json
@@ -17,14 +17,14 @@ from etcd_component.resources.steps.commands import persisted_value
 
 @dataclass(frozen=True, slots=True)
 class RootCredentials:
-    """The agent logs in to etcd as root with these credentials."""
+    """The credentials with which the agent logs in to etcd as root."""
 
     password: pulumi.Output[str]
     logins: pulumi.Output[str]
-    """The agent's commands read this `login_line` from standard input.
+    """The `login_line` that the agent's commands read from standard input.
 
-    While the password changes, a second line has the previous one, which is valid until the cluster
-    has the new one.
+    While the password changes, a second line has the previous password, which is valid until the
+    cluster has the new one.
     """
     stash: pulumi.Resource
     """The Stash that keeps the password."""
@@ -38,7 +38,7 @@ def root_credentials(
 ) -> RootCredentials:
     """Register the configured password, or one that is generated once and kept in the state.
 
-    `owner` is the stack's ID. Raises RunError, before anything is changed, if the password before
+    `owner` is the stack's ID. Raises RunError, before anything is changed, if the previous password
     is unknown.
     """
     settings = cluster.settings
@@ -60,7 +60,8 @@ def root_credentials(
         persisted_value(abandoned, _record(""), opts=opts)
     before: pulumi.Input[dict[str, str]] = {}
     if number > 1:
-        # If it is created only now, it is empty: root never had that password.
+        # If the previous generation's Stash is created only now, it is empty, because root never
+        # had that password.
         before = persisted_value(
             resource_names.root_password(cluster.name, number - 1),
             _record(""),
@@ -80,7 +81,7 @@ def root_credentials(
 def _record(
     password: pulumi.Input[str], begun: pulumi.Input[str] = ""
 ) -> dict[str, pulumi.Input[str]]:
-    """Return the record of a generation. For a cluster's first one, `begun` is the stack's ID."""
+    """Return the record of a generation. In a cluster's first, `begun` is the stack's ID."""
     begun = ordering.awaited(pulumi.Output.from_input(begun))
     return {"password": pulumi.Output.secret(password), "begun": begun}
 

@@ -1,7 +1,8 @@
 """The outputs `handovers` and `held_passwords`, which record the credential rotations.
 
-A component registers its outputs once. So Pki has the rotations that an update begins with, and the
-cluster those that it leaves open. `state/decoding/credential_rotations.py` reads both.
+A component can register its outputs only once. So `Pki` records the rotations that an update begins
+with, and the cluster records those that the update leaves open.
+`state/decoding/credential_rotations.py` reads both.
 """
 
 from dataclasses import asdict
@@ -17,7 +18,8 @@ def outputs(plan: DeliveryPlan, rotations: pulumi.Input[CredentialRotations]) ->
     if not (plan.clients or plan.rotations.number):
         return {}
     if plan.hold and pulumi.runtime.is_dry_run():
-        # A password that a preview does not know may turn out to be the former one.
+        # Leave both outputs unknown, because a password that a preview does not know may turn out
+        # to be unchanged.
         return dict.fromkeys(("handovers", "held_passwords"), pulumi.UNKNOWN)
     known = pulumi.Output.from_input(rotations)
     passwords = known.apply(lambda it: {each.client: [*each.passwords] for each in it.unfinished})

@@ -25,13 +25,14 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh.connections import server_logins
 
 LateServers: TypeAlias = Callable[[], Awaitable[dict[str, Delivery]]]
-"""Waits for the Outputs in `hosts`, and returns the deliveries of all clients."""
+"""A function that waits for the Outputs in `hosts`, and returns the deliveries of all clients."""
 
 
 class Servers:
-    """The servers of one cluster. Without `hosts`, it registers nothing.
+    """The servers of one cluster's clients. Nothing is registered if no client has `hosts`.
 
-    Their record is the output of a component without children, so no resource waits for it.
+    The record of the servers is the output of a component without children, so no resource waits
+    for it.
     """
 
     def __init__(
@@ -43,7 +44,10 @@ class Servers:
         *,
         waits_for_boot: bool = False,
     ) -> None:
-        """Begin to resolve them. With `waits_for_boot`, new ones from Outputs may still boot."""
+        """Start to resolve the servers, and register their record.
+
+        With `waits_for_boot`, wait for new servers that come from Outputs and may still be booting.
+        """
         self._cluster, self._recorded, self._run = cluster, recorded, run.current()
         self._waits_for_boot = waits_for_boot
         self._resolved: asyncio.Future[dict[str, Delivery]] | None = None
@@ -58,9 +62,10 @@ class Servers:
         )
 
     async def resolved(self) -> dict[str, Delivery]:
-        """Return the deliveries by client; one is incomplete if an Output in `hosts` is unknown.
+        """Return the deliveries by client. A delivery with an unknown host is incomplete.
 
-        Those Outputs may depend on the cluster's own, which therefore must not wait for this.
+        The Outputs in `hosts` may depend on the cluster's own outputs, which therefore must not
+        wait for this method.
         """
         return await self._resolved if self._resolved else {}
 
@@ -77,11 +82,12 @@ class Servers:
             deliveries = self._without_clashes(await late())
         if not self._connects:
             return deliveries
-        await component.urn.future()  # What the cluster depends on may set up the logins.
+        # Wait for the cluster's dependencies, which may set up the logins.
+        await component.urn.future()
         return await asyncio.to_thread(self._settled, deliveries)
 
     def _without_clashes(self, deliveries: dict[str, Delivery]) -> dict[str, Delivery]:
-        """Leave out the servers for which the review would have refused, had it known them."""
+        """Omit late servers whose files clash with others, as the review would have refused."""
         settings = self._cluster.settings
         cluster = replace(self._cluster, settings=settings.with_deliveries(deliveries))
         declarations = self._run.state(Declarations)
@@ -120,7 +126,7 @@ class Servers:
     async def _record(self) -> object:
         deliveries = await self.resolved()
         if pulumi.runtime.is_dry_run():
-            # The update may learn keys, so a saved plan must leave the record open.
+            # The update may learn host keys, so a saved plan must leave the record unknown.
             return pulumi.UNKNOWN
         record = {
             name: each.assuming(self._recorded.get(name)) for name, each in deliveries.items()

@@ -1,7 +1,7 @@
-"""What the providers would answer, for a program that runs under Pulumi's mocks.
+"""The outputs that the providers would return, for a program that runs under Pulumi's mocks.
 
-The component reads the outputs of its children, which the mocks of a user know nothing about. Keys
-and certificates are real ones, made in memory.
+The component reads the outputs of its children, which a user's mocks know nothing about. The keys
+and certificates are real, and are made in memory.
 """
 
 from collections.abc import Mapping
@@ -26,7 +26,7 @@ _REQUEST: Final = "tls:index/certRequest:CertRequest"
 
 
 def install() -> None:
-    """Complete what the current mocks answer for the children of our components."""
+    """Patch the current mocks so that they return outputs for our components' children."""
     monitor: Any = settings.get_monitor()
     if monitor is None or vars(monitor).get(__name__):
         return
@@ -49,7 +49,7 @@ def install() -> None:
 
 
 def of_resource(kind: str, inputs: Mapping[str, Any], *, is_preview: bool) -> dict[str, Any]:
-    """The outputs of a new resource besides its inputs; none for the types of other providers."""
+    """Return the outputs of a new resource besides its inputs, or none for other providers."""
     if kind == resource_types.STASH:
         return {"output": inputs.get("input")}
     if is_preview:
@@ -58,7 +58,7 @@ def of_resource(kind: str, inputs: Mapping[str, Any], *, is_preview: bool) -> di
     if steps.kind_of({"type": kind, "inputs": inputs}) is steps.StepKind.COMMAND:
         return {"stdout": mock_run.output(inputs) if inputs.get("create") else "", "stderr": ""}
     if kind == resource_types.LOCAL_COMMAND:
-        # Ours print a time or a serial number.
+        # Our local Commands print a time or a serial number.
         return {"stdout": "1700000000", "stderr": ""}
     makers = {
         resource_types.PRIVATE_KEY: _key,
@@ -70,12 +70,12 @@ def of_resource(kind: str, inputs: Mapping[str, Any], *, is_preview: bool) -> di
 
 
 def unwrapped(value: Any) -> Any:
-    """A value that mocks were given, with its secrets as plain values."""
+    """Return a value that the mocks received, with its secrets as plain values."""
     return replace_secrets(value, lambda secret: unwrapped(secret.get("value")))
 
 
 def _key(_: Mapping[str, Any]) -> dict[str, Any]:
-    """A P-256 key, whichever algorithm was asked for."""
+    """Return the outputs of a new P-256 key, whichever algorithm was requested."""
     key = ec.generate_private_key(ec.SECP256R1())
     public, plain = key.public_key(), serialization.NoEncryption()
     forms = {

@@ -64,7 +64,7 @@ class EtcdMocks(Mocks):
         inputs = mock_outputs.unwrapped(args.inputs)
         self.resources.append(MockedResource(args.typ, args.name, inputs))
         outputs = dict(args.inputs)
-        # What the program's own Commands print is not ours to guess.
+        # Do not guess the output of the program's own Commands.
         if not args.typ.startswith(resource_types.COMMAND_PLUGIN):
             is_preview = pulumi.runtime.is_dry_run()
             # `others` may have answered with a key that cannot sign.

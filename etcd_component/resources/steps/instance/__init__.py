@@ -30,7 +30,7 @@ class Instance(pulumi.ComponentResource):
     """An etcd member as a component. Its creation joins the cluster, and its deletion leaves."""
 
     claimed: pulumi.Resource
-    """The step that ends when the node has passed its preflight. Nothing changes there earlier."""
+    """The step that runs the node's preflight and claims it. Nothing changes there earlier."""
     certified: pulumi.Resource
     """The step that ends when certificate, key and CA bundle are installed."""
     installed: Sequence[pulumi.Resource]

@@ -17,9 +17,10 @@ from etcd_component.shared.protocol.sections import join_sections
 def back_up_first(
     steps: Steps, checked: pulumi.Resource, earlier: Sequence[pulumi.Resource]
 ) -> list[pulumi.Resource]:
-    """Take a backup before the version or a CA changes. `earlier` are those of other voters.
+    """Take a backup before the version or a CA changes.
 
-    The first voter stores it in all targets, and each further one keeps another on its own disk.
+    The first voter stores its backup in all targets, and each further voter keeps one on its own
+    disk. `earlier` are the backup steps of the other voters.
     """
     cluster, opts = steps.cluster, steps.depending_on([checked])
     if not cluster.settings.backup:
@@ -47,9 +48,10 @@ def binary(
     after: Sequence[pulumi.Resource],
     awaited: Sequence[pulumi.Resource],
 ) -> pulumi.Resource:
-    """Install etcd once all in `after` are done. An upload waits only for `checked`.
+    """Install etcd once all in `after` are done.
 
-    It also waits for `awaited`, but does not depend on them.
+    The step also waits for `awaited`, without depending on those resources. The upload of an
+    archive waits only for `checked`.
     """
     model, settings = steps.model, steps.cluster.settings
     options = [("--method", settings.install), ("--version", settings.version)]
@@ -95,14 +97,16 @@ def certificate(
     }
     if key := pki.token_key:
         files |= {"token.pub": key.public_key_pem, "token.key": key.private_key_pem}
-    # The CRL itself is on standard input, which a preview does not show.
+    # List the revocations in the command line, because a preview does not show the CRL on standard
+    # input.
     revoked = pki.revoked.apply(lambda entries: [("--revoked", str(each)) for each in entries])
     keep = [] if identity else ["--keep-certificate"]
     stdin: pulumi.Output[str] = pulumi.Output.secret(
         pulumi.Output.all(**files).apply(join_sections)
     )
     name, create = steps.name("tls"), steps.command("tls", *keep, more=revoked)
-    # A restore runs this step too, and so learns of the held users.
+    # Place the hold even if nothing is revoked. A restore runs this step too, and so learns of the
+    # held users.
     revokes = bool(steps.plan.delivery.hold.serials)
     held = hold.before(steps, name, create, stdin, after=checked, takes_away=revokes)
     return steps.machine.run(name, create=create, stdin=stdin, opts=opts.merge(held))

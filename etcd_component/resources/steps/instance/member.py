@@ -24,8 +24,8 @@ def join(
 ) -> StepCommand:
     """Bootstrap the cluster, join it, or rejoin, once all in `after` are done.
 
-    Done when the member runs in the cluster. The `output` of `bootstrap` is the cluster token,
-    then the founders as `name=peer-url`.
+    The step ends when the member runs in the cluster. The `output` of `bootstrap` is a list of the
+    cluster token and then the founders, each as `name=peer-url`.
     """
     steps, cluster = instance.steps, instance.steps.cluster
     learner = ["--learner"] if steps.model.learner else []
@@ -76,9 +76,9 @@ def remove(
     reason: Step,
     after: Sequence[pulumi.Resource] = (),
 ) -> StepCommand:
-    """Remove a member whose machine is gone, through the node of another one.
+    """Remove a member whose machine is gone, through the node of another member.
 
-    `reason` is `lost`, or `former` for one that never joined.
+    `reason` is `lost`, or `former` for a member that never joined.
     """
     through, name, peer_url = instances[removal.through], removal.name, removal.peer_url
     steps, context = through.steps, through.steps.context
@@ -88,8 +88,8 @@ def remove(
     ignored = ["*" if removal.is_done else "create"]
     return steps.machine.run(
         resource_names.of_step(name, reason),
-        # Without this instance's name: `create` never changes, and may run on another node when
-        # this one is removed or lost in turn.
+        # Omit this instance's name. `create` never changes, but it may run on another node once
+        # this instance is removed or lost in turn.
         create=context.owner.apply(
             lambda owner: steps.machine.agent(
                 "remove-member", ("--cluster", steps.cluster.name, "--owner", owner), *options
@@ -137,9 +137,10 @@ def roll_out(
 def _desired(steps: Steps, rollout: pulumi.Output[str]) -> dict[str, Any]:
     """Return the instance's desired state, with which `status` compares node and member.
 
-    It is an output of the component that does not wait for the steps, so a failed update records it
-    too. If the state has a Command with the command line `rollout`, the update has reached the
-    member. That line is recorded without sudo, because another person may log in next time.
+    The result is an output of the component that does not wait for the steps, so a failed update
+    records it too. If the state has a Command with the command line `rollout`, the update has
+    reached the member. That line is recorded without sudo, because another person may log in next
+    time.
     """
     model = steps.model
     return {

@@ -44,7 +44,7 @@ def claim(steps: Steps, after: Sequence[pulumi.Resource]) -> pulumi.Resource:
 
 
 def _checked_subject(steps: Steps) -> pulumi.Output[Sequence[str]]:
-    """Return `steps.subject`, which fails if an immutable field differs from the state."""
+    """Return `steps.subject` as an Output that fails if an immutable field has changed."""
     member = steps.member
     recorded = persisted_value(
         resource_names.origin(member.name),
@@ -108,11 +108,13 @@ def _scripts(
 
 
 def removal_check(steps: Steps, claimed: pulumi.Resource) -> pulumi.Resource:
-    """Keep a deletion from uninstalling a listed member, unless it destroys the whole cluster.
+    """Register the check that refuses to uninstall a listed member, except in a full destroy.
 
-    The engine decides that anew in each run, so a refused destroy leaves no permission behind.
-    Returns what the other steps of the node depend on. A destroy thus deletes this Command only
-    when the guards of all nodes have agreed, directly before the uninstalls.
+    The engine decides in each run whether the whole cluster is deleted, so a refused destroy leaves
+    no permission behind.
+
+    Return the resource that the other steps of the node depend on. A destroy therefore deletes this
+    Command only when the guards of all nodes have agreed, directly before the uninstalls.
     """
     model, machine, name = steps.model, steps.machine, steps.name("removal-check")
     if (model.lost or model.is_absent) and not machine.reruns.has_command(name):
@@ -129,9 +131,10 @@ def removal_check(steps: Steps, claimed: pulumi.Resource) -> pulumi.Resource:
 
 
 def guard(steps: Steps, checked: pulumi.Resource, order: pulumi.ResourceOptions) -> pulumi.Resource:
-    """Have the node refuse its uninstall until this Command is deleted.
+    """Make the node refuse its uninstall until this Command is deleted.
 
-    Only an adoption waits for it, so that `etcd_safeguard` can be lifted while a machine is dead.
+    Only an adoption waits for this step, so that `etcd_safeguard` can be lifted while a machine is
+    dead.
     """
     machine, settings = steps.machine, steps.cluster.settings
 
@@ -160,8 +163,8 @@ def data_directory(steps: Steps, checked: pulumi.Resource, *, address_is_output:
     model, recorded = steps.model, steps.member.node.data_notices
     machine = f" on {resource_names.without_separator(model.node.address)}"
     if address_is_output and not any(f"{machine}, " in each for each in recorded):
-        # A saved plan has every name, but not the address of a new machine. Later updates keep the
-        # name as it is.
+        # A saved plan must know every resource name, but a new machine's address is unknown then.
+        # So omit the address. Later updates keep the name as it is.
         machine = ""
     fate = "deleted with it" if steps.cluster.settings.rm_data else "kept"
     if steps.plan.adopting and steps.cluster.settings.rm_data:
@@ -174,6 +177,6 @@ def data_directory(steps: Steps, checked: pulumi.Resource, *, address_is_output:
     name = f"{model.name}: {model.data_dir}{machine}, {fate}"
     # The aliases make this a rename. Otherwise a preview would show the data as deleted.
     aliases = [pulumi.Alias(name=former) for former in recorded if former != name]
-    # Nothing depends on it, so a destroy meets it first, like the safeguard itself.
+    # Nothing depends on this resource, so a destroy reaches it first, like the safeguard.
     opts = steps.depending_on([checked], protect=steps.is_protected, aliases=aliases)
     pulumi.ComponentResource(resource_types.DATA_DIRECTORY, name, None, opts)

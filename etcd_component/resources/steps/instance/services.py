@@ -19,7 +19,7 @@ def register(
     opts: pulumi.ResourceOptions,
     passwords: _Passwords = MappingProxyType({}),
 ) -> list[pulumi.Resource]:
-    """Register the services that are due at this moment. `passwords` are by user."""
+    """Register the services that are due at this moment. `passwords` is keyed by user name."""
     registered = []
     for service in services.due(steps.cluster, steps.model):
         if service.moment is moment:
@@ -46,7 +46,8 @@ def step(
 def freeze(steps: Steps) -> None:
     """Keep the services of a lost machine in the state, because their deletion would connect.
 
-    Those of `Moment.FILES` are registered with its other files, which freezes them too.
+    The services of `Moment.FILES` are registered with the machine's other files, which already
+    freezes them.
     """
     steps.freeze(*(each for each in SERVICES if each.moment is not Moment.FILES))
 

@@ -19,11 +19,13 @@ Options = Sequence[str | Sequence[str]]
 
 def _to_run_again(plan: ClusterPlan, member: MemberPlan) -> Sequence[Step]:
     """Return the steps that must run with unchanged inputs, because their work may be lost."""
-    # Guarding a node again empties the fence's list, which only the guard itself brings back.
+    # After an unfinished destroy, `guard_again` empties the fence's list of machines. Only the step
+    # `guard` restores that list.
     guard: Sequence[Step] = ("guard",) if plan.unfinished_destroy else ()
     if member.node.is_half_removed:
         return "login", "agent", "node", *guard
     # After a reverted edit Pulumi sees no change in the rollout, although the node has other files.
+    # Force the rollout to run.
     return ("rollout", *guard) if member.repeats_rollout else guard
 
 
@@ -33,7 +35,7 @@ class Steps:
     def __init__(
         self, parent: pulumi.Resource, member: MemberPlan, context: ClusterContext
     ) -> None:
-        """`parent` is the instance's component."""
+        """Prepare the steps of one member. `parent` is the instance's component."""
         plan, model = context.plan, member.instance
         self.parent, self.model, self.context = parent, model, context
         self.plan, self.member, self.cluster = plan, member, plan.cluster
@@ -72,7 +74,10 @@ class Steps:
         *options: str | Sequence[str],
         more: pulumi.Output[Options] | None = None,
     ) -> pulumi.Output[str]:
-        """Return a command line of the agent. `more` are options that other resources yield."""
+        """Return a command line of the agent.
+
+        `more` holds options that come from other resources.
+        """
 
         def line(subject: Sequence[str], last: Options = ()) -> str:
             return self.machine.agent(subcommand, subject, *self.counters, *options, *last)
@@ -103,7 +108,7 @@ class Steps:
 
     @property
     def counters(self) -> Options:
-        """Return the counters of rejoin, repair and restore, as options for every command.
+        """The counters of rejoin, repair and restore, as options for every command.
 
         A higher counter changes every command line, so Pulumi runs all steps again. That reinstalls
         whatever the machine has lost.
@@ -114,7 +119,7 @@ class Steps:
 
     @property
     def move(self) -> Options:
-        """Return the number of the member's last move as an option, if it has ever moved.
+        """The number of the member's last move as an option, or no option if it never moved.
 
         The number makes a step run even if the member returns to the address that the state still
         records for that step.
@@ -124,7 +129,7 @@ class Steps:
 
     @property
     def generation(self) -> str:
-        """Return the suffix that makes a rejoin, a repair or a restore upload the files again.
+        """The path suffix that makes a rejoin, a repair or a restore upload the files again.
 
         A machine that rejoins has an empty disk, and in a repair or restore any file may be gone.
         """

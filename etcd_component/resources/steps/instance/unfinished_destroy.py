@@ -1,8 +1,8 @@
-"""The steps that take back an unfinished destroy.
+"""The steps that undo an unfinished destroy.
 
 A destroy deletes the Commands that make a member leave and that guard its node long before it
-uninstalls anything. If it fails in between, the members serve on, but deleting the resource of a
-node would erase one. These steps stand in for the deleted ones.
+uninstalls anything. If it fails in between, the members keep serving, but deleting a node's
+resource would then erase its member. The steps here substitute for the deleted Commands.
 """
 
 from collections.abc import Sequence
@@ -23,10 +23,11 @@ from etcd_component.resources.steps.instance.steps import Steps
 
 
 def guard_again(steps: Steps) -> list[pulumi.Resource]:
-    """Have a node refuse its uninstall again. Return what the node's resource must wait for.
+    """Make a node refuse its uninstall again, and return what its resource must wait for.
 
-    The guard itself depends on that resource, so it would come too late for a replacement. The step
-    stays in the state afterwards, and runs again only after another unfinished destroy.
+    The regular guard depends on the node's resource, so it would come too late if that resource is
+    replaced. This step stays in the state afterwards, and runs again only after another unfinished
+    destroy.
     """
     if not steps.member.node.needs_guard_first:
         steps.freeze("reguard")
@@ -37,7 +38,7 @@ def guard_again(steps: Steps) -> list[pulumi.Resource]:
         create=steps.subject.apply(
             lambda subject: steps.machine.first_contact("guard", *subject, options=options)
         ),
-        # The time is what makes it run again.
+        # The time changes the input, which makes the step run again.
         stdin=pulumi.Output.format("{}# {}\n", if_claimed(), steps.context.now),
         opts=steps.depending_on([], hide_diffs=["stdin"]),
     )
@@ -47,9 +48,9 @@ def guard_again(steps: Steps) -> list[pulumi.Resource]:
 def leave(
     context: ClusterContext, after: Sequence[pulumi.Resource], opts: pulumi.ResourceOptions
 ) -> list[pulumi.Resource]:
-    """Have the members whose lines were deleted leave, one at a time, once all in `after` are done.
+    """Remove the undeclared members, one at a time, once all in `after` are done.
 
-    Raises RunError if the state does not show how to reach one.
+    Raises RunError if the state has no readable login for one of them.
     """
     plan, cluster = context.plan, context.cluster
     done: list[pulumi.Resource] = []

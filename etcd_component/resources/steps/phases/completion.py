@@ -17,7 +17,7 @@ def finish_operations(
 ) -> list[pulumi.Resource]:
     """Delete the data from before a restore if requested, and record a restore or an adoption.
 
-    Nothing brings that data back, so `after` must hold all other steps.
+    The deleted data cannot be recovered, so `after` must hold all other steps.
     """
     child = context.child_options
     cleaned = restore.clean_up(context.cluster, nodes.instances, after)
@@ -29,7 +29,10 @@ def finish_operations(
 def place_leader(
     context: ClusterContext, restored: Sequence[pulumi.Resource], after: Sequence[pulumi.Resource]
 ) -> pulumi.Input[Sequence[pulumi.Resource]]:
-    """Move the leader to its zone, if one is set. Then resolve to `after`, without `restored`."""
+    """Move the leader to its zone, if one is set, after the steps in `after`.
+
+    Return an Input that then resolves to those steps, without the steps in `restored`.
+    """
     return leader_zone.with_leader_placed(context, [step for step in after if step not in restored])
 
 

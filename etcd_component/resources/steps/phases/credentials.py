@@ -44,7 +44,7 @@ def create_credentials(
 ) -> ClusterContext:
     """Register the CAs, the stack's ID and root's password. Return the later phases' context."""
     cluster = plan.cluster
-    # An inherited `protect` would also forbid renewals and the removal of users.
+    # Do not inherit `protect`, which would also forbid renewals and the removal of users.
     child = pulumi.ResourceOptions(parent=parent, protect=False)
     protected = pulumi.ResourceOptions(parent=parent, protect=cluster.settings.safeguard)
     format_record = transport.record_format(parent, cluster.name, cluster.transport)
@@ -84,9 +84,10 @@ def create_credentials(
 def issue_client_certificates(
     context: ClusterContext, after: Sequence[pulumi.Resource]
 ) -> IssuedCertificates:
-    """Issue the clients' certificates, `after` the nodes have installed those of the members.
+    """Issue the clients' certificates once the steps in `after` have installed the members'.
 
-    A node refuses certificates that would cut members off, and clients must not get those either.
+    A node refuses certificates that would cut members off, and clients must not get such
+    certificates either.
     """
     pki, planned = context.pki, context.plan.pki.certificates
     opts = ordering.after(after, context.child_options)
@@ -106,8 +107,8 @@ def record_ca_rotation(
 ) -> list[pulumi.Resource]:
     """Record the step of a CA rotation that this update completes, for `plan.pki.ca_rotation`.
 
-    `certified` are done when all certificates are in place, and `rollouts` when every member runs
-    with the trusted CAs.
+    The steps in `certified` end when all certificates are in place. Those in `rollouts` end when
+    every member runs with the trusted CAs.
     """
     name, rotation = context.cluster.name, context.plan.pki.rotation
     records: dict[str, Sequence[pulumi.Resource]] = {}

@@ -69,7 +69,7 @@ def change_members(
 
     reachability.report(plan, joins, list(rollouts.values()))
     update_summary.report(plan, joins, rollouts, [*restored, *lost])
-    # Members must leave before `grant_access`, whose first step marks the destroy as taken back.
+    # Members must leave before `grant_access`, whose first step marks the destroy as undone.
     leaves = _leave_after_destroy(context, [*earlier, *steps])
     return ChangedMembers(joins, list(rollouts.values()), [*steps, *leaves])
 
@@ -159,7 +159,7 @@ def _roll_out(
 def _leave_after_destroy(
     context: ClusterContext, after: Sequence[pulumi.Resource]
 ) -> list[pulumi.Resource]:
-    """Remove undeclared members, if an unfinished destroy has deleted the steps that would."""
+    """Remove undeclared members, if an unfinished destroy deleted their Commands for leaving."""
     if not context.plan.unfinished_destroy:
         return []
     opts = context.child_options.merge(

@@ -67,13 +67,14 @@ def _record_bootstrap(
 ) -> pulumi.Stash:
     """Record the cluster token and the founding members permanently.
 
-    The record waits for the `preflights`, because they find a wrong address.
+    The record waits for the `preflights`, so that a wrong address is found before it is recorded.
     """
     cluster, is_corrected = context.cluster, context.plan.bootstrap.is_corrected
     own_options = ordering.after(
         preflights,
         pulumi.ResourceOptions(
-            # All nodes depend on the owner: without it, the whole cluster is destroyed.
+            # All nodes depend on the owner too, so the owner is deleted only with the whole
+            # cluster.
             depends_on=[context.owner_record],
             # A correction replaces the record, and Pulumi does not replace a protected resource.
             protect=False if is_corrected else None,

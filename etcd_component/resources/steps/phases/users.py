@@ -19,7 +19,7 @@ class GrantedAccess:
 
     declared: access.DeclaredAccess
     users_exist: pulumi.Output[Any]
-    """Resolves after the steps that create the roles and users."""
+    """An Output that resolves after the steps that create the roles and users."""
     steps: Sequence[pulumi.Resource]
     """All steps of the phase."""
 
