@@ -30,17 +30,17 @@ _NO_ACCESS = {
         " state, such as file://~/etcd-state, or `pulumi login` for Pulumi Cloud"
     ),
 }
-"""Our advice, by a part of Pulumi's error."""
+"""Our advice, keyed by a substring of Pulumi's error."""
 _FULL_NAMES = "--fully-qualify-stack-names"
 _SECONDS = 120
-"""Limit of one command; the backend may be a remote one."""
+"""The timeout of one command. It allows for a remote backend."""
 
 
 class PulumiError(ReportedError):
     """A `pulumi` command has failed or timed out."""
 
     def __init__(self, stack: str, action: str, reason: str) -> None:
-        """`reason` is Pulumi's own error, if it has printed one."""
+        """Build the message. `reason` is Pulumi's own error, if it has printed one."""
         super().__init__(f"cannot {action} of the stack {stack}: {reason}")
         self.reason = reason
 
@@ -54,7 +54,7 @@ class NoStackError(PulumiError):
 
 
 def missing_access(error: str) -> str:
-    """The advice if an error of Pulumi is about a missing login or passphrase; else empty."""
+    """Return the advice for Pulumi's error about a missing login or passphrase, or else ""."""
     return next((advice for part, advice in _NO_ACCESS.items() if part in error), "")
 
 
@@ -66,10 +66,11 @@ def export_state(
     seconds: float = _SECONDS,
     environment: Mapping[str, str] | None = None,
 ) -> dict[str, Any]:
-    """The exported state, by default with secrets in plain text.
+    """Return the exported state, by default with secrets in plain text.
 
-    Its `deployment` is an object, empty for a new stack. `environment` replaces that of this
-    process. Without `any_format` it raises UnknownFormat, so that nothing misreads a state.
+    The result's `deployment` is always a dict, which is empty for a new stack. `environment`
+    replaces the environment of this process. Raises UnknownFormat unless `any_format` is set, so
+    that no caller misreads a state.
     """
     arguments = ["stack", "export", *(["--show-secrets"] if secrets else [])]
     text = _pulumi(stack, "read the state", arguments, seconds=seconds, environment=environment)
@@ -84,7 +85,10 @@ def export_state(
 
 
 def require_at_rest(stack: str, state: Mapping[str, Any]) -> None:
-    """Refuse to edit a state with pending operations. No update would clear a pending creation."""
+    """Raise ReportedError if the state has pending operations, and so must not be edited.
+
+    The error advises a refresh, because no update would clear a pending creation.
+    """
     if state["deployment"].get("pending_operations"):
         raise ReportedError(
             Text(
@@ -99,23 +103,24 @@ def require_at_rest(stack: str, state: Mapping[str, Any]) -> None:
 
 
 def import_state(stack: str, state: Mapping[str, Any]) -> None:
-    """Replace the state by an exported one; secrets may be plain text."""
+    """Replace the stack's state with `state`, whose secrets may be plain text."""
     pending = state["deployment"].get("pending_operations") or ()
-    # An import drops them, and with them the only trace of what may have been created.
+    # An import drops pending operations. For the program's own resources, they are the only trace
+    # of what may have been created.
     if any(is_foreign(operation["resource"]) for operation in pending):
         require_at_rest(stack, state)
     _pulumi(stack, "write the state", ["stack", "import"], stdin=json.dumps(state))
 
 
 def configuration(stack: str) -> Mapping[str, str]:
-    """The configuration by key, secrets in plain text, objects as JSON."""
+    """Return the configuration by key, with secrets in plain text and objects as JSON."""
     arguments = ["config", "--json", "--show-secrets"]
     values = json.loads(_pulumi(stack, "read the configuration", arguments))
     return {key: value.get("value", "") for key, value in values.items()}
 
 
 def full_name(stack: str) -> str:
-    """Return ORG/PROJECT/STACK of an existing stack; for "", that of the selected one."""
+    """Return ORG/PROJECT/STACK of an existing stack, or of the selected stack for ""."""
     return _pulumi(stack, "find the name", ["stack", "--show-name", _FULL_NAMES]).strip()
 
 
@@ -129,13 +134,16 @@ def summaries(stack: str, environment: Mapping[str, str]) -> list[Mapping[str, A
 
 
 def select_stack(stack: str, *, create: bool) -> None:
-    """Make it the stack that `pulumi` acts on in this project, also in other shells."""
+    """Select the stack for this project, which also affects `pulumi` in other shells."""
     action, command = ("create the state", "init") if create else ("select the state", "select")
     _pulumi(stack, action, ["stack", command])
 
 
 def check_passphrase(stack: str, stack_file: Path) -> None:
-    """Let Pulumi encrypt a value in a copy of the file: a stack without secrets opens with any."""
+    """Check the passphrase by having Pulumi encrypt a value in a copy of the stack file.
+
+    Reading would prove nothing, because a stack without secrets opens with any passphrase.
+    """
     with tempfile.TemporaryDirectory() as folder:
         copy = Path(folder, stack_file.name)
         copy.write_bytes(stack_file.read_bytes())
@@ -152,7 +160,7 @@ def _pulumi(
     seconds: float = _SECONDS,
     environment: Mapping[str, str] | None = None,
 ) -> str:
-    """Standard output of a `pulumi` command; `action` names it in an error message."""
+    """Run a `pulumi` command and return its standard output. `action` names it in errors."""
     try:
         process = children.run(
             ["pulumi", *arguments, "--stack", stack, "--non-interactive"],

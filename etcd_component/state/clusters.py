@@ -1,6 +1,7 @@
 """The clusters and the monitor of any program, rebuilt as models from its records.
 
-Not from the stack's outputs: a program need not export any, and a failed update drops them.
+The stack's outputs are not the source, because a program need not export any, and a failed update
+drops them.
 """
 
 from collections.abc import Iterator, Mapping
@@ -32,19 +33,19 @@ class DeployedMonitor:
     login: Login
     url: str
     ca: str
-    """PEM; empty if it listens on loopback only, without TLS and password."""
+    """The CA as PEM. Empty if the monitor listens only on loopback, without TLS or password."""
     password: str = field(default="", repr=False)
 
 
 def exports(exported: Mapping[str, Any]) -> Mapping[str, Any]:
-    """The outputs of the stack itself."""
+    """Return the outputs of the stack itself."""
     resources = exported["deployment"].get("resources") or ()
     roots = (each.get("outputs") for each in resources if each["type"] == "pulumi:pulumi:Stack")
     return next(filter(None, roots), {})
 
 
 def monitor(exported: Mapping[str, Any]) -> DeployedMonitor | None:
-    """The monitor; None if none is installed."""
+    """Return the stack's monitor, or None if none is installed."""
     record = from_export(exported, resource_types.MONITOR).monitor
     for machine in record.machines.values():
         if record.url and machine.serving_login:
@@ -55,10 +56,10 @@ def monitor(exported: Mapping[str, Any]) -> DeployedMonitor | None:
 
 
 def clusters(previous: StackRecord, outputs: Mapping[str, Any]) -> Iterator[model.Cluster]:
-    """The clusters with their members, by name.
+    """Yield the model of each cluster with its members, in the order of their names.
 
-    Of the settings they have version, installation, timing, quota, clients, and targets and key of
-    backups. `outputs` are the stack's `exports`.
+    The settings include only the version, the installation method, the timing, the quota, the
+    clients, and the targets and key of backups. `outputs` are the stack's `exports`.
     """
     for name, record in previous.clusters.items():
         configs = {
@@ -126,7 +127,11 @@ def clients(record: ClusterRecord, outputs: Any) -> Iterator[model.Client]:
 
 
 def _kind_in_0_2(outputs: Any, cluster: str, name: str, permission: model.Permission) -> Any:
-    """Release 0.2 kept it in the stack's outputs only. Patroni's files include the generic ones."""
+    """Return the kind of a client that release 0.2 recorded only in the stack's outputs.
+
+    If the outputs lack it, guess from the permission. Guessing `patroni` for a generic client is
+    harmless, because Patroni's files include the generic ones.
+    """
     with expecting(KeyError, TypeError):
         return revealed(outputs["clients"])[cluster][name]["kind"]
     if permission.scope == "key":

@@ -1,4 +1,4 @@
-"""The edits of an exported state by which `etcd-cluster` corrects what the stack knows."""
+"""The edits of an exported state with which `etcd-cluster` corrects the stack's records."""
 
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field, replace
@@ -15,16 +15,16 @@ _Resource = Mapping[str, Any]
 
 @dataclass(frozen=True, slots=True)
 class Uninstall:
-    """Something that a destroy runs on a machine."""
+    """A Command whose delete script a destroy runs on a machine."""
 
     owner: str
-    """The name of its instance, or of the monitor."""
+    """The name of the Command's instance, or of the monitor."""
     urn: str
     login: Login = field(repr=False)
 
 
 def uninstalls(deployment: Mapping[str, Any]) -> list[Uninstall]:
-    """Those of a deployment, whose secrets must be plain text."""
+    """Return the uninstalls of a deployment, whose secrets must be plain text."""
     commands = filter(_uninstalls, deployment.get("resources") or ())
     known = steps.known_machines(deployment.get("resources") or ())
     return [
@@ -42,16 +42,17 @@ def rewrite_logins(
 ) -> tuple[int, list[str]]:
     """Replace the logins in a deployment, whose secrets must be plain text.
 
-    Returns the number of changed Commands, and the hosts that have no current login. A login of
-    another transport replaces none.
+    Return the number of changed Commands, and the hosts that have no current login. A recorded
+    login is kept if the current login uses another transport.
     """
     commands, unknown = 0, set()
     for resource in filterfalse(resource_types.is_foreign, deployment.get("resources") or []):
         inputs = resource.get("inputs") or {}
-        # The Command that installs the agent belongs to the login itself, and removes nothing.
+        # Skip the step `login`: it prepares the upload for that particular login, and removes
+        # nothing.
         is_agent = resource_names.owner_of(resource["urn"], "login") and not inputs.get("delete")
         is_idle = is_agent or not any(inputs.get(name) for name in SCRIPTS)
-        # Of a lost machine everything is retained: nothing connects to it any more.
+        # All steps of a lost machine are retained, so nothing connects to it again.
         if not _is_command(resource) or is_idle or resource.get("retainOnDelete"):
             continue
         before = steps.login_of(inputs)
@@ -69,7 +70,7 @@ def rewrite_logins(
 
 
 def rewrite_launchers(deployment: Mapping[str, Any]) -> int:
-    """Give every step the current launcher or stub, and return how many had another.
+    """Give every step the current launcher or stub, and return how many steps changed.
 
     The secrets of the deployment must be plain text.
     """
@@ -139,10 +140,10 @@ def rewrite_servers(deployment: Mapping[str, Any], current: Callable[[Login], Lo
 
 
 def skip_uninstalls(stack: str, urns: Collection[str]) -> None:
-    """Change the state so that the deletion of these Commands, and of no others, runs nothing.
+    """Change the state so that the deletion of exactly these Commands runs nothing.
 
-    Pulumi runs the `delete` of the outputs. The inputs keep it, so that the next run can restore
-    what an interrupted one has changed. Raises ReportedError.
+    Pulumi runs the `delete` script in a Command's outputs, so remove it there. The inputs keep the
+    script, so that the next call can restore it after an interruption. Raises ReportedError.
     """
     state, changed = backend.export_state(stack, secrets=False), False
     for command in filter(_uninstalls, state["deployment"].get("resources") or ()):

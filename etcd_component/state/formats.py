@@ -1,4 +1,7 @@
-"""The format of a stack's state. An unknown one would look like a stack without a cluster."""
+"""The format versions of a stack's state.
+
+A state of an unknown format is refused, because it would look like a stack without a cluster.
+"""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -11,16 +14,22 @@ from etcd_component.render.desired_state import SCHEMA
 from etcd_component.state import results
 
 CURRENT: Final = "0.3"
-"""The output `format` of components. It has the name of the first release that wrote it."""
+"""The value of the components' output `format`, named after the first release that wrote it."""
 WITH_CREDENTIAL_ROTATIONS: Final = "0.7"
-"""That of Pki after a credential rotation. An earlier release would ignore the hold, and end a
-login that servers still use, or never revoke a certificate."""
+"""The format of `Pki` after a credential rotation.
+
+An earlier release would ignore the hold. It would then invalidate a login that servers still use,
+or never revoke a certificate.
+"""
 WITH_OPENSSH: Final = "0.9"
-"""That of the component Transport, which comes before the first step that uses OpenSSH, and is
-deleted after the last. Releases up to 0.6 would delete these steps. Releases 0.7 and 0.8, which
-wrote 0.7 here, would run a stub without installing its launcher."""
+"""The format of the component Transport.
+
+That component is created before the first step that uses OpenSSH, and deleted after the last.
+Releases up to 0.6 would delete these steps. Releases 0.7 and 0.8, which wrote 0.7 here, would run a
+stub without installing its launcher.
+"""
 FORMER_FILES: Final = "former_files"
-"""The output of Pki that has the `FormerFiles` by client. A saved plan needs it even empty."""
+"""The output of `Pki` with the `FormerFiles` by client. A saved plan needs it even if empty."""
 _FIRST: Final = "0.1"
 _UNMARKED: Final = "0.2"
 _KNOWN: Final = (_UNMARKED, CURRENT, WITH_CREDENTIAL_ROTATIONS, WITH_OPENSSH)
@@ -32,7 +41,7 @@ class UnknownFormat(InvalidInventory):
 
 
 def require_known(deployment: Mapping[str, Any]) -> None:
-    """Raises UnknownFormat if any resource of an exported deployment has an unknown format."""
+    """Raise UnknownFormat if any resource of an exported deployment has an unknown format."""
     unknown = sorted({*map(_format, deployment.get("resources") or ())} - {*_KNOWN})
     if not unknown:
         return
@@ -48,7 +57,10 @@ def require_known(deployment: Mapping[str, Any]) -> None:
 
 
 def is_of_first(resource: Mapping[str, Any]) -> bool:
-    """Whether a resource shows that release 0.1 wrote its component; see `release_0_1`."""
+    """Return whether a resource shows that release 0.1 wrote its component.
+
+    See `release_0_1`.
+    """
     return any(types in resource.get("urn", "") for types in _TYPES_OF_FIRST)
 
 

@@ -15,7 +15,7 @@ from etcd_component.state.steps import SCRIPTS
 
 @dataclass(frozen=True, slots=True)
 class CommandInputs:
-    """Those of a step that runs scripts, and what its last run printed."""
+    """The recorded inputs of a step that runs scripts, and the output of its last run."""
 
     create: str
     update: str
@@ -28,13 +28,13 @@ class CommandInputs:
 
     @property
     def is_deferred(self) -> bool:
-        """Whether it was created without a run, and waits for its first change."""
+        """Whether the Command was created without running, and waits for its first change."""
         return bool(self.update) and not self.create
 
 
 @dataclass(frozen=True, slots=True)
 class UploadInputs:
-    """Those of a file that was copied to a machine."""
+    """The recorded inputs of a step that copied a file to a machine."""
 
     path: str
     sha256: str
@@ -45,20 +45,20 @@ class UploadInputs:
 
 @dataclass(frozen=True, slots=True)
 class FormerInputs:
-    """All of them, by logical name."""
+    """The recorded inputs of all resources, by logical name."""
 
     commands: Mapping[str, CommandInputs] = field(default_factory=dict)
     uploads: Mapping[str, UploadInputs] = field(default_factory=dict)
     stashes: Mapping[str, Any] = field(default_factory=dict, repr=False)
-    """Their values, with secrets marked as such."""
+    """The value of each Stash, with its secrets still marked."""
     keys: frozenset[str] = frozenset()
     """The names of the private keys."""
     readings: Mapping[str, tuple[int, str]] = field(default_factory=dict)
-    """Of each clock, how often it was read, and what it printed last."""
+    """For each clock, how often it was read and what it printed last."""
 
 
 def read(state: LastUpdate) -> FormerInputs:
-    """Those of a parsed state."""
+    """Extract the recorded inputs from a parsed Pulumi state."""
     clocks = map(resource_names.clock, state.names(resource_types.CLUSTER))
     return FormerInputs(
         commands={name: _command(each) for name, each in state.commands.items()},

@@ -1,4 +1,4 @@
-"""Recognises a state that Pulumi can export, but refuses to update."""
+"""The check for a damaged state, which Pulumi can export but refuses to update."""
 
 from collections.abc import Mapping
 from itertools import chain
@@ -10,7 +10,7 @@ from etcd_component.model.errors import ReportedError
 
 
 def require(deployment: Mapping[str, Any], stack: str) -> None:
-    """Raises ReportedError if a resource refers to one that does not come before it."""
+    """Raise ReportedError if a resource refers to another that does not come before it."""
     earlier: set[str] = set()
     for resource in deployment.get("resources") or ():
         if missing := _references(resource) - earlier:

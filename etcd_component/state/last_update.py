@@ -1,7 +1,7 @@
-"""The resources in Pulumi's state. No code outside `state` sees them; it gets `state.records`.
+"""The resources in Pulumi's state. Code outside `state` gets `state.records` instead.
 
-Pulumi tells a program nothing about the resources that it no longer registers. So the program reads
-the state first, to know what an update deletes and what it runs again.
+Pulumi tells a program nothing about the resources that the program no longer registers. So the
+program reads the state first, to know what an update deletes and what it runs again.
 """
 
 import sys
@@ -26,8 +26,8 @@ from etcd_component.state.values import is_revealed, is_secret, json_object, rev
 class RecordedCommand:
     """A step in the state: a Command, or a copied file.
 
-    `inputs` are without secrets: a built-in login always is one, standard input often. Standard
-    output has none, because the agent prints no secret.
+    `inputs` omits secret inputs. A built-in login is always secret, and standard input often is.
+    Standard output has no secrets, because the agent prints none.
     """
 
     name: str
@@ -36,29 +36,29 @@ class RecordedCommand:
     secrets: Mapping[str, Any] = field(default_factory=dict, repr=False)
     """The secret inputs in plain text; empty if they cannot be decrypted."""
     retain_on_delete: bool = False
-    """Whether its removal runs nothing on the node."""
+    """Whether the step's deletion runs nothing on the node."""
     deleted_with: str = ""
-    """The name of the resource with whose deletion it runs nothing either."""
+    """The name of a resource. If both are deleted together, this step runs nothing."""
     known_machines: tuple[KnownMachine, ...] = field(default=(), repr=False, compare=False)
 
     @cached_property
     def result(self) -> Result:
-        """What its last run applied and did."""
+        """The result of the step's last run: what it applied and did."""
         return results.read(self.inputs, self.stdout)
 
     @property
     def skips_final_snapshot(self) -> bool:
-        """Whether its deletion is told to keep no final snapshot."""
+        """Whether the delete script has the option `--no-final-snapshot`."""
         return "--no-final-snapshot" in self.text("delete").split()
 
     @property
     def runs_nothing(self) -> bool:
-        """Whether it has no command line, and so only holds its inputs."""
+        """Whether the step has no command line, and so only holds its inputs."""
         return not (self.text("create") or self.text("update") or self.text("delete"))
 
     @cached_property
     def login(self) -> Login | None:
-        """The login that it used; None if the connection cannot be decrypted."""
+        """The login that the step used, or None if the connection cannot be decrypted."""
         return steps.readable_login(self.inputs, self.secrets, self.known_machines)
 
     @property
@@ -68,7 +68,7 @@ class RecordedCommand:
         return value
 
     def text(self, name: str) -> str:
-        """An input such as `create`, `update`, `delete` or `stdin`; empty if unset or secret."""
+        """Return a text input such as `create` or `stdin`, or "" if it is unset or secret."""
         value = self.inputs.get(name)
         return value if isinstance(value, str) else ""
 
@@ -79,12 +79,12 @@ class Resource:
 
     urn: str
     kind: str
-    """Its type, such as `pulumi:index:Stash`."""
+    """The resource's type, such as `pulumi:index:Stash`."""
     tainted: bool
     """Whether the next update is to replace it (`pulumi state taint`)."""
     protected: bool = False
     step_kind: StepKind | None = None
-    """None if it is no step."""
+    """The kind of step, or None if the resource is not a step."""
 
     @property
     def name(self) -> str:
@@ -94,12 +94,12 @@ class Resource:
 
 @dataclass(frozen=True)
 class LastUpdate:
-    """The state after the last update; of a new stack, it is empty."""
+    """The state after the last update. It is empty for a new stack."""
 
     commands: Mapping[str, RecordedCommand] = field(default_factory=dict)
     """The steps that run scripts, by logical name."""
     outputs: Mapping[tuple[str, str], Mapping[str, Any]] = field(default_factory=dict)
-    """The outputs of the resources that are no steps, without secrets, by type and logical name."""
+    """The non-secret outputs of all resources except steps, by type and logical name."""
     copies: Mapping[str, RecordedCommand] = field(default_factory=dict)
     """Files that were copied to nodes, by logical name."""
     resources: tuple[Resource, ...] = ()
@@ -108,62 +108,62 @@ class LastUpdate:
     order: tuple[str, ...] = ()
     """The URNs as the engine has written them; empty for a program that gets no export."""
     transports: Mapping[str, frozenset[Transport]] = field(default_factory=dict)
-    """Those of the steps, by cluster; the monitor's are under the empty name."""
+    """The transports that the steps use, by cluster. The monitor's key is the empty name."""
 
     def step(self, instance: str, step: Step | Service) -> RecordedCommand | None:
-        """The Command for a step of an instance; None if there is none."""
+        """Return the Command for a step of an instance, or None if there is none."""
         return self.commands.get(resource_names.of_step(instance, step))
 
     def result(self, instance: str, step: Step) -> Result:
-        """What a step of an instance last applied and did; empty if it never ran."""
+        """Return the last result of an instance's step, which is empty if the step never ran."""
         return command.result if (command := self.step(instance, step)) else Result()
 
     def files(self, instance: str, step: Step | Service) -> Mapping[str, str]:
-        """The files that a step installed; none if they are secret."""
+        """Return the files that a step installed, or none if they are secret."""
         return sections(command.text("stdin")) if (command := self.step(instance, step)) else {}
 
     def stdin(self, name: str) -> str:
-        """The input of the last successful run of a Command; empty if there was none."""
+        """Return the standard input of a Command's last successful run, or "" without one."""
         return (command.stdin or "") if (command := self.commands.get(name)) else ""
 
     def credentials(self, name: str) -> list[tuple[str, str]]:
-        """User and password of each login in that input."""
+        """Return the user and the password of each login in a Command's standard input."""
         lines = map(json_object, self.stdin(name).splitlines())
         return [(each.get("name", ""), each["password"]) for each in lines if "password" in each]
 
     def marked_output(self, kind: str, name: str, key: str) -> Any:
-        """An output of a resource, with its secrets marked as such; None if there is none."""
+        """Return an output of a resource with its secrets still marked, or None."""
         return (self.exported.get((kind, name), {}).get("outputs") or {}).get(key)
 
     def output(self, kind: str, name: str, key: str) -> Any:
-        """The same with its secrets as plain values."""
+        """Return an output of a resource with its secrets as plain values, or None."""
         return revealed(self.marked_output(kind, name, key))
 
     def text_output(self, kind: str, name: str, key: str) -> str:
-        """A text output of a resource; empty if there is none."""
+        """Return a text output of a resource, or "" if it is missing or secret."""
         value = self.outputs.get((kind, name), {}).get(key)
         return value if isinstance(value, str) else ""
 
     def secret_text(self, kind: str, name: str, key: str) -> str:
-        """The same for one that may be secret; empty if it cannot be decrypted."""
+        """Return a text output that may be secret, or "" if it is missing or encrypted."""
         value = self.output(kind, name, key)
         return value if isinstance(value, str) else ""
 
     def is_stashed(self, name: str) -> bool:
-        """Whether there is a Stash with that logical name."""
+        """Return whether the state has a Stash with that logical name."""
         return (resource_types.STASH, name) in self.outputs
 
     def stashed(self, name: str) -> Any:
-        """The value of the Stash with that logical name; None if there is none or it is secret."""
+        """Return the value of a Stash, or None if the Stash is missing or its value is secret."""
         return self.outputs.get((resource_types.STASH, name), {}).get("output")
 
     def is_of_release_0_2(self, cluster: str) -> bool:
-        """Whether release 0.2 has completed the last update of a cluster."""
+        """Return whether release 0.2 completed the last update of a cluster."""
         outputs = self.outputs.get((resource_types.CLUSTER, cluster), {})
         return "desired" in outputs and "format" not in outputs
 
     def is_lost(self, cluster: str, instance: str) -> bool:
-        """Whether an instance has `retain_on_delete` from `etcd_lost`, and not from the program."""
+        """Return whether an instance has `retain_on_delete` from `etcd_lost`, not the program."""
         if not self._is_retained(resource_types.INSTANCE, instance):
             return False
         # If a transform has set the option, a child has inherited it without being marked lost.
@@ -177,12 +177,12 @@ class LastUpdate:
         return not is_transformed
 
     def inherits_retention(self, kind: str, component: str, name: str) -> bool:
-        """Whether a resource has `retain_on_delete` only because its cluster or monitor has it."""
+        """Return whether a resource has `retain_on_delete` only from its cluster or monitor."""
         options = self.output(kind, component, "options") or {}
         return self._is_retained(kind, component) and name not in options.get("retainOnDelete", ())
 
     def retains(self, kind: str, component: str, command: RecordedCommand | None) -> bool:
-        """Whether Pulumi would skip the deletion of a Command of that cluster or monitor."""
+        """Return whether Pulumi would skip the deletion of a component's Command."""
         # Without an export, only the component's own option is known.
         is_inherited = not self.order and self._is_retained(kind, component)
         return command is not None and (command.retain_on_delete or is_inherited)
@@ -191,7 +191,7 @@ class LastUpdate:
         return bool(self.exported.get((kind, name), {}).get("retainOnDelete"))
 
     def is_protected(self, kind: str, name: str) -> bool:
-        """Whether the engine refuses to delete the resource of that type and logical name."""
+        """Return whether the engine refuses to delete the resource of that type and name."""
         return any(each.protected for each in self.named(kind, name))
 
     def protects_command(self, name: str) -> bool:
@@ -199,11 +199,11 @@ class LastUpdate:
         return name in self._protected_commands
 
     def has_safeguard(self, cluster: str) -> bool:
-        """Whether `etcd_safeguard` protects a cluster."""
+        """Return whether `etcd_safeguard` protects a cluster."""
         return self.is_protected(resource_types.SAFEGUARD, resource_names.safeguard(cluster))
 
     def names(self, kind: str, prefix: str = "") -> list[str]:
-        """The sorted logical names of a type that begin with `prefix`, without those of steps."""
+        """Return the sorted logical names of a type that begin with `prefix`, except steps."""
         first = bisect_left(self._sorted, (kind, prefix))
         end = bisect_left(self._sorted, (kind, prefix + chr(sys.maxunicode)))
         return [name for _, name in self._sorted[first:end]]
@@ -215,11 +215,11 @@ class LastUpdate:
         return self._sorted_commands[first:end]
 
     def named(self, kind: str, name: str) -> Sequence[Resource]:
-        """The resources of that type and logical name, which differ in their parents."""
+        """Return the resources of that type and logical name, which differ in their parents."""
         return self._by_name.get((kind, name), ())
 
     def position(self, kind: str, name: str) -> int | None:
-        """The place of a resource in `order`; None if it is not there."""
+        """Return the index of a resource in `order`, or None if it is not there."""
         return self._positions.get(self.exported.get((kind, name), {}).get("urn", ""))
 
     # With these indexes, decoding a cluster does not scan the resources of all others.
@@ -252,7 +252,8 @@ class LastUpdate:
 def parse(exported: Mapping[str, Any], within: str = "") -> LastUpdate:
     """Parse an exported state, with or without secrets in plain text.
 
-    `within` limits it to the components of that type: a program's other resources have any name.
+    `within` limits the result to the components of that type. That excludes the program's other
+    resources, whose names may clash with ours.
     """
     # Replaced resources that are pending deletion are left out.
     resources = [
@@ -311,8 +312,8 @@ def _command(resource: Mapping[str, Any], known: tuple[KnownMachine, ...]) -> Re
 
 
 def _without_secrets(properties: Mapping[str, Any]) -> dict[str, Any]:
-    """The properties without secrets, at any depth."""
-    # These hold none, but a program's transform may have marked them as secret.
+    """Return the properties without secrets, at any depth."""
+    # These two hold no secrets, but a program's transform may have marked them as secret.
     shown = {
         name: revealed(properties[name]) for name in ("stdout", "certPem") if name in properties
     }

@@ -1,9 +1,9 @@
 """The state as a running program sees it.
 
-The engine gives the outputs of all resources, whatever the backend and however the passphrase was
-entered. It does not give their options. Components record the usual ones in their output `options`;
-`pulumi stack export`, where it works, also shows those of release 0.2 and of `pulumi state`.
-Only the export has the order of the resources.
+The engine returns the outputs of all resources, whatever the backend and however the passphrase was
+entered. It does not return their options, so components record the usual options in their output
+`options`. Where `pulumi stack export` works, it also shows the options set by release 0.2 or by
+`pulumi state`. Only the export has the order of the resources.
 """
 
 import os
@@ -26,7 +26,7 @@ from etcd_component.state.records.stack import StackRecord
 from etcd_component.state.values import as_secret, is_secret, revealed
 
 _SECONDS: Final = 60.0
-"""Limit of the export."""
+"""The timeout of the export."""
 _OPTIONS: Final = ("protect", "retainOnDelete", "deletedWith", "taint")
 _ENGINE_VARIABLES: Final = ("PULUMI_CONFIG", "PULUMI_CONFIG_SECRET_KEYS")
 """The engine's variables that must not reach another `pulumi`: they hold secrets."""
@@ -46,17 +46,17 @@ def read(
     may_export: bool,
     verify: bool = False,
 ) -> Past:
-    """The last update of a stack, given by its full name. Raises UnknownFormat.
+    """Read the last update of a stack, given by its full name. Raises UnknownFormat.
 
-    `ask_engine` returns the type and the outputs of each resource of a stack, by URN. With
-    `verify`, an export is known to use the engine's backend, and IncompleteAnswerError is raised
-    if a running cluster would pass for a new one.
+    `ask_engine` returns the type and the outputs of each resource of a stack, by URN. Pass `verify`
+    only if an export is known to use the engine's backend. IncompleteAnswerError is then raised if
+    the engine's answer would make a running cluster look new.
     """
     with ThreadPoolExecutor(1) as pool:
         exported = pool.submit(lambda: _exported(stack) if may_export else [])
         resources = [_resource(urn, each) for urn, each in sorted(ask_engine(stack).items())]
     formats.require_known({"resources": resources})
-    # The program's other resources may have any name.
+    # Keep only our resources, because the program's other resources may have any name.
     resources = [each for each in resources if resource_types.PACKAGE in each["urn"]]
     if verify and _has_our_outputs(exported.result()) and not _has_our_outputs(resources):
         raise IncompleteAnswerError
@@ -67,7 +67,10 @@ def read(
 
 
 def read_export(stack: str) -> Past:
-    """The same without the engine. Raises ReportedError and OSError."""
+    """Read the last update from an export, without the engine.
+
+    Raises ReportedError and OSError.
+    """
     return _past(parse(export(stack, secrets=True)))
 
 
@@ -76,13 +79,13 @@ def _past(state: LastUpdate) -> Past:
 
 
 def export(stack: str, *, secrets: bool) -> dict[str, Any]:
-    """`pulumi stack export` from within a program. Raises ReportedError and OSError."""
+    """Run `pulumi stack export` from within a program. Raises ReportedError and OSError."""
     environment = {key: text for key, text in os.environ.items() if key not in _ENGINE_VARIABLES}
     return backend.export_state(stack, secrets=secrets, seconds=_SECONDS, environment=environment)
 
 
 def _exported(stack: str) -> _Resources:
-    """The exported resources without secrets; none if `pulumi` cannot read them from here."""
+    """Return the exported resources without secrets, or none if the export fails here."""
     try:
         state = export(stack, secrets=False)
     except (ReportedError, OSError):
@@ -115,7 +118,7 @@ def _as_exported(value: Any) -> Any:
 
 
 def _of_same_stack(resources: _Resources, exported: _Resources) -> dict[str, dict[str, Any]]:
-    """The exported resources by URN; none if they are of another stack."""
+    """Return the exported resources by URN, or none if the export is of another stack."""
     by_urn = {each["urn"]: each for each in exported}
     # Another backend may have a stack of the same name, but not with the same keys.
     is_same = all(
@@ -145,7 +148,7 @@ def _public_key(resource: Mapping[str, Any]) -> str:
 
 
 def _link_keys(resources: _Resources) -> None:
-    """Have each certificate depend on its private key, as it does in an export."""
+    """Make each certificate depend on its private key, as it does in an export."""
     keys = {_public_key(each): [each["urn"]] for each in resources}
     for each in resources:
         if each["type"] == resource_types.CERTIFICATE and "certPem" in each["outputs"]:

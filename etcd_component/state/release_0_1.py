@@ -1,7 +1,7 @@
-"""The reader for states of release 0.1, which converts them to the current format. Pure.
+"""Pure functions that convert a state of release 0.1 to the current format.
 
-Keys, certificates, passwords and serial numbers stay. The Commands keep what they applied, as a
-result, and lose their scripts: the next update runs all of them again with today's.
+Keys, certificates, passwords and serial numbers stay. Each Command keeps what it applied, as a
+result, and loses its scripts. The next update runs all Commands again with the current scripts.
 """
 
 import re
@@ -37,14 +37,14 @@ _RENAMED: Final = {
     "seat": "member",
     "undeclared": "declared",
 }
-"""The last word of a logical name, then and now."""
+"""The last word of a logical name in release 0.1, and its current equivalent."""
 _STEP: Final = re.compile(
     r"(node|binary|tls|config|exporter|seat|lost|rollout|software|dashboards|secrets|serve)$"
 )
 _OF_CLUSTER: Final = re.compile(r"(access|undeclared|role|user)(?:$|(?<=role)-|(?<=user)-)")
 _SCRIPTS: Final = ("create", "update", "delete")
 _VALUES: Final = {"learner": 0, "remove": 0, "remove-data": 0, "remove-software": 0}
-"""How many values the flags have that do not have one, except those of permissions."""
+"""The number of values of each flag that does not take exactly one, except for permissions."""
 _PERMISSIONS: Final = ("read", "write", "readwrite")
 
 _REFUSAL: Final = (
@@ -52,22 +52,25 @@ _REFUSAL: Final = (
     " the migration, run pulumi up, then repeat the edit"
 )
 PLACEHOLDER: Final = command_line(["sh", "-c", f'echo "{_REFUSAL}" >&2; exit 1'])
-"""In place of each script. Without any, a deletion would succeed and leave a member running."""
+"""The command line that replaces each script, and always fails.
+
+Without any script, a deletion would succeed and leave a member running.
+"""
 
 
 def is_pending(previous: LastUpdate, cluster: str) -> bool:
-    """Whether a cluster was converted, and no update of it has finished since."""
+    """Return whether a cluster was converted, and no update of it has finished since."""
     ready = resource_names.record(cluster, "ready")
     return previous.text_output(resource_types.STASH, ready, "input") == deprecated.RELEASE
 
 
 def has_former_outputs(previous: LastUpdate, cluster: str) -> bool:
-    """Whether the outputs of a cluster have the shape of release 0.1."""
+    """Return whether the outputs of a cluster have the shape of release 0.1."""
     return bool(previous.text_output(resource_types.CLUSTER, cluster, deprecated.SHAPE))
 
 
 def converted(deployment: Mapping[str, Any]) -> dict[str, Any]:
-    """An exported deployment, whose secrets must be plain text, in the current format.
+    """Convert an exported deployment, whose secrets must be plain text, to the current format.
 
     Raises ReportedError if a later release has claimed machines in it too.
     """
@@ -75,7 +78,7 @@ def converted(deployment: Mapping[str, Any]) -> dict[str, Any]:
     resources = [
         dict(each)
         for each in deployment["resources"]
-        # A replaced key or certificate that an interrupted update has not deleted yet.
+        # Drop a replaced key or certificate that an interrupted update has not deleted yet.
         if not (each.get("delete") and each["urn"] in own and each["type"].startswith("tls:"))
     ]
     former = [each for each in resources if each["urn"] in own]
@@ -95,14 +98,17 @@ def converted(deployment: Mapping[str, Any]) -> dict[str, Any]:
         )
     for resource in resources:
         _redirect(resource, moved)
-    # Its own steps are safe to repeat.
+    # Drop the pending operations of release 0.1's own resources, which are safe to repeat.
     pending = deployment.get("pending_operations") or ()
     others = [each for each in pending if not _TYPE.search(each["resource"]["urn"])]
     return {**deployment, "resources": resources, "pending_operations": others}
 
 
 def _own(resources: Sequence[_Resource]) -> dict[str, str]:
-    """The URN of its cluster or monitor, for that and for each resource below it."""
+    """Map the URN of each resource of release 0.1 to the URN of its cluster or monitor.
+
+    A cluster or monitor maps to itself.
+    """
     parents = {each.get("parent") for each in resources if formats.is_of_first(each)}
     own: dict[str, str] = {}
     for resource in resources:
@@ -115,7 +121,7 @@ def _own(resources: Sequence[_Resource]) -> dict[str, str]:
 
 
 class _Conversion:
-    """Converts the resources of one state in place, in their order."""
+    """The conversion of one state's resources, in place and in their order."""
 
     def __init__(self, resources: list[_Resource], own: Mapping[str, str]) -> None:
         self._resources, self._own = resources, own
@@ -129,7 +135,7 @@ class _Conversion:
         self._provider.setdefault("id", str(uuid.uuid4()))
 
     def result(self) -> tuple[list[_Resource], dict[str, str]]:
-        """The resources, and the new URN for each former one."""
+        """Convert the resources, and return them with a map from old URNs to new URNs."""
         kept = [self._provider]
         for resource in self._resources:
             if resource is self._provider or self._is_dropped(resource):
@@ -142,7 +148,10 @@ class _Conversion:
         return [*kept, *map(self._ready, clusters)], self._moved
 
     def _is_dropped(self, resource: _Resource) -> bool:
-        """Whether it is a cluster's signing request, whose dependents then depend on its key."""
+        """Return whether a resource is a cluster's signing request, which the conversion drops.
+
+        If so, also redirect the request's dependents to its key.
+        """
         root = self._before.get(self._own.get(resource["urn"], ""), {})
         if resource["type"] != _REQUEST or root.get("type") != _CLUSTER:
             return False
@@ -155,7 +164,10 @@ class _Conversion:
         return [each for each in needed if each.get("type") == kind]
 
     def _below(self, root: str, pattern: str) -> Iterator[_Resource]:
-        """The Commands of a cluster as they were, whose names after the cluster's match."""
+        """Yield a cluster's unconverted Commands whose names match `pattern`.
+
+        The pattern is for the part of the name after the cluster's name.
+        """
         prefix = re.escape(f"{resource_names.of_urn(root)}-")
         for urn, each in self._before.items():
             is_own = self._own.get(urn) == root and each["type"] == _COMMAND
@@ -179,7 +191,7 @@ class _Conversion:
         resource["urn"] = f"{stack}::{'$'.join([*parents, resource['type']])}::{name}"
 
     def _certificate(self, resource: _Resource) -> None:
-        """Record the request that the program makes today, so that no certificate is replaced."""
+        """Record the request that the current program makes, so that no certificate is replaced."""
         for request in self._needed(resource["urn"], _REQUEST):
             inputs, recorded = request["inputs"], revealed(resource["inputs"]["certRequestPem"])
             if request["outputs"]["certRequestPem"] != recorded:
@@ -197,7 +209,7 @@ class _Conversion:
     # ---- Commands
 
     def _command(self, resource: _Resource, root: str) -> str:
-        """Convert a Command; its new name. One of the program's own stays as it is."""
+        """Convert a Command, and return its new name. The program's own Commands stay unchanged."""
         name, inputs = resource_names.of_urn(resource["urn"]), revealed(resource["inputs"])
         parent = resource["parent"]
         if inputs["connection"]["host"] == "nowhere.invalid":
@@ -226,7 +238,8 @@ class _Conversion:
             return {"stdin": as_secret("".join(f"{line}\n" for line in dict.fromkeys(lines)))}
         if step != "node":
             return {}
-        # With another trigger, Pulumi would uninstall the machine first. The input was the program.
+        # Set the current trigger, because with any other Pulumi would uninstall the machine first.
+        # Drop the standard input, which was the program itself.
         owner = resource_names.owner_of(name, "node")
         if self._before[root]["type"] == _MONITOR:
             return {"triggers": [resource_names.address_of_monitor(owner)], "stdin": None}
@@ -234,10 +247,11 @@ class _Conversion:
         return {"triggers": place["inputs"]["triggers"][:1], "stdin": None}
 
     def _remembered(self, what: str, inputs: Mapping[str, Any], root: str) -> tuple[str, Any]:
-        """Name and value of the Stash for a Command that only held its inputs."""
+        """Return the name and the value of the Stash for a Command that only held its inputs."""
         triggers, secret = inputs.get("triggers") or [], as_secret(inputs.get("stdin") or "")
         if what.startswith("root-password"):
-            # Its trigger is the ID of its run, which is the stack's in the first one.
+            # The trigger is the ID of the run that created the password. In the first run, that
+            # equals the stack's ID.
             return what, {"password": secret, "begun": "".join(triggers)}
         if what.startswith("password"):
             return what, secret
@@ -246,7 +260,7 @@ class _Conversion:
         return re.sub("given-[0-9a-f]{8}", lambda _: self._external(root), what), triggers[0]
 
     def _external(self, cluster: str) -> str:
-        """The label of the external CA, which is the first one in a bundle."""
+        """Return the label of the external CA, which is the first CA in a bundle."""
         stdin = next(self._below(cluster, r"\d+-tls"))["inputs"]["stdin"]
         found = re.search(r"-----BEGIN CERTIFICATE-----[^-]+", stdin)
         pem = (
@@ -293,7 +307,7 @@ class _Conversion:
         }
 
     def _flags(self, root: str) -> dict[str, list[str]]:
-        """The output `options` of a component; see `reading`."""
+        """Return the output `options` of a component; see `reading`."""
         own = [self._before[urn] for urn in self._own if self._own[urn] == root]
         return {
             option: [
@@ -305,9 +319,9 @@ class _Conversion:
         }
 
     def _ready(self, cluster: str) -> _Resource:
-        """The Stash that the next complete update changes.
+        """Return the Stash `ready`, which the next complete update changes.
 
-        Until then it is protected, and depends on everything: a destroy deletes nothing.
+        Until then the Stash is protected and depends on everything, so a destroy deletes nothing.
         """
         types, _, name = self._moved[cluster].rpartition("::")
         roots = {cluster, *(urn for urn in self._own if self._before[urn]["type"] == _MONITOR)}
@@ -324,7 +338,7 @@ class _Conversion:
 
 
 def _scripts(step: str, inputs: Mapping[str, Any]) -> dict[str, str | None]:
-    """The placeholder for each script that the step has today, else None."""
+    """Return the placeholder for each script that the step still has, and None for the others."""
     sudo = "sudo -n " in str(inputs.get("create"))
     today = ("delete",) if step in {"role", "user"} else _SCRIPTS
     placeholder = with_sudo(PLACEHOLDER, sudo=sudo)
@@ -332,7 +346,7 @@ def _scripts(step: str, inputs: Mapping[str, Any]) -> dict[str, str | None]:
 
 
 def _options(inputs: Mapping[str, Any]) -> _Options:
-    """The options of the script that ran last, and of the deletion."""
+    """Return the options of the script that ran last, and of the delete script."""
     scripts = inputs.get("update") or inputs.get("create") or "", inputs.get("delete") or ""
     words = iter(shlex.split("\n".join(scripts).replace(" \\\n", " ")))
     options: dict[str, list[list[str]]] = defaultdict(list)
@@ -370,7 +384,7 @@ def _result(step: str, inputs: Mapping[str, Any]) -> Result:
 
 
 def _redirect(resource: _Resource, moved: Mapping[str, str]) -> None:
-    """Have a resource refer to the new URNs; an empty one is that of a dropped resource."""
+    """Make a resource refer to the new URNs. An empty new URN means a dropped resource."""
 
     def new(urns: Iterable[str] | None) -> list[str]:
         return [*dict.fromkeys(filter(None, (moved.get(urn, urn) for urn in urns or ())))]

@@ -1,7 +1,7 @@
 """The reader for steps of release 0.2, which left no result: only command lines and sentences.
 
-A Command keeps its output until it runs again, so any state may have such steps. A run that did not
-reach the agent has no result either, and is read the same way, as is a deferred Command.
+A Command keeps its output until it runs again, so any state may have such steps. A deferred Command
+and a run that did not reach the agent have no result either, and are read the same way.
 """
 
 import shlex
@@ -13,7 +13,7 @@ from etcd_component.shared.values.parsing import captured
 
 
 def result(inputs: Mapping[str, Any], stdout: str) -> Result:
-    """What a later update needs of the result that a Command would leave today."""
+    """Reconstruct the parts of a Command's result that a later update needs."""
     script = _text(inputs.get("update") or inputs.get("create"))
     deletion = _text(inputs.get("delete")).split()
     found = Result(
@@ -30,7 +30,7 @@ def result(inputs: Mapping[str, Any], stdout: str) -> Result:
 
 
 def _options(script: str) -> dict[str, Any]:
-    """The options after the first line, with the types of their fields."""
+    """Return the options after the script's first line, with the types of `Result`'s fields."""
     options: dict[str, Any] = {}
     for line in script.split(" \\\n")[1:]:
         flag, *values = shlex.split(line)

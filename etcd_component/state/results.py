@@ -16,15 +16,21 @@ _FIRST_LINE = re.compile(r"result v(\d+): \{")
 
 
 def read(inputs: Mapping[str, Any], stdout: str) -> Result:
-    """The result of a Command's last run, whichever release ran it. Raises like `decode`."""
+    """Return the result of a Command's last run, whichever release ran it.
+
+    Raises ValueError like `decode`.
+    """
     return decode(stdout) or release_0_2.result(inputs, stdout)
 
 
 def decode(stdout: str) -> Result | None:
-    """The result in an output; None without one. Raises ValueError that names an unknown kind.
+    """Return the result in a step's output, or None if the output has none.
 
-    Other programs may have written before, between and after its lines. So the result consists of
-    the fewest such lines before the proof that form a JSON document.
+    Other programs may have written before, between and after the result's lines. So the result
+    consists of the fewest result lines before the proof that form a JSON document.
+
+    Raises ValueError if the result has an unknown version or is damaged. The error's text says
+    which.
     """
     lines = [*dropwhile(lambda line: not proves(line), reversed(stdout.splitlines()))][1:]
     text = ""
@@ -37,14 +43,15 @@ def decode(stdout: str) -> Result | None:
     for first in filter(None, map(_FIRST_LINE.match, lines)):
         if first[1] != str(VERSION):
             raise ValueError(f"results of version {first[1]}")
-    # A result that another program has torn apart must not make the state unreadable.
+    # Raise only if the line just before the proof is a result line. A result that another program's
+    # output has split must not make the state unreadable.
     if lines and _LINE.match(lines[0]):
         raise ValueError("a damaged result")
     return None
 
 
 def messages(stdout: str) -> list[str]:
-    """The lines of an output that are for people: all but the result and the proof."""
+    """Return the lines of an output that are for people: all except the result and the proof."""
     lines = filter(None, stdout.splitlines())
     return [line for line in lines if not (_LINE.fullmatch(line) or proves(line))]
 

@@ -1,4 +1,4 @@
-"""What the steps of the running update have done, from their outputs. Pure."""
+"""Pure functions that read from the steps' outputs what the running update has done."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -15,7 +15,7 @@ class RunResults:
     """The results of one update in one cluster."""
 
     joins: Mapping[str, Result]
-    """By instance, like `rollouts`; only those that ran in this update."""
+    """The results of the joins by instance. Like `rollouts`, only those run in this update."""
     rollouts: Mapping[str, Result]
     restores: tuple[tuple[str, Result], ...]
     """Instance and result of each switch to restored data, also in earlier updates."""
@@ -26,7 +26,10 @@ class RunResults:
 def read(
     previous: ClusterRecord, cluster: Cluster, outputs: Mapping[str, str | None]
 ) -> RunResults:
-    """`outputs` are those of the cluster's Commands after the update, by logical name."""
+    """Return the results of this update in one cluster.
+
+    `outputs` are the standard outputs of the cluster's Commands after the update, by logical name.
+    """
     new_lines: list[str] = []
 
     def new(name: str, step: Step, former: Result) -> Result | None:

@@ -1,4 +1,4 @@
-"""The file of `pulumi up --plan`: which properties it lets change. Its values are not used."""
+"""The file of `pulumi up --plan`: which properties it allows to change. Values are not read."""
 
 import json
 from collections.abc import Iterator, Mapping
@@ -19,23 +19,26 @@ class SavedPlan:
     """The names of the inputs and outputs that may change, by type and name of the resource."""
 
     def may_change(self, kind: str, name: str, key: str) -> bool:
-        """Whether the plan changes that property, or leaves it open."""
+        """Return whether the plan changes a property of a resource, or leaves it unknown."""
         return key in self.changes.get((kind, name), ())
 
     def may_change_step(self, name: str, key: str) -> bool:
-        """Return the same for the step of that name."""
+        """Return whether the plan changes a property of a step, or leaves it unknown."""
         return any(self.may_change(*each, key) for each in steps.keys_of_command(name))
 
     def may_change_login(self, owner: str) -> bool:
-        """Whether the machine of an instance or a monitor may be reached in another way."""
+        """Return whether the plan may change the login of an instance or a monitor."""
         name = resource_names.of_step(owner, "login")
-        # Sudo is part of the command line.
+        # Include `create`, because sudo is part of the command line.
         keys = (*steps.LOGIN_INPUTS, "create")
         return any(self.may_change_step(name, key) for key in keys)
 
 
 def read(file: Path | None) -> SavedPlan | None:
-    """None without a file that can be understood. The engine enforces its plan in any case."""
+    """Read a saved plan, or return None if the file is missing or cannot be understood.
+
+    The engine enforces its plan in any case.
+    """
     try:
         if file is None or not file.is_file():
             return None

@@ -1,6 +1,6 @@
-"""The form of a step in the state. No other module knows its types, or where its login is.
+"""The form of a step in the state. No other module knows a step's types, or where its login is.
 
-`resources/engine/transport.py` registers what is read here.
+`resources/engine/transport.py` registers the resources that are read here.
 """
 
 import json
@@ -42,7 +42,10 @@ _KINDS: Final = {REMOTE_COMMAND: StepKind.COMMAND, _REMOTE_COPY: StepKind.UPLOAD
 
 
 def kind_of(resource: Mapping[str, Any]) -> StepKind | None:
-    """Return the kind of an exported resource, which has `type` and `inputs`; None for no step."""
+    """Return the kind of step that an exported resource is, or None if it is not a step.
+
+    The resource needs only the keys `type` and `inputs`.
+    """
     if resource["type"] != resource_types.LOCAL_COMMAND:
         return _KINDS.get(resource["type"])
     if (arguments := _arguments(resource.get("inputs") or {})) is None:
@@ -58,9 +61,9 @@ def transport_of(step: Mapping[str, Any]) -> Transport:
 def by_component(
     resources: Sequence[Mapping[str, Any]],
 ) -> Iterator[tuple[str, Mapping[str, Any]]]:
-    """Yield each step after the name of its cluster, which is empty for the monitor.
+    """Yield each step as a pair of its cluster's name, empty for the monitor, and the step.
 
-    A program may give our components further children, so the name of a step counts too.
+    A program may give our components further children, so the name of a step is checked too.
     """
     components = (each for each in resources if each["type"] == resource_types.CLUSTER)
     clusters = sorted((resource_names.of_urn(each["urn"]) for each in components), reverse=True)
@@ -104,7 +107,7 @@ def launcher_text(inputs: Mapping[str, Any]) -> str:
 
 
 def to_delete(inputs: Mapping[str, Any], login: Login) -> Login:
-    """Return a step's login as its deletion has it, which runs the recorded launcher."""
+    """Return a step's login as its deletion would use it, with the recorded launcher."""
     return sudo_password.as_recorded(login, launcher_text(inputs))
 
 
@@ -148,7 +151,8 @@ def properties_with_login(resource: Mapping[str, Any]) -> list[dict[str, Any]]:
 def write_login(properties: dict[str, Any], login: Login) -> None:
     """Replace the login in a step's inputs or outputs, whose secrets must be plain text.
 
-    The login has the step's transport. The scripts stay as they are, and with them the use of sudo.
+    `login` must have the step's transport. The scripts stay as they are, and with them the use of
+    sudo.
     """
     if arguments := _arguments(properties):
         upload = {name: arguments.get(name, "") for name in ("upload", "target")}
@@ -161,13 +165,14 @@ def write_login(properties: dict[str, Any], login: Login) -> None:
 
 
 def write_launcher(resource: Mapping[str, Any]) -> bool:
-    """Give an exported step the current launcher or stub; return whether it had another.
+    """Give an exported step the current launcher or stub, and return whether that changed it.
 
     An update compares a step's inputs, and a deletion runs its outputs, so both are written. The
     arguments stay as they are. Secrets must be plain text, and remain secrets.
     """
     sides = properties_with_login(resource)
-    # `editing.skip_uninstalls` removes the `delete` of the outputs, and may restore it later.
+    # Look for `delete` on both sides: `editing.skip_uninstalls` removes it from the outputs, and
+    # may restore it later.
     script = launcher_stub.for_step(has_delete=any("delete" in each for each in sides))
     outdated = [each for each in sides if launcher_text(each) not in {"", script}]
     for properties in outdated:
@@ -280,7 +285,7 @@ def _login(connection: Mapping[str, Any], *, sudo: bool) -> Login:
 
 
 def _connection(before: Mapping[str, Any], login: Login) -> dict[str, Any]:
-    """The `connection` of a Command, as the provider writes it."""
+    """Return the `connection` of a Command, as the provider writes it."""
     values = {
         "host": login.host,
         "port": login.port,

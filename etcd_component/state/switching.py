@@ -22,7 +22,7 @@ class RecordedMachine:
     """A machine with its login in the state."""
 
     name: str
-    """That of its instance, or `monitor`; empty for a client's server, and for a former address."""
+    """The instance's name, or `monitor`; empty for a client's server or a previous address."""
     address: str
     login: Login = field(repr=False)
     is_in_use: bool = True
@@ -36,7 +36,7 @@ class StateConversion:
     def __init__(
         self, deployment: Mapping[str, Any], components: Collection[str], wanted: Transport
     ) -> None:
-        """`components` are names of clusters; the empty one is the monitor."""
+        """Find the steps to convert. `components` names clusters, and "" is the monitor."""
         self._resources: Sequence[_Resource] = deployment.get("resources") or ()
         self._components, self._wanted = components, wanted
         self._record = from_export({"deployment": deployment}, resource_types.PACKAGE)
@@ -63,7 +63,7 @@ class StateConversion:
     def _anchors(
         self, pending: Sequence[tuple[str, _Resource]]
     ) -> Iterator[tuple[str, RecordedMachine]]:
-        """Yield each machine after its component, by its claim, and then by its first contact."""
+        """Yield pairs of a component and a machine, from the claims and then the first contacts."""
         for kind in ("node", "login"):
             for component, step in pending:
                 owner = resource_names.owner_of(resource_names.of_urn(step["urn"]), kind)
@@ -107,9 +107,10 @@ class StateConversion:
         return step
 
     def _unused_uploads(self, logins: Mapping[RecordedMachine, Login]) -> set[str]:
-        """Return the steps that an interrupted update has run in a home which no step sees now.
+        """Return the steps whose files an interrupted update left in the previous home directory.
 
-        The next update must repeat them. `agent_delivery` decides that for the agent itself.
+        No step sees that directory after the switch, so the next update must repeat these steps.
+        `agent_delivery` decides that for the agent itself.
         """
         unused = set()
         for name, step in self._by_name.items():
@@ -139,7 +140,11 @@ class StateConversion:
 def _machine_of(
     component: str, step: _Resource, anchors: Sequence[tuple[str, RecordedMachine]]
 ) -> RecordedMachine:
-    """Return the machine at a step's host and port. A lost instance may have had the same ones."""
+    """Return the machine at a step's host and port.
+
+    A lost instance may have had the same host and port, so prefer the step's parent, and then a
+    machine that is in use.
+    """
     login, parent = steps.login_of(step["inputs"]), resource_names.of_urn(step.get("parent", ""))
     there = [
         machine
@@ -215,9 +220,11 @@ def _with_urns(value: Any, renamed: Mapping[str, str]) -> Any:
 def _marked(
     resources: Sequence[_Resource], component: str, own: Collection[str], wanted: Transport
 ) -> list[_Resource]:
-    """Return the resources with or without the mark of a component, whose steps are `own`.
+    """Add or remove the resource that marks a component as using OpenSSH.
 
-    It is what `resources/engine/transport.py` registers, so a destroy deletes it after all steps.
+    `own` holds the URNs of the component's steps, which depend on the mark. The mark is the
+    resource that `resources/engine/transport.py` registers, so a destroy deletes it after all
+    steps.
     """
     name = component or resource_names.MONITOR
     kind = resource_types.CLUSTER if component else resource_types.MONITOR

@@ -10,25 +10,25 @@ _ASSET_SIGNATURE: Final = "c44067f5952c0a294b673a41bacd8c17"
 
 
 def is_secret(value: Any) -> bool:
-    """Whether a value is a secret, encrypted (`ciphertext`) or not (`plaintext`)."""
+    """Return whether a value is a secret, encrypted (`ciphertext`) or not (`plaintext`)."""
     # Assets and resources have the same key with another signature.
     return isinstance(value, Mapping) and value.get(_SIGNATURE_KEY) == _SECRET_SIGNATURE
 
 
 def is_revealed(value: Any) -> bool:
-    """Whether a value is a secret in plain text."""
+    """Return whether a value is a secret in plain text."""
     return is_secret(value) and "plaintext" in value
 
 
 def has_ciphertext(value: Any) -> bool:
-    """Whether a value has an encrypted secret, at any depth."""
+    """Return whether a value contains an encrypted secret, at any depth."""
     if isinstance(value, Mapping):
         return "ciphertext" in value or any(map(has_ciphertext, value.values()))
     return isinstance(value, list) and any(map(has_ciphertext, value))
 
 
 def replace_secrets(value: Any, convert: Callable[[Any], Any]) -> Any:
-    """A value with each secret replaced by what `convert` makes of it, at any depth."""
+    """Return the value with each secret replaced by the result of `convert`, at any depth."""
     if is_secret(value):
         return convert(value)
     if isinstance(value, Mapping):
@@ -37,14 +37,17 @@ def replace_secrets(value: Any, convert: Callable[[Any], Any]) -> Any:
 
 
 def revealed(value: Any) -> Any:
-    """A value with its secrets replaced by their plain text, at any depth."""
+    """Return the value with its secrets replaced by their plain text, at any depth.
+
+    Encrypted secrets stay as they are.
+    """
     return replace_secrets(
         value, lambda each: revealed(json.loads(each["plaintext"])) if is_revealed(each) else each
     )
 
 
 def as_secret(value: Any) -> dict[str, Any]:
-    """A value as a secret in plain text; `pulumi stack import` encrypts it."""
+    """Wrap a value as a secret in plain text, which `pulumi stack import` encrypts."""
     return {_SIGNATURE_KEY: _SECRET_SIGNATURE, "plaintext": json.dumps(value)}
 
 
@@ -54,7 +57,7 @@ def as_file_asset(path: str, sha256: str) -> dict[str, str]:
 
 
 def json_object(text: str) -> Mapping[str, Any]:
-    """The object in a JSON text; empty for any other text."""
+    """Return the object in a JSON text, or an empty dict for any other text."""
     try:
         value = json.loads(text)
     except ValueError:

@@ -1,4 +1,4 @@
-"""A cluster's passwords, and how far a change of root's has got."""
+"""A cluster's passwords, and the progress of a change of root's password."""
 
 import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -11,7 +11,7 @@ from etcd_component.state.values import json_object
 
 
 def read(state: LastUpdate, cluster: str, present: Iterable[str]) -> AccessRecord:
-    """`present` are the members that are not lost."""
+    """Return the record of a cluster's passwords. `present` names the members that are not lost."""
     known = _root_passwords(state, cluster)
     protected = frozenset(
         number
@@ -20,8 +20,9 @@ def read(state: LastUpdate, cluster: str, present: Iterable[str]) -> AccessRecor
     )
     rollouts = [step.stdin or "" for name in present if (step := state.step(name, "rollout"))]
     newest = max(known, default=1)
-    # With the safeguard, a change that was taken back leaves its Stash for one more update. An
-    # update that lifts the safeguard looks the same, but has given the password to the members.
+    # With the safeguard on, a reverted password change leaves its Stash, unprotected, for one more
+    # update. Ignore that generation. An update that lifts the safeguard looks the same, but has
+    # given the password to the members.
     is_in_use = known.get(newest) and any(json.dumps(known[newest]) in each for each in rollouts)
     if state.has_safeguard(cluster) and newest not in protected and not is_in_use:
         newest = 0
@@ -49,9 +50,11 @@ def read(state: LastUpdate, cluster: str, present: Iterable[str]) -> AccessRecor
 def _reached_generation(
     known: Mapping[int, str], newest: int, applied: str, rollouts: Sequence[str]
 ) -> int:
-    """The step that sets a password may have run without a record, but only after all rollouts.
+    """Return the newest generation of root's password that etcd has or may have, or 0.
 
-    `rollouts` are their inputs. Where secrets are not revealed, nothing shows that one is to come.
+    The step that sets the password may have run without leaving a record, but only after all
+    rollouts. `rollouts` are the standard inputs of those steps, which hold the password. If secrets
+    are encrypted, no rollout can be shown to be outstanding, so the newest generation counts.
     """
     wanted = known.get(newest, "")
     is_behind = any(wanted and logins and json.dumps(wanted) not in logins for logins in rollouts)
@@ -72,7 +75,11 @@ def _root_passwords(state: LastUpdate, cluster: str) -> dict[int, str]:
 
 
 def _passwords(state: LastUpdate, command: str) -> dict[str, str]:
-    """Those that a Command has set, by user. In its input, root's is followed by the former one."""
+    """Return the passwords that a Command has set, by user.
+
+    If the input has two logins for root, the first is the new password and the second the previous
+    one.
+    """
     return dict(reversed(state.credentials(command)))
 
 

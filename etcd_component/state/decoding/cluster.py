@@ -23,7 +23,7 @@ _Instances = Mapping[str, InstanceRecord]
 
 
 def cluster_record(state: LastUpdate, cluster: str, names: Sequence[str]) -> ClusterRecord:
-    """The record of a cluster that has the instances `names`."""
+    """Return the record of a cluster that has the instances `names`."""
 
     def stash(kind: resource_names.Record) -> str:
         return resource_names.record(cluster, kind)
@@ -87,7 +87,10 @@ def _adoption(state: LastUpdate, cluster: str) -> AdoptionRecord:
 
 
 def _last_begun_restore(instances: _Instances) -> int:
-    """Until a restore ends, only the Commands have its number."""
+    """Return the number of the last restore that has begun, or 0.
+
+    Until a restore ends, only the instances' Commands have its number.
+    """
     claimed = (each.claim.counters.restored for each in instances.values() if each.claim)
     return max((*claimed, *(each.restore.begun for each in instances.values())), default=0)
 

@@ -8,7 +8,7 @@ from etcd_component.state.values import is_secret
 
 
 def read(state: LastUpdate, cluster: str) -> CredentialRotations:
-    """Return what the last update left open, or what it began if it was interrupted."""
+    """Return the rotations that the last update left open, or began if it was interrupted."""
     begun = _recorded_by(state, resource_types.PKI, cluster)
     left = _recorded_by(state, resource_types.CLUSTER, cluster)
     return begun if begun.number > left.number else left

@@ -7,11 +7,11 @@ from etcd_component.state.last_update import LastUpdate
 
 
 def has_begun(state: LastUpdate, cluster: str, instances: Sequence[str]) -> bool:
-    """Whether a destroy has begun to delete the steps of members, which may still run.
+    """Return whether a destroy has begun to delete the steps of members, which may still run.
 
-    It holds until an update has registered them all again. No update deletes the step that enables
-    authentication, and that step depends on every rollout: a destroy deletes it before them, and an
-    update creates it after them.
+    This stays true until an update has registered all those steps again. The evidence is the step
+    that enables authentication, which no update deletes and which depends on every rollout. A
+    destroy deletes that step before the rollouts, and an update creates it after them.
     """
     if resource_names.authentication(cluster) in state.commands:
         return False
@@ -20,18 +20,22 @@ def has_begun(state: LastUpdate, cluster: str, instances: Sequence[str]) -> bool
 
 
 def _has_served(state: LastUpdate, cluster: str, instances: Sequence[str]) -> bool:
-    """Whether all members have run once, by a Stash that a destroy deletes after the nodes."""
+    """Return whether all members have run once.
+
+    The evidence is a Stash that a destroy deletes only after the nodes.
+    """
     if state.is_of_release_0_2(cluster):
-        # Its Stash depends on the rollouts, but its component has outputs only after them.
+        # In release 0.2 that Stash depends on the rollouts, so a destroy deletes it early. But the
+        # component has outputs only after the rollouts, which proves the same.
         return True
     is_certified = state.is_stashed(resource_names.record(cluster, "certified"))
     return is_certified or has_deleted_credentials(state, cluster, instances)
 
 
 def has_deleted_credentials(state: LastUpdate, cluster: str, instances: Sequence[str]) -> bool:
-    """Whether it has deleted root's password although nodes are still installed.
+    """Return whether a destroy has deleted root's password while nodes are still installed.
 
-    With `--continue-on-error` it keeps only what the failed steps depend on.
+    With `--continue-on-error`, a destroy keeps only the resources that the failed steps depend on.
     """
     stashes = state.names(resource_types.STASH, resource_names.root_password(cluster, 1))
     if any(resource_names.root_password_generation(cluster, name) for name in stashes):

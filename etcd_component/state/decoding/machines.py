@@ -26,7 +26,10 @@ from etcd_component.state.records.monitor import MonitorMachine
 
 
 def instance(state: LastUpdate, cluster: str, name: str, *, is_destroying: bool) -> InstanceRecord:
-    """The record of an instance. `is_destroying`: whether a destroy has left gaps in its steps."""
+    """Return the record of an instance.
+
+    `is_destroying` says whether an unfinished destroy has deleted some of the cluster's steps.
+    """
 
     def step(which: Step | Service) -> RecordedCommand | None:
         return state.step(name, which)
@@ -43,8 +46,9 @@ def instance(state: LastUpdate, cluster: str, name: str, *, is_destroying: bool)
     )
     lost, origin = state.is_lost(cluster, name), resource_names.origin(name)
     desired = state.output(resource_types.INSTANCE, name, "desired") or {}
-    # A destroy deletes the step `member` without running it, so the member is there until its node
-    # is uninstalled. The state no longer shows an instance that never joined; it counts as one.
+    # A destroy deletes the step `member` without running it, so the member exists until its node is
+    # uninstalled. The state then cannot show that an instance never joined, so every claimed
+    # instance counts as a member.
     is_survivor = is_destroying and node is not None and not lost
     is_waiting = not is_survivor and _waits_for_founders(state, cluster, name)
     joined = state.result(name, "member")
@@ -58,7 +62,7 @@ def instance(state: LastUpdate, cluster: str, name: str, *, is_destroying: bool)
         lost=lost,
         retained=not lost and state.retains(resource_types.CLUSTER, cluster, node),
         deleted_with=node.deleted_with if node else "",
-        # After an unfinished destroy, a step of its own has a removed member leave.
+        # After an unfinished destroy, a separate step makes a removed member leave.
         stays_member=not (lost or is_destroying)
         and state.retains(resource_types.CLUSTER, cluster, member),
         protected=any(state.protects_command(each.name) for each in (node, member) if each),
@@ -103,7 +107,7 @@ def instance(state: LastUpdate, cluster: str, name: str, *, is_destroying: bool)
 
 
 def of_monitor(state: LastUpdate, name: str) -> MonitorMachine:
-    """The record of a machine that has a step of the monitor."""
+    """Return the record of a machine that has a step of the monitor."""
     contact, node = state.step(name, "login"), state.step(name, "node")
     serve = state.step(name, "serve")
     component = resource_types.MONITOR, resource_names.MONITOR
@@ -129,8 +133,9 @@ def _has_proof(command: RecordedCommand | None) -> bool:
 
 
 def _waits_for_founders(state: LastUpdate, cluster: str, name: str) -> bool:
-    # The output of a founding member that waited for others stays in the state after it has joined.
-    # Only members are rolled out. A removal drops that step first, so a finished update counts too.
+    # A founding member's result "waiting" stays in the state after it has joined. A rollout proves
+    # that it has joined, because only members are rolled out. A removal deletes the rollout first,
+    # so a finished update counts as proof too.
     has_waited = state.result(name, "member").member == "waiting"
     has_finished = state.is_stashed(resource_names.record(cluster, "ready"))
     return has_waited and not (has_finished or _has_proof(state.step(name, "rollout")))
@@ -169,7 +174,8 @@ def _binary(result: Result) -> Binary:
 def _rollout(command: RecordedCommand | None, desired: Mapping[str, Any]) -> RolloutRecord | None:
     if command is None:
         return None
-    # An update records the line that it wants before it runs anything.
+    # An update records the desired command line before it runs anything, so a different line means
+    # that the rollout is outstanding.
     is_current = desired.get("rollout") == without_sudo(command.text("create"))
     # Releases up to 0.8 did not record the input that repeats a rollout.
     logging = command.inputs.get("logging") or ""

@@ -15,11 +15,11 @@ from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.state.records.pki import CertificateRecord, Issued, PkiRecord, Revocations
 
 _LABEL: Final = r"(?:external-[0-9a-f]{8}|\d+)"
-"""See `Settings.label_of`."""
+"""The pattern of a CA's label; see `Settings.label_of`."""
 
 
 def read(state: LastUpdate, cluster: str, instances: Mapping[str, InstanceRecord]) -> PkiRecord:
-    """The record of a cluster with these instances."""
+    """Return the PKI record of a cluster with these instances."""
     prefix = resource_names.client(cluster, "")
     of_clients = [
         resource_names.admin_certificate(cluster),
@@ -77,8 +77,9 @@ def read(state: LastUpdate, cluster: str, instances: Mapping[str, InstanceRecord
 
 
 def certificate(state: LastUpdate, kind: str, name: str) -> CertificateRecord:
-    """The certificate or CA of that type and logical name; empty if there is none."""
-    # An interrupted update may leave two keys. The certificate depends on its own.
+    """Return the certificate or CA of that type and logical name, or an empty record."""
+    # An interrupted update may leave two keys. The right key is the one that the certificate
+    # depends on.
     needed = state.exported.get((kind, name), {}).get("dependencies") or ()
     own = (each for each in map(resource_names.of_urn, needed) if each.startswith(name))
     keys = (state.secret_text(resource_types.PRIVATE_KEY, each, "privateKeyPem") for each in own)
@@ -117,7 +118,7 @@ def _without_generated(
 
 
 def _rotation_steps(state: LastUpdate, cluster: str, step: str) -> Iterator[tuple[str, ...]]:
-    """The labels in the Stashes of `resource_names.ca_step`."""
+    """Yield the CA labels of each Stash that `resource_names.ca_step` named for `step`."""
     prefix = f"{cluster}-ca-"
     for name in state.names(resource_types.STASH, prefix):
         if found := re.fullmatch(f"((?:{_LABEL}-)+){step}", name.removeprefix(prefix)):

@@ -15,15 +15,16 @@ from etcd_component.state.steps import StepKind, to_delete
 
 
 def from_export(exported: Mapping[str, Any], within: str = "") -> StackRecord:
-    """The record of an exported state, with or without secrets in plain text.
+    """Return the record of an exported state, with or without secrets in plain text.
 
-    `within` limits it to the components of that type: a program's other resources have any name.
+    `within` limits the record to the components of that type. That excludes the program's other
+    resources, whose names may clash with ours.
     """
     return stack_record(parse(exported, within))
 
 
 def stack_record(state: LastUpdate) -> StackRecord:
-    """The record of a parsed state."""
+    """Return the record of a parsed state."""
     instances: dict[str, list[str]] = {name: [] for name in state.names(resource_types.CLUSTER)}
     for name in state.names(resource_types.INSTANCE):
         parent = state.exported[resource_types.INSTANCE, name].get("parent", "")
@@ -52,7 +53,7 @@ def stack_record(state: LastUpdate) -> StackRecord:
 def _monitor(state: LastUpdate) -> MonitorRecord:
     name = resource_names.MONITOR
     steps: tuple[Step, ...] = ("login", "node", "serve")
-    # The steps of a cluster or of the program may have similar names, so the parent counts.
+    # Check the parent too, because the steps of a cluster or of the program may have similar names.
     commands = [
         each.name
         for each in state.resources
@@ -78,7 +79,7 @@ def _resource(state: LastUpdate, resource: Resource) -> ResourceRecord:
     command = state.commands.get(name) if resource.step_kind is StepKind.COMMAND else None
 
     def owner(step: Step, *parents: str) -> str:
-        # A user may have the name `node`, so the type of the parent counts.
+        # Check the parent's type too, because an etcd user may be named `node`.
         is_step = command and any(resource_types.is_within(urn, each) for each in parents)
         return resource_names.owner_of(name, step) if is_step else ""
 
@@ -101,10 +102,13 @@ def _resource(state: LastUpdate, resource: Resource) -> ResourceRecord:
 def _deletable(
     state: LastUpdate, clusters: Mapping[str, ClusterRecord]
 ) -> Iterator[tuple[str, RecordedCommand]]:
-    """The Commands that have a deletion, each after its cluster; none of a lost instance."""
+    """Yield the cluster's name and the Command for each Command with a delete script.
+
+    Skip the Commands of lost instances.
+    """
     instances = (each for cluster in clusters.values() for each in cluster.instances.values())
     lost = tuple(f"{each.name}-" for each in instances if each.lost)
-    # The name of one cluster may begin with that of another, and the longer one sorts last.
+    # One cluster's name may be a prefix of another's. The longer name sorts last, and so wins.
     cluster_of = {
         name: cluster for cluster in sorted(clusters) for name in state.command_names(f"{cluster}-")
     }

@@ -20,11 +20,12 @@ _Members = Mapping[str, InstanceRecord]
 def operations(
     state: LastUpdate, record: ClusterRecord, *, is_destroying: bool
 ) -> frozenset[Operation]:
-    """What is under way in a cluster, given the rest of its record."""
+    """Return the unfinished operations of a cluster, given the rest of its record."""
     found = {Operation.DESTROY} if is_destroying else set()
     if record.adoption.is_pending and record.adoption.has_begun:
         found.add(Operation.ADOPTION)
-    # These lack, or have deleted, the steps from which the others are read.
+    # A destroy, a pending adoption and a migration lack the steps from which the other operations
+    # are detected.
     if is_destroying or record.adoption.is_pending or record.is_migrating:
         return frozenset(found)
     if record.restoring:
@@ -36,7 +37,8 @@ def operations(
     found |= {*_of_counters(members), *_of_version(members)}
     if _changes_trust(record.pki, members):
         found.add(Operation.CA_ROTATION)
-    # Each of the above changes the rollout too.
+    # Each operation above changes the rollout too, so report a plain restart only if there is no
+    # other.
     if not found and any(each.rollout and not each.is_rolled_out for each in members.values()):
         found.add(Operation.RESTART)
     if record.access.is_root_changing:
@@ -45,11 +47,14 @@ def operations(
 
 
 def _of_membership(state: LastUpdate, record: ClusterRecord) -> Iterator[Operation]:
-    """A leaving instance loses its steps, just as a joining one lacks them. Their place differs.
+    """Yield GROW for each instance that is joining, and SHRINK for each that is leaving.
 
-    The engine lists what an update no longer registered after all that it did register, of which
-    the safeguard is the last. If the order is unknown, a member that has left passes for a joining
-    one, and an update that does not declare it takes that join back.
+    A leaving instance has lost steps and a joining instance does not have them yet, so only the
+    position in the state tells them apart. The engine lists the resources that an update did not
+    register after all those that it did, of which the safeguard is the last.
+
+    If the order is unknown, a member that has left is taken for a joining one. An update that does
+    not declare the member then undoes that join.
     """
     last = state.position(resource_types.SAFEGUARD, resource_names.safeguard(record.name))
     for instance in record.installed:
@@ -62,7 +67,10 @@ def _of_membership(state: LastUpdate, record: ClusterRecord) -> Iterator[Operati
 
 
 def _of_counters(members: _Members) -> Iterator[Operation]:
-    """The claim is the first step that gets a new number, and the rollout is the last."""
+    """Yield the unfinished moves, rejoins and repairs, by comparing the steps' counters.
+
+    The claim is the first step that gets a new number, and the rollout is the last.
+    """
     for each in members.values():
         if each.move.count != each.move.announced:
             yield Operation.MOVE
@@ -77,7 +85,10 @@ def _of_counters(members: _Members) -> Iterator[Operation]:
 
 
 def _of_version(members: _Members) -> Iterator[Operation]:
-    """A version that is only wanted is no change yet: the nodes may have refused it."""
+    """Yield UPGRADE or DOWNGRADE if the members' steps have applied different minor versions.
+
+    A version that is only declared does not count yet, because the nodes may have refused it.
+    """
     steps = (step for each in members.values() for step in (each.binary, each.rollout))
     minors = {minor_of(step.version) for step in steps if step and step.version}
     if len(minors) > 1:
@@ -87,7 +98,7 @@ def _of_version(members: _Members) -> Iterator[Operation]:
 
 
 def _changes_trust(pki: PkiRecord, members: _Members) -> bool:
-    """Whether a member lacks the CAs, or the certificate of the CA, that it is to get."""
+    """Return whether a member still lacks the new CA bundle, or its certificate from a new CA."""
     bundle = pki.bundle
     has_several = bundle.count("-----BEGIN") > 1
     for name, each in members.items():

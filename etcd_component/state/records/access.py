@@ -11,16 +11,16 @@ Grants = list[str] | list[list[str]]
 
 @dataclass(frozen=True, slots=True)
 class AccessRecord:
-    """Passwords are missing or empty if the state's secrets are encrypted."""
+    """A cluster's users and passwords. Passwords are missing or empty if they are encrypted."""
 
     prunes: bool = False
     """Whether unmanaged users and roles are removed."""
     root_passwords: Mapping[int, str] = field(default_factory=dict, repr=False)
-    """By generation. A destroy deletes them after the nodes."""
+    """Root's passwords by generation. A destroy deletes them after the nodes."""
     protected_generations: frozenset[int] = frozenset()
-    """Those of `root_passwords` that Pulumi refuses to delete."""
+    """The generations in `root_passwords` that Pulumi refuses to delete."""
     applied_root_password: str = field(default="", repr=False)
-    """The one that an update has last set in etcd."""
+    """The password of root that an update last set in etcd."""
     root_generation: int = 0
     """The newest generation of root's password that etcd has or may have; 0 if none is known."""
     is_root_changing: bool = False
@@ -28,27 +28,31 @@ class AccessRecord:
     generated: frozenset[tuple[str, int]] = frozenset()
     """User and generation of each generated password."""
     generated_passwords: Mapping[tuple[str, int], str] = field(default_factory=dict, repr=False)
-    """Their values."""
+    """The generated passwords, by user and generation."""
     given_passwords: Mapping[str, str] = field(default_factory=dict, repr=False)
-    """By user, those that the last update was given."""
+    """The passwords that the last update declared, by user."""
     applied_passwords: Mapping[str, str] = field(default_factory=dict, repr=False)
-    """By user, those that an update has set in etcd, without root's. A hold defers that."""
-    managed: Mapping[str, Mapping[str, Grants | None]] = field(default_factory=dict)
-    """Under "user" and "role", those whose step removes them from etcd when it is deleted.
+    """The passwords that an update has set in etcd, by user, except root's.
 
-    Their grants are None if they cannot be decrypted. After an interrupted update, the cluster's
-    outputs may be behind these steps, or ahead of them.
+    A hold defers the change, so etcd may still have the previous password of a held user.
+    """
+    managed: Mapping[str, Mapping[str, Grants | None]] = field(default_factory=dict)
+    """The grants of the managed users and roles, by name, under "user" and "role".
+
+    A user or role is managed if the deletion of its step removes it from etcd. Its grants are None
+    if they cannot be decrypted. After an interrupted update, the cluster's outputs may be behind
+    these steps, or ahead of them.
     """
     rotations: CredentialRotations = field(default_factory=CredentialRotations)
 
     @property
     def working_passwords(self) -> dict[str, str]:
-        """`applied_passwords`, with the last that was seen to work for each held user."""
+        """`applied_passwords`, with the password last seen to work for each held user."""
         held = {h.client: h.passwords[0] for h in self.rotations.unfinished if h.passwords}
         return {user: held.get(user, each) for user, each in self.applied_passwords.items()}
 
     def possible_passwords(self, user: str) -> tuple[str, ...]:
-        """Return those that etcd may have for a user, beginning with the last seen to work."""
+        """Return the passwords that etcd may have for a user, the last seen to work first."""
         rotation = self.rotations.of(user)
         held = rotation.passwords if rotation else ()
         return tuple(dict.fromkeys(filter(None, (*held, self.applied_passwords.get(user)))))

@@ -13,15 +13,15 @@ class AdoptionRecord:
     found: Adoption | None = None
     """What the inspection found on the nodes."""
     has_begun: bool = False
-    """Whether it has claimed a node. Until then `found` may be corrected."""
+    """Whether the adoption has claimed a node. Until then `found` may be corrected."""
     is_finished: bool = False
     """Whether all members, users and backups are taken over. The nodes learn it afterwards."""
     is_auth_off: bool = False
-    """Whether it found authentication off, and no update has turned it on."""
+    """Whether the inspection found authentication off, and no update has turned it on."""
 
     @property
     def is_pending(self) -> bool:
-        """Whether an update has recorded it, and none has finished it."""
+        """Whether an update has recorded the adoption, and none has finished it."""
         return self.found is not None and not self.is_finished
 
     @property
@@ -31,5 +31,5 @@ class AdoptionRecord:
 
     @property
     def from_other_tool(self) -> list[str]:
-        """The instances that have a former unit, to which somebody may have handed them back."""
+        """The instances adopted from another tool, to whose unit they may have been handed back."""
         return list(self.found.members) if self.found and self.found.origin != OURS else []

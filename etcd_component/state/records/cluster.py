@@ -23,18 +23,18 @@ class Release:
 
     version: str
     checksums: Mapping[str, str]
-    """By architecture; empty if the state has none."""
+    """The archive's checksum by architecture; empty if the state has none."""
 
 
 @dataclass(frozen=True)
 class ClusterRecord:
-    """A cluster after the last update; of a new one, it is empty."""
+    """A cluster after the last update. The record of a new cluster is empty."""
 
     name: str
     available: bool = True
-    """False for an inventory that is loaded without a state; all else is empty then."""
+    """False for an inventory that is loaded without a state. All other fields are empty then."""
     instances: Mapping[str, InstanceRecord] = field(default_factory=dict)
-    """By name, in the order of their numbers."""
+    """The instances by name, in the order of their numbers."""
     under_way: frozenset[Operation] = frozenset()
     pki: PkiRecord = field(default_factory=PkiRecord)
     access: AccessRecord = field(default_factory=AccessRecord)
@@ -42,48 +42,51 @@ class ClusterRecord:
     owner: str = field(default="", repr=False)
     """The ID of the stack; empty before the first update, or if it cannot be decrypted."""
     founders: Sequence[str] | None = None
-    """`NAME=PEER_URL` of each; None before they are recorded, and empty if they are secret."""
+    """The founding members as `NAME=PEER_URL`; None if not yet recorded, and empty if secret."""
     protected: bool = False
-    """Whether `etcd_safeguard` protects it."""
+    """Whether `etcd_safeguard` protects the cluster."""
     has_protect_option: bool = False
-    """Whether its component has `protect=True`."""
+    """Whether the cluster's component has `protect=True`."""
     has_lost_credentials: bool = False
     """Whether a destroy has deleted root's password although nodes are still installed."""
     restored: int = 0
     """The number of the last restore that was finished or given up; 0 without one."""
     restored_from: str = ""
     restoring: int = 0
-    """The number of a later one that has reached a node; 0 without one."""
+    """The number of a later, unfinished restore that has reached a node; 0 without one."""
     left_behind: tuple[LeftBehind, ...] = ()
     tracks_left_behind: bool = False
     """Whether `left_behind` is complete. Releases up to 0.4 did not record it."""
     declared: Mapping[str, Any] = field(default_factory=dict)
-    """The `cluster_document` of the last update, to compare with today's; may be empty."""
+    """The `cluster_document` of the last update, to compare with the current one; may be empty."""
     deliveries: Mapping[str, Delivery] = field(default_factory=dict, repr=False)
-    """Those of the clients with `hosts`, by name; empty if they cannot be decrypted."""
+    """The delivery of each client with `hosts`, by name; empty if it cannot be decrypted."""
     endpoints: tuple[str, ...] = ()
     installed_backup: Mapping[str, Any] = field(default_factory=dict, repr=False)
     """The settings of `render.backup`, keys included; empty without backups."""
     backup_key: Sequence[str] = field(default=(), repr=False)
-    """The fields of its `AgeKey`; empty without one."""
+    """The fields of the backups' `AgeKey`; empty without a key."""
     proxy_login: str | None = field(default=None, repr=False)
-    """`user:password`; empty if the proxy had none, and None if the state does not show that."""
+    """The proxy's `user:password`; empty if it had no login, and None if that is unknown."""
     terms: Terms = Terms.INVENTORY
-    """How the last update declared it. Releases up to 0.3 did not record that."""
+    """Whether the last update declared the cluster by an inventory or by arguments.
+
+    Releases up to 0.3 did not record this.
+    """
     is_migrating: bool = False
-    """Whether it was converted from release 0.1, and no update of it has finished since."""
+    """Whether the cluster was converted from release 0.1, and no update has finished since."""
     has_former_outputs: bool = False
-    """Whether its outputs have the shape of release 0.1."""
+    """Whether the cluster's outputs have the shape of release 0.1."""
 
     def of(self, instance: str) -> InstanceRecord:
-        """The record of an instance; empty if it is new."""
+        """Return the record of an instance, which is empty if the instance is new."""
         return self.instances.get(instance) or InstanceRecord(instance, self.name)
 
     # ---- membership
 
     @property
     def members(self) -> set[str]:
-        """The names of its members, lost ones included."""
+        """The names of the members, including lost ones."""
         return {name for name, each in self.instances.items() if each.is_member}
 
     @property
@@ -98,12 +101,12 @@ class ClusterRecord:
 
     @property
     def is_formed(self) -> bool:
-        """Whether it has a member, or may have one because the state is not available."""
+        """Whether the cluster has a member, or may have one because the state is unavailable."""
         return not self.available or bool(self.members)
 
     @property
     def peer_urls(self) -> dict[str, str]:
-        """Those of its members, by name."""
+        """The peer URLs of the members, by name."""
         return {
             name: each.declared_peer_url
             for name, each in self.instances.items()
@@ -111,43 +114,43 @@ class ClusterRecord:
         }
 
     def is_permanent(self, instance: str) -> bool:
-        """Whether an instance is bound to its data, so that it cannot simply be corrected.
+        """Return whether an instance is bound to its data, so that it cannot simply be corrected.
 
-        It can until it has joined. After an interrupted join it may be a member all the same: its
-        node and the other members know, and refuse the change.
+        An instance can be corrected until it has joined. After an interrupted join it may be a
+        member although this returns False. Its node and the other members then refuse the change.
         """
         return not self.available or self.of(instance).is_member
 
-    # ---- compared with a declared instance, whose login is chosen before there is a plan
+    # ---- comparisons with a declared instance, which choose its login before there is a plan
 
     def reinstalls(self, instance: Instance) -> bool:
-        """Whether `etcd_rejoin` was raised since its node was last claimed."""
+        """Return whether `etcd_rejoin` was raised since the instance's node was last claimed."""
         claim = self.of(instance.name).claim
         return instance.rejoin > (claim.counters.rejoin if claim else 0)
 
     def moves(self, instance: Instance) -> bool:
-        """Whether a member has another address than when its node was last claimed."""
+        """Return whether a member has another address than when its node was last claimed."""
         recorded = self.of(instance.name)
         stays_member = recorded.is_present and not instance.lost
         return stays_member and recorded.address not in {"", instance.node.address}
 
     def has_moved(self, instance: Instance) -> bool:
-        """Whether it moves now, or has come to its address by a move."""
+        """Return whether an instance moves now, or got its address by an earlier move."""
         return self.moves(instance) or self.of(instance.name).move.address == instance.node.address
 
-    # ---- what it runs with
+    # ---- what the cluster runs with
 
     @cached_property
     def release(self) -> Release | None:
-        """The release that it keeps without `etcd_version`; None if it has no member.
+        """The release that the cluster keeps without `etcd_version`; None without a member.
 
         A change of the version counts once a member has restarted with it.
         """
         members = [each for each in self.instances.values() if each.is_member or each.bootstrapping]
         if not members and Operation.DESTROY in self.under_way:
-            # Their data may have been kept.
+            # The destroy may have kept the instances' data, so their version still counts.
             members = list(self.instances.values())
-        # The record of a lost member is that from when it was lost.
+        # Prefer the other members, because a lost member's record dates from when it was lost.
         members = [each for each in members if not each.lost] or members
         binaries = [each.binary for each in members if each.binary]
         running = {each.rollout.version for each in members if each.rollout} - {""}
@@ -168,7 +171,10 @@ class ClusterRecord:
         return Release(version, checksums)
 
     def version_of(self, instance: Instance) -> str:
-        """The version of a member's last rollout, also if a destroy has deleted it; else empty."""
+        """Return the version of a member's last rollout, or an empty string.
+
+        If an unfinished destroy has deleted that rollout, return the cluster's version.
+        """
         recorded = self.of(instance.name)
         version = recorded.rollout.version if recorded.rollout else ""
         if version or Operation.DESTROY not in self.under_way:
@@ -176,17 +182,17 @@ class ClusterRecord:
         return self.release.version if self.release and recorded.is_present else ""
 
     def etcd_config(self, voters: Iterable[Instance]) -> str:
-        """The configuration of the first of these voters that is not new; empty without one."""
+        """Return the installed configuration of the first of these voters that has one, or ""."""
         return next(filter(None, (self.of(voter.name).etcd_config for voter in voters)), "")
 
     def cert_names(self, instance: str) -> set[str]:
-        """The names in a member's certificate besides those that it always has."""
+        """Return the names in a member's certificate, except those that it always has."""
         always = {instance, self.name, self.of(instance).address, "localhost", "127.0.0.1", "::1"}
         return self.pki.certificate(instance).names - always
 
     @property
     def has_issued_certificates(self) -> bool:
-        """Whether a member has got a certificate that this stack has issued."""
+        """Whether any member has installed a certificate that this stack issued."""
         issued = (each for name, each in self.instances.items() if name in self.pki.certificates)
         return any(each.revoked is not None and not each.kept_certificate for each in issued)
 
@@ -211,7 +217,10 @@ class ClusterRecord:
 
     @property
     def situation(self) -> Situation:
-        """What the state alone can tell the table. Troubles are seen on the machines."""
+        """The situation for the table of operations, as far as the state shows it.
+
+        It has no troubles, because those are observed on the machines.
+        """
         irreversible = {Operation.RESTORE} if self.serving_restored_data else set()
         if self.access.root_generation > 1:
             irreversible.add(Operation.PASSWORD_ROTATION)

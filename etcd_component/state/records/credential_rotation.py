@@ -13,18 +13,18 @@ class CredentialRotation:
     """The unfinished retirement of one client's password, user or certificates."""
 
     client: str
-    """After a rename, this is the former name."""
+    """The client's name. After a rename, this is the previous name."""
     kind: Kind
     keys: str
     """The client's prefix or key when the rotation began."""
     hold: Hold
     successors: tuple[str, ...] = ()
-    """The clients whose servers must be verified: itself, or those that replace it.
+    """The clients whose servers must be verified: this client, or those that replace it.
 
-    It has none if they were removed, or lost their `hosts`, after the rotation began.
+    Empty if those clients were removed, or lost their `hosts`, after the rotation began.
     """
     passwords: tuple[str, ...] = field(default=(), repr=False)
-    """Those that etcd may have for the held user `client`. The first was the last seen to work.
+    """The passwords that etcd may have for the held user `client`, the last seen to work first.
 
     Empty if that user is not held, or the state's secrets are encrypted.
     """
@@ -39,17 +39,17 @@ class CredentialRotations:
 
     unfinished: tuple[CredentialRotation, ...] = ()
     number: int = 0
-    """So many updates have had a rotation."""
+    """The number of updates that have had a rotation."""
 
     @property
     def hold(self) -> Hold:
-        """All that they keep valid."""
+        """The union of the rotations' holds: all that they keep valid."""
         return reduce(or_, (each.hold for each in self.unfinished), Hold())
 
     def of(self, client: str) -> CredentialRotation | None:
-        """Return the rotation of what a client has had under this name."""
+        """Return the rotation that retires the credentials of this client name, or None."""
         return next((each for each in self.unfinished if each.client == client), None)
 
     def to(self, client: str) -> list[CredentialRotation]:
-        """Return those that wait for the servers of a client."""
+        """Return the rotations that wait for the servers of a client."""
         return [each for each in self.unfinished if client in each.successors]

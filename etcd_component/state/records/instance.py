@@ -29,10 +29,10 @@ class RolloutRecord:
 
     version: str
     fingerprint: str
-    """Of its configuration, unit and trust; see `render.fingerprint`."""
+    """A hash of the member's configuration, unit and trust; see `render.fingerprint`."""
     counters: Counters
     is_current: bool
-    """Whether the last update that was begun has got this far."""
+    """Whether the most recently started update got as far as this rollout."""
     awaits_repeat: bool
     """Whether that update had to run the rollout again, and ended before it did."""
 
@@ -42,12 +42,12 @@ class MoveRecord:
     """The changes of a member's address."""
 
     count: int = 0
-    """How many the node has taken part in."""
+    """The number of moves that the node has taken part in."""
     announced: int = 0
-    """How many of them the cluster knows."""
+    """The number of those moves that the cluster knows of."""
     former_address: str = ""
     address: str = ""
-    """Where it has last moved to; empty if it never has."""
+    """The address that the member last moved to; empty if it never moved."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,19 +56,19 @@ class RestoreProgress:
 
     begun: int = 0
     prepared: int = 0
-    """Only on the seed, like `switched`."""
+    """The last restore that was prepared. Like `switched`, it is set only on the seed."""
     switched: int = 0
     cleaned: int = 0
-    """Its former data was deleted."""
+    """The last restore after which the instance's previous data was deleted."""
     source: str = ""
-    """What the seed has prepared."""
+    """The source that the seed has prepared the restore from."""
     request: str = ""
-    """The digest of `from` at that time; release 0.2 recorded none."""
+    """The digest of the restore's `from` when it was prepared; release 0.2 recorded none."""
 
 
 @dataclass(frozen=True, slots=True)
 class Declared:
-    """What the last update wanted for an instance. It records that before it runs anything."""
+    """The desired state of an instance, which the last update recorded before it ran anything."""
 
     schema: int = 0
     owner: str = ""
@@ -82,31 +82,34 @@ class Declared:
     program: str = ""
     """SHA-256 of the agent."""
     quota: int = 0
-    """In bytes; 0 after an update by release 0.5 or earlier."""
+    """The quota in bytes; 0 after an update by release 0.5 or earlier."""
     access: str = ""
-    """The cluster had this `access_digest`. Those releases did not record it either."""
+    """The cluster's `access_digest`; empty after an update by release 0.5 or earlier."""
 
 
 @dataclass(frozen=True, slots=True)
 class Reports:
-    """What its node reported last, by which a run tells its own reports from former ones."""
+    """The last results of an instance's steps.
+
+    A run compares its results with these, to tell which steps it has actually run.
+    """
 
     join: Result = field(default_factory=Result)
     rollout: Result = field(default_factory=Result)
     switch: Result = field(default_factory=Result)
-    """Of the switch to restored data, on the seed."""
+    """The result of the switch to restored data, on the seed."""
     reset: Result = field(default_factory=Result)
-    """The same on the other members."""
+    """The result of `restore-reset`, on the other members."""
 
 
 @dataclass(frozen=True, slots=True)
 class InstanceRecord(MachineRecord):
-    """An instance after the last update. None stands for what no update has applied."""
+    """An instance after the last update. A field is None if no update has applied it."""
 
     name: str
     cluster: str
     is_member: bool = False
-    """Whether it has joined, and no destroy has uninstalled it.
+    """Whether the instance has joined, and no destroy has uninstalled it.
 
     After an interrupted join, the cluster may list an instance for which this is false.
     """
@@ -122,14 +125,14 @@ class InstanceRecord(MachineRecord):
     """Its first address, data directory and role; empty if they are secret."""
     declared: Declared | None = None
     passwords: str = field(default="", repr=False)
-    """The last update wanted this `passwords_digest`. It is recorded along with `declared`."""
+    """The `passwords_digest` that the last update wanted, recorded along with `declared`."""
     declared_peer_url: str = ""
-    """Unlike `declared`, a converted state of release 0.1 has the two URLs."""
+    """The declared peer URL. A state converted from release 0.1 has both URLs but no `declared`."""
     declared_client_url: str = ""
     resource_ids: frozenset[str] = frozenset()
     """`Node.resource_ids` at the last update that was not refused."""
     data_notices: tuple[str, ...] = ()
-    """The lines in Pulumi's trees that say what happens to its data."""
+    """The names of the resources that tell a preview's reader what happens to the data."""
     has_agent: bool = False
     """Whether the agent was uploaded, which comes before the claim."""
     has_guard: bool = False
@@ -163,11 +166,14 @@ class InstanceRecord(MachineRecord):
     knows_adoption_finished: bool = False
     reports: Reports = field(default_factory=Reports)
     login: Login | None = field(default=None, repr=False)
-    """With which its configuration was installed; None if that cannot be decrypted."""
+    """The login that installed its configuration; None if that cannot be decrypted."""
     root_passwords: tuple[str, ...] = field(default=(), repr=False)
-    """As its last join got them: the desired one, then the one before."""
+    """Root's passwords as its last join received them: the desired one, then the previous one."""
     early_passwords: tuple[str, ...] = field(default=(), repr=False)
-    """The same from its installation: an adopted member runs before it joins."""
+    """Root's passwords as the step `binary` received them.
+
+    They are needed because an adopted member already runs before its step to join.
+    """
 
     @property
     def seq(self) -> int:
@@ -198,7 +204,7 @@ class InstanceRecord(MachineRecord):
 
     @property
     def data_dir(self) -> str:
-        """Empty if unknown."""
+        """The data directory; empty if unknown."""
         return self.origin[1] if self.origin and len(self.origin) > 1 else ""
 
     @property
@@ -238,20 +244,21 @@ class InstanceRecord(MachineRecord):
 
     @property
     def peer_url(self) -> str:
-        """The same for the other members."""
+        """The peer URL in its installed configuration; empty without a configuration."""
         return value_in(self.etcd_config, "initial-advertise-peer-urls")
 
     @property
     def is_rolled_out(self) -> bool:
-        """Whether its rollout is the last thing that updates have done, or have begun to do."""
+        """Whether its last rollout is current, and no update has installed other files since."""
         return self.rollout is not None and self.rollout.is_current and not self.has_other_files
 
     @property
     def has_other_files(self) -> bool:
-        """Whether an interrupted update has installed what its last rollout did not have.
+        """Whether an interrupted update has installed files that its last rollout did not have.
 
-        The member may run with either: a reboot loads the new files, and so does a rollout that
-        was not recorded. So this stays true after a revert of the files, until the next rollout.
+        The member may run with the old or the new files: a reboot loads the new files, and so does
+        a rollout that was not recorded. So this stays true after a revert of the files, until the
+        next rollout.
         """
         if not (self.rollout and self.rollout.fingerprint):
             return False

@@ -1,6 +1,7 @@
 """The machines that missed a restore.
 
-Each has a Stash of its own, which outlives its line in the inventory and `etcd_restore`.
+Each has its own Stash, which stays after the machine and `etcd_restore` are removed from the
+inventory.
 """
 
 from dataclasses import dataclass
@@ -24,10 +25,16 @@ class LeftBehind:
         return f"{self.name} ({self.address})" if self.address else self.name
 
     def stash_name(self, cluster: str) -> str:
-        """Return a sentence, because the preview of `pulumi destroy` shows only types and names."""
+        """Return the name of the machine's Stash, which is a warning sentence.
+
+        The preview of `pulumi destroy` shows only types and names, so the name carries the warning.
+        """
         place = resource_names.without_separator(self.address) or self
         return f"{cluster}: {place}{STASH_SUFFIX}"
 
 
 UNRECORDED: Final = LeftBehind("any machine that was lost at the time", "", "", "")
-"""Stands for those whose lines were deleted under a release up to 0.4, which kept no record."""
+"""A placeholder for machines that were removed from the inventory without a record.
+
+Releases up to 0.4 kept no such record.
+"""

@@ -28,9 +28,9 @@ class ClaimRecord:
     """Any of `data` and `software`."""
     skips_final_snapshot: bool
     login: Login | None = field(repr=False)
-    """None if it cannot be decrypted."""
+    """The login of the claim; None if it cannot be decrypted."""
     prunes: tuple[str, ...] = ()
-    """The claim has removed these services, if the node had them."""
+    """The services that the claim has removed, if the node had them."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -40,7 +40,10 @@ class MachineRecord:
     was_reached: bool = False
     """Whether an update has logged in to it, which comes before the claim."""
     first_login: Login | None = field(default=None, repr=False)
-    """That of the first contact, which an interrupted update may have changed alone."""
+    """The login of the first contact.
+
+    After an interrupted update it may differ from the claim's.
+    """
     claim: ClaimRecord | None = None
     lost: bool = False
     """Whether its removal does nothing on the machine (`etcd_lost`)."""
@@ -56,7 +59,7 @@ class MachineRecord:
 
     @property
     def first_address(self) -> str:
-        """Return the address at which it was claimed, before any move; empty if unknown."""
+        """The address at which the machine was claimed, before any move; empty if unknown."""
         return self.claim.first_address if self.claim else ""
 
     @property

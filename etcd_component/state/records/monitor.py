@@ -15,7 +15,7 @@ class MonitorMachine(MachineRecord):
     files: Mapping[str, str] = field(default_factory=dict)
     """Its units, targets and rules, by file name."""
     serving_login: Login | None = field(default=None, repr=False)
-    """With which its services were started; None before, or if it cannot be decrypted."""
+    """The login that started its services; None before that, or if it cannot be decrypted."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,24 +29,24 @@ class MonitorRecord:
     ca: CertificateRecord = field(default_factory=CertificateRecord)
     certificate: CertificateRecord = field(default_factory=CertificateRecord)
     machines: Mapping[str, MonitorMachine] = field(default_factory=dict)
-    """By `resource_names.monitor_on`; after a failed update, there may be two."""
+    """The machines by `resource_names.monitor_on`. After a failed update, there may be two."""
 
     def of(self, name: str) -> MonitorMachine:
-        """One of `machines`; empty if it is new."""
+        """Return the record of one machine, which is empty if the machine is new."""
         return self.machines.get(name, MonitorMachine())
 
     @property
     def claimed(self) -> dict[str, MonitorMachine]:
-        """Those of `machines` that are claimed."""
+        """The entries of `machines` that are claimed."""
         return {name: each for name, each in self.machines.items() if each.claim}
 
     @property
     def address(self) -> str | None:
-        """That of its machine."""
+        """The address of the monitor's machine; None without one."""
         return next(map(resource_names.address_of_monitor, self.machines), None)
 
     def displaced_by(self, monitor: Monitor) -> str:
-        """The address at which an update would uninstall a monitor for this new one; else empty."""
+        """Return the address of the monitor that an update to `monitor` would uninstall, or ""."""
         if monitor.lost or self.of(resource_names.monitor_on(monitor.node.address)).claim:
             return ""
         names = (name for name, each in self.claimed.items() if not each.lost)

@@ -14,14 +14,14 @@ class CertificateRecord:
 
     pem: str = ""
     hours: int = 0
-    """Its validity."""
+    """The validity period in hours."""
     end: str = ""
     """The end of its validity, in RFC 3339."""
     request: str = field(default="", repr=False)
     chain: str = ""
-    """The CA that signed it, followed by those above that."""
+    """The CA that signed the certificate, followed by the CAs above it."""
     private_key: str = field(default="", repr=False)
-    """Empty if the state's secrets are encrypted, like `ca_key`."""
+    """The private key. Like `ca_key`, it is empty if the state's secrets are encrypted."""
     ca_key: str = field(default="", repr=False)
 
     @property
@@ -34,7 +34,7 @@ class CertificateRecord:
         """Its DNS names and IP addresses."""
         if not self.request:
             return set()
-        # The import takes a tenth of a second.
+        # Imported only here, because the import takes a tenth of a second.
         from cryptography import x509
 
         try:
@@ -50,9 +50,9 @@ class CertificateRecord:
 
 @dataclass(frozen=True, slots=True)
 class Revocations:
-    """What must outlive a client's own resources.
+    """The revocations that must outlive a client's own resources.
 
-    An update records it before it reaches a node, and a destroy deletes it after the CAs.
+    An update records them before it reaches a node, and a destroy deletes them after the CAs.
     """
 
     ended: Mapping[str, Sequence[str]] = field(default_factory=dict)
@@ -69,45 +69,51 @@ class Issued:
 
     generations: Mapping[int, Sequence[str]]
     current: str
-    """Empty without one. After an interrupted update it may be in no generation yet."""
+    """The current certificate's serial number; empty without a certificate.
+
+    After an interrupted update it may not be in `generations` yet.
+    """
     login: LoginMethod | None
-    """What the current certificate was issued for."""
+    """The login method that the current certificate was issued for."""
 
     @property
     def serials(self) -> set[str]:
-        """All of them."""
+        """The serial numbers of all generations, and the current one."""
         return {self.current}.union(*self.generations.values()) - {""}
 
 
 @dataclass(frozen=True, slots=True)
 class PkiRecord:
-    """Certificates and keys have the names of `resource_names`, and CAs `Settings.label_of`."""
+    """A cluster's CAs, keys and certificates.
+
+    Certificates and keys are named as in `resource_names`, and CAs by `Settings.label_of`.
+    """
 
     bundle: str = ""
     """PEM of the CAs that the members are to trust."""
     external_ca: str | None = None
-    """The same without those that were generated."""
+    """The bundle without the generated CAs; None if nothing else is in it."""
     generated_cas: Mapping[int, CertificateRecord] = field(default_factory=dict)
-    """By number."""
+    """The generated CAs, by number."""
     protected_cas: tuple[int, ...] = ()
-    """Those of them that Pulumi refuses to delete."""
+    """The numbers of the generated CAs that Pulumi refuses to delete."""
     signers: frozenset[str] = frozenset()
-    """PEM of the CAs that signed the certificates of clients; the signer is first in each.
+    """The PEM chains of the CAs that signed the clients' certificates, each signer first.
 
-    Clients get theirs only after all nodes, so a CA is listed until it is replaced everywhere. So
-    is that of certificates which members keep.
+    Clients get their certificates only after all nodes, so a CA is listed until it is replaced
+    everywhere. The external CA is listed too while members keep their own certificates.
     """
     certificates: Mapping[str, CertificateRecord] = field(default_factory=dict)
-    """Those of members and clients."""
+    """The certificates of members and clients, by name."""
     kept_certificates: Mapping[str, str] = field(default_factory=dict)
     """PEM of the certificates that members had before their adoption and still use, by member."""
     public_keys: Mapping[str, str] = field(default_factory=dict)
-    """PEM, for each private key."""
+    """The public key of each private key, as PEM."""
     clients: Mapping[str, Issued] = field(default_factory=dict)
-    """By name, whether or not their users were created."""
+    """The serial numbers of each client by name, whether or not its user was created."""
     revocations: Revocations = field(default_factory=Revocations)
     former_files: Mapping[str, FormerFiles] = field(default_factory=dict)
-    """By client. An update records them before it reaches a node."""
+    """The previous files by client. An update records them before it reaches a node."""
     is_certified: bool = False
     """Whether all members have run with certificates."""
     signing: frozenset[str] = frozenset()
@@ -116,13 +122,13 @@ class PkiRecord:
     """Each list of several CAs that every member has trusted."""
 
     def ca(self, number: int) -> CertificateRecord:
-        """A generated CA; empty if it does not exist."""
+        """Return a generated CA, or an empty record if it does not exist."""
         return self.generated_cas.get(number, CertificateRecord())
 
     def certificate(self, name: str) -> CertificateRecord:
-        """That of a member or a client; empty if it does not exist."""
+        """Return the certificate of a member or a client, or an empty record."""
         return self.certificates.get(name, CertificateRecord())
 
     def issued(self, client: str) -> Issued:
-        """The serial numbers of a client; none if it is new."""
+        """Return the serial numbers of a client, which has none if it is new."""
         return self.clients.get(client, Issued({}, "", None))

@@ -16,11 +16,11 @@ from etcd_component.state.records.monitor import MonitorRecord
 
 @dataclass(frozen=True, slots=True)
 class ResourceRecord:
-    """What depends on a resource that Pulumi may replace or delete. It has none of its values."""
+    """The consequences of replacing or deleting a resource. It holds none of the values."""
 
     urn: str
     kind: str
-    """Its type."""
+    """The resource's type."""
     tainted: bool = False
     """Whether the next update is to replace it (`pulumi state taint`)."""
     claim_of: str = ""
@@ -45,40 +45,40 @@ class Deletion:
 
     name: str
     cluster: str
-    """Empty for the monitor."""
+    """The cluster's name; empty for the monitor."""
     login: Login = field(repr=False)
 
 
 @dataclass(frozen=True)
 class StackRecord:
-    """A stack after the last update; of a new one, it is available and empty."""
+    """A stack after the last update. The record of a new stack is available and empty."""
 
     available: bool = True
-    """False for an inventory that is loaded without a state; all else is empty then."""
+    """False for an inventory that is loaded without a state. All other fields are empty then."""
     clusters: Mapping[str, ClusterRecord] = field(default_factory=dict)
-    """In the order of their names."""
+    """The clusters by name, in the order of their names."""
     monitor: MonitorRecord = field(default_factory=MonitorRecord)
     resources: tuple[ResourceRecord, ...] = ()
     deletions: tuple[Deletion, ...] = ()
     retained: Mapping[str, Sequence[str]] = field(default_factory=dict)
     """By cluster, the resources whose deletion the program's `retain_on_delete` would skip."""
     logins: frozenset[Login] = field(default=frozenset(), repr=False)
-    """All that updates have used, as far as they can be decrypted."""
+    """The logins of all recorded Commands, as far as they can be decrypted."""
     transports: Mapping[str, frozenset[Transport]] = field(default_factory=dict)
-    """Those of the steps, by cluster; the monitor's are under the empty name."""
+    """The transports that the steps use, by cluster. The monitor's key is the empty name."""
 
     def cluster(self, name: str) -> ClusterRecord:
-        """The record of a cluster; empty if it is new."""
+        """Return the record of a cluster, which is empty if the cluster is new."""
         return self.clusters.get(name) or ClusterRecord(name, self.available)
 
     def only(self, clusters: Container[str]) -> Self:
-        """The same without the records of other clusters."""
+        """Return a copy that has only these clusters."""
         kept = {name: each for name, each in self.clusters.items() if name in clusters}
         return replace(self, clusters=kept)
 
     @cached_property
     def instances(self) -> Mapping[str, InstanceRecord]:
-        """Those of all clusters, by name."""
+        """The instances of all clusters, by name."""
         return {
             name: each
             for cluster in self.clusters.values()
@@ -91,11 +91,14 @@ class StackRecord:
         return next((login.known_machines for login in self.logins), ())
 
     def machine(self, name: str) -> MachineRecord:
-        """That of an instance or a monitor; empty if it is new."""
+        """Return the record of an instance's or a monitor's machine, which is empty if new."""
         return self.instances.get(name) or self.monitor.of(name)
 
     def ca_key(self, certificates: str) -> str | None:
-        """The key of the CA among `certificates` (PEM) that has signed for a cluster."""
+        """Return the key of a CA in the PEM text `certificates` that has signed for a cluster.
+
+        Return None if the state has no such key.
+        """
         text = "".join(certificates.split())
         for cluster in self.clusters.values():
             for each in cluster.pki.certificates.values():
@@ -104,7 +107,7 @@ class StackRecord:
         return None
 
     def history(self, address: str, instance: Instance | None = None) -> History:
-        """What is known of the machine of an instance, or else of the monitor."""
+        """Return what is known of the machine of an instance, or else of the monitor."""
         monitor = resource_names.monitor_on(address)
         name = instance.name if instance else monitor
         tenants = [each.name for each in self.instances.values() if each.address == address]
@@ -141,4 +144,4 @@ class StackRecord:
 
 
 UNAVAILABLE: Final = StackRecord(available=False)
-"""The record where nothing has read the state."""
+"""The record to use where the state has not been read."""
