@@ -1,6 +1,7 @@
 """The Pulumi resources. Only this package and the program import Pulumi.
 
-Released programs import `sdk`, and released plugins import `provider`, so those two cannot move.
+Programs of earlier releases import the module `sdk`, and their plugins import `provider`, so those
+two modules cannot move.
 """
 
 from etcd_component.model import workstation

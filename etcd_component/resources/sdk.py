@@ -29,8 +29,8 @@ class _NeverRaised(pulumi.RunError):
     """A substitute for an exception that only newer SDKs have."""
 
 
-# From Pulumi 3.279 on, the launcher of programs names this class in an `except`. With an older SDK,
-# every refusal would end in an AttributeError and its tracebacks.
+# From Pulumi 3.279 on, Pulumi's script that starts Python programs names this class in an `except`.
+# An older SDK lacks the class, so every refusal would end in an AttributeError and its tracebacks.
 vars(settings).setdefault("_ErrorAlreadyReported", _NeverRaised)
 
 
@@ -102,7 +102,8 @@ async def ids_of(resource: pulumi.Resource) -> list[str | None]:
             return ids
         # Without the ID, the replacement of a machine would go unnoticed.
         raise unsupported_engine(f"cannot look up a node's machine: {error.details()}") from None
-    # Some providers make up an ID in a preview, but leave outputs unknown.
+    # Some providers make up an ID in a preview, so the ID does not reveal a change. Treat the
+    # resource as changing if any of its outputs is unknown.
     changes = [None] if rpc.UNKNOWN in str(found) else []
     return [found["id"] or None, *changes] if found["id"] or found.get("provider") else []
 

@@ -29,7 +29,10 @@ Releases up to 0.6 would delete these steps. Releases 0.7 and 0.8, which wrote 0
 stub without installing its launcher.
 """
 FORMER_FILES: Final = "former_files"
-"""The output of `Pki` with the `FormerFiles` by client. A saved plan needs it even if empty."""
+"""The name of the output of `Pki` that has the `FormerFiles` by client.
+
+The output is registered even if it is empty, because a saved plan needs it.
+"""
 _FIRST: Final = "0.1"
 _UNMARKED: Final = "0.2"
 _KNOWN: Final = (_UNMARKED, CURRENT, WITH_CREDENTIAL_ROTATIONS, WITH_OPENSSH)

@@ -163,10 +163,15 @@ class LastUpdate:
         return "desired" in outputs and "format" not in outputs
 
     def is_lost(self, cluster: str, instance: str) -> bool:
-        """Return whether an instance has `retain_on_delete` from `etcd_lost`, not the program."""
+        """Return whether an instance was marked lost.
+
+        `etcd_lost` is recorded as the option `retain_on_delete`. The program may set that option
+        too, which does not count.
+        """
         if not self._is_retained(resource_types.INSTANCE, instance):
             return False
-        # If a transform has set the option, a child has inherited it without being marked lost.
+        # A program's transform may have set the option on the instance. Its data directory resource
+        # then inherits the option, but does not have the name for lost data.
         kind = resource_types.DATA_DIRECTORY
         is_transformed = any(
             self._is_retained(kind, name) and not name.endswith(resource_names.LOST_DATA)

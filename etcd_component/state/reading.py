@@ -120,7 +120,8 @@ def _as_exported(value: Any) -> Any:
 def _of_same_stack(resources: _Resources, exported: _Resources) -> dict[str, dict[str, Any]]:
     """Return the exported resources by URN, or none if the export is of another stack."""
     by_urn = {each["urn"]: each for each in exported}
-    # Another backend may have a stack of the same name, but not with the same keys.
+    # The export may come from another backend that has a stack of the same name. Such a stack has
+    # other keys, so compare the public keys.
     is_same = all(
         _public_key(by_urn.get(each["urn"], {})) == _public_key(each) for each in resources
     )

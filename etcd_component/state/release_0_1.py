@@ -238,8 +238,9 @@ class _Conversion:
             return {"stdin": as_secret("".join(f"{line}\n" for line in dict.fromkeys(lines)))}
         if step != "node":
             return {}
-        # Set the current trigger, because with any other Pulumi would uninstall the machine first.
-        # Drop the standard input, which was the program itself.
+        # Set `triggers` to the value that the current release passes. With any other value, Pulumi
+        # would replace the Command, and so uninstall the machine. Drop the standard input, in which
+        # release 0.1 sent its program for the node.
         owner = resource_names.owner_of(name, "node")
         if self._before[root]["type"] == _MONITOR:
             return {"triggers": [resource_names.address_of_monitor(owner)], "stdin": None}

@@ -26,8 +26,9 @@ def read(inputs: Mapping[str, Any], stdout: str) -> Result:
 def decode(stdout: str) -> Result | None:
     """Return the result in a step's output, or None if the output has none.
 
-    Other programs may have written before, between and after the result's lines. So the result
-    consists of the fewest result lines before the proof that form a JSON document.
+    The result is a JSON document on one or more lines, followed by the proof: the agent's closing
+    line. Other programs may have written before, between and after these lines. So collect result
+    lines backwards from the proof, until they form a document.
 
     Raises ValueError if the result has an unknown version or is damaged. The error's text says
     which.
@@ -51,7 +52,7 @@ def decode(stdout: str) -> Result | None:
 
 
 def messages(stdout: str) -> list[str]:
-    """Return the lines of an output that are for people: all except the result and the proof."""
+    """Return the lines of an output except the result and the agent's closing line."""
     lines = filter(None, stdout.splitlines())
     return [line for line in lines if not (_LINE.fullmatch(line) or proves(line))]
 

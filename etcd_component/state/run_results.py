@@ -15,10 +15,14 @@ class RunResults:
     """The results of one update in one cluster."""
 
     joins: Mapping[str, Result]
-    """The results of the joins by instance. Like `rollouts`, only those run in this update."""
+    """The results of the joins that ran in this update, by instance name."""
     rollouts: Mapping[str, Result]
+    """The results of the rollouts that ran in this update, by instance name."""
     restores: tuple[tuple[str, Result], ...]
-    """Instance and result of each switch to restored data, also in earlier updates."""
+    """The instance and the result of each `restore-switch` and `restore-reset`.
+
+    The results of earlier updates are included.
+    """
     has_ended_nospace: bool
     """Whether a step of this update has disarmed the alarm NOSPACE."""
 

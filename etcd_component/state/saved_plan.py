@@ -57,5 +57,6 @@ def _changing(goal: Mapping[str, Any]) -> Iterator[str]:
     for diff in ("inputDiff", "outputDiff"):
         for keys in goal.get(diff, {}).values():
             yield from keys
-    # A login has dependencies only if the step chooses between the recorded one and another.
+    # Count a login input that has dependencies as changing. It has dependencies only if the step
+    # chooses between its recorded login and the current login.
     yield from filter(goal.get("propertyDependencies", {}).get, steps.LOGIN_INPUTS)

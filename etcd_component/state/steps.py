@@ -1,4 +1,4 @@
-"""The form of a step in the state. No other module knows a step's types, or where its login is.
+"""The form of a step in the state: its resource types, and where its login is.
 
 `resources/engine/transport.py` registers the resources that are read here.
 """

@@ -26,7 +26,7 @@ class RecordedMachine:
     address: str
     login: Login = field(repr=False)
     is_in_use: bool = True
-    """False if it is lost, or if only steps of an earlier address have its login."""
+    """False if the machine is lost, or if this is the login for one of its previous addresses."""
     is_server: bool = False
 
 
@@ -103,7 +103,7 @@ class StateConversion:
             resource, logins[machine], launcher.NO_FILE if name in unused else ""
         )
         if name in unused and steps.kind_of(step) is StepKind.COMMAND:
-            step["outputs"]["stdout"] = ""  # Without its proof, the next update repeats a step.
+            step["outputs"]["stdout"] = ""  # An empty output makes the step run again.
         return step
 
     def _unused_uploads(self, logins: Mapping[RecordedMachine, Login]) -> set[str]:

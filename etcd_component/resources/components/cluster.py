@@ -136,7 +136,8 @@ class EtcdCluster(pulumi.ComponentResource, DeprecatedAttributes[Args_co]):
             self._init_from_model(name, args, opts)
         else:
             self._init_from_arguments(name, args, opts)
-        # Exporting the component itself shows these attributes. `model` would reveal SSH logins.
+        # A program that exports the component itself exports its instance attributes, so store
+        # these as such. `model` is left out, because it would reveal SSH logins.
         for attribute in ("endpoints", "client_urls", "ca_cert", "root_password", "passwords"):
             vars(self)[attribute] = self._read(attribute)
 
@@ -214,8 +215,8 @@ class EtcdCluster(pulumi.ComponentResource, DeprecatedAttributes[Args_co]):
     ) -> ClusterResources:
         """Register the certificates, the instances and the users."""
         plan = final_plan(result, model, self._run.previous)
-        # Pulumi removes members only after the program has ended. Waiting for a client's server to
-        # boot would delay that removal.
+        # Do not wait for a client's server to boot if a member leaves. Pulumi removes members only
+        # after the program has ended, so the wait would delay that removal.
         servers = Servers(
             self,
             plan.cluster,

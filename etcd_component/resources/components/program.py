@@ -140,8 +140,9 @@ def load(get: GetSetting, environ: Mapping[str, str]) -> inventory.Configuration
         pulumi.RunError: The stack's state cannot be read, or Pulumi's SDK is not supported.
     """
     if sdk.is_mocked():
-        # Only mocks skip the lookup of logins. Without any resource monitor, the caller is outside
-        # a program, and may pass the result to a real update.
+        # `is_mocked` is also true outside a program, where there is no resource monitor. Such a
+        # caller may pass the result to a real update, so skip the lookup of logins only under real
+        # mocks.
         return inventory.load(get, environ, offline=bool(pulumi.runtime.settings.get_monitor()))
     _, directory, file = _stack_file()
     return inventory.load(

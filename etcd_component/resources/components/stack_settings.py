@@ -11,7 +11,11 @@ from etcd_component.resources.engine.declarations import Declarations
 
 
 def unread_settings(current: run.EngineRun) -> dict[str, Any]:
-    """Return the stack's `etcd:` settings, or none if a cluster came from an inventory."""
+    """Return the stack's `etcd:` settings, to warn that they do not apply to arguments.
+
+    Return an empty dict if another cluster came from an inventory, because that cluster uses the
+    settings.
+    """
     if any(cluster.terms is Terms.INVENTORY for cluster in current.state(Declarations).models):
         return {}
     return {key: stack_setting(key) for key in KEYS}

@@ -53,10 +53,14 @@ class Deliveries:
     left: pulumi.Output[CredentialRotations]
     """The credential rotations that stay open after this update.
 
-    The Output waits for the delivery only if the plan has a hold.
+    The Output waits for the delivery only if the plan has a hold, because without a hold the
+    delivery cannot change the rotations.
     """
     done: pulumi.Output[Any]
-    """An Output that resolves when the delivery ends, or starts to run beside the deletions."""
+    """An Output that resolves when the delivery ends.
+
+    A delivery that runs in parallel with Pulumi's deletions resolves the Output when it starts.
+    """
 
     def __init__(
         self,
@@ -118,8 +122,8 @@ class Deliveries:
             return self._plan.rotations
         has_failed = await ordering.unfinished(self._steps).future() or self._has_failed_step()
         ran = [await rerun_triggers.has_run(step) for step in self._steps]
-        # Pulumi does not see a delivery, so --expect-no-changes would pass although files on the
-        # servers changed.
+        # With --expect-no-changes, deliver only if a step has run. Pulumi does not see a delivery,
+        # so its check would pass although files on the servers changed.
         must_not_change = line.is_on("expect-no-changes") and not any(ran)
         prepared = await self._prepare()
         if prepared and line.is_whole_update and not (has_failed or must_not_change):
@@ -180,8 +184,8 @@ class Deliveries:
             _with_servers(goal, servers.result() if is_resolved else recorded), site
         )
         running = self._start(procedure)
-        # As a package for another language, we are not told when the deletions end, so we cannot
-        # deliver beside them.
+        # Deliver in parallel with the deletions only in a Python program. The plugin for other
+        # languages is not told when the deletions end.
         is_program = pulumi.runtime.get_root_resource() is not None
         if self._context.plan.deletes_instances and is_program and not self._plan.hold:
             interceptor.around_deletions(partial(_ending_with, running))
@@ -201,7 +205,8 @@ class Deliveries:
         places = {
             ClientOnServer(name, e.address) for name, d in deliveries.items() for e in d.servers
         }
-        # A visit must name all clients of its server.
+        # If one client of a server was missed, deliver to all clients of that server, because a
+        # visit must name them all.
         missing = {each.address for each in places - served}
         late = {
             name: replace(each, servers=tuple(s for s in each.servers if s.address in missing))

@@ -33,7 +33,8 @@ def redeliver(
     """
     places = {ClientOnServer(each.client, each.address) for each in trials}
     deployer = _deliver(plan, seen, places, visit)
-    # A visit must name all clients of its server.
+    # Check all Patroni clients of these servers, and not only those in `trials`, because a visit
+    # must name all clients of its server.
     clients = [_only_on({at.address for at in places}, each) for each in patroni_clients(plan)]
     again = look(clients)
     reports = {client: {**each} for client, each in seen.reports.items()}
@@ -56,7 +57,8 @@ def _deliver(
     ]
     accepted = plan.cluster.settings.accept_demotion
     if seen.is_cure:
-        # The tokens end anyway, so a primary needs its reload even if that of a replica fails.
+        # An update that may bring back writes goes ahead even if a login fails, and ends Patroni's
+        # tokens. So reload each primary even if the reload of a replica fails.
         accepted = tuple(each.prefix for each in seen.reading.scopes)
     deployer = Deployer(visit, lambda: seen.reading, accepted, payloads)
     display.progress(f"Correcting the login of Patroni on {_addresses(places)}")

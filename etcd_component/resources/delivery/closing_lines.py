@@ -243,9 +243,10 @@ def _values(line: object) -> Iterator[object]:
 
 
 def _without_proofs(report: DeliveryReport) -> DeliveryReport:
-    """Return the report without the demands that apply only to a credential rotation.
+    """Return the report with the stricter conditions of a credential rotation met.
 
-    A login counts as working unless it has failed, and as loaded unless a reload is due.
+    A rotation needs proof that a login works and is loaded. Here a login counts as working unless
+    it has failed, and as loaded unless a reload is due.
     """
     programs = (
         replace(

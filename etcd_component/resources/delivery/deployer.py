@@ -30,7 +30,7 @@ from etcd_component.status.collect.visit import Visit
 
 _MOST_VISITS = 32
 LEADER_SECONDS, POLL_SECONDS = 45.0, 1.0
-"""How long a restart of vip-manager waits for the leader key, and how often that is read."""
+"""How long a restart of vip-manager waits for the leader key, and the polling interval."""
 
 
 @dataclass(frozen=True, slots=True)

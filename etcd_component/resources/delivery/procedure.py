@@ -22,7 +22,11 @@ from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.collect.visit import Visit
 
 _OUT_OF_REACH = {Reason.NO_ANSWER, Reason.UNLISTED, Reason.UNKNOWN_SERVERS}
-"""The obstacles that no delivery can remove. A password change does not begin while one exists."""
+"""The obstacles that no delivery can remove.
+
+A password change does not begin while such an obstacle exists, unless etcd accepts none of the
+user's known passwords.
+"""
 
 
 class HeldLogins(Protocol):

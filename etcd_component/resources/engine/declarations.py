@@ -13,9 +13,9 @@ class Declarations:
     names: set[str] = field(default_factory=set)
     """The names of the clusters whose constructor was called."""
     reported_missing: set[str] = field(default_factory=set)
-    """Recorded clusters that were undeclared when the program ended.
+    """The clusters in the state that the program had not declared when it returned.
 
-    An `apply` callback may still declare them.
+    A review has already reported them. An `apply` callback may still declare them.
     """
     has_prerequisites: bool = False
     """Whether a component depends on other resources, which may set up its SSH logins."""

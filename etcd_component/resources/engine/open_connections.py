@@ -32,7 +32,7 @@ class OpenConnections:
         if login in self._holders and self._holders[login].is_alive():
             return
         tried = Future[None]()
-        tried.set_running_or_notify_cancel()  # A step that stops waiting must not cancel it.
+        tried.set_running_or_notify_cancel()  # A step that stops waiting cannot cancel it.
         self._first.setdefault(login, tried)
         has_ended = asyncio.get_running_loop().is_closed
         # Use a daemon thread, so that the process can exit while a machine does not answer.

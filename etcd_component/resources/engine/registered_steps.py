@@ -1,6 +1,6 @@
 """The Commands that a run has registered so far.
 
-Pulumi deletes recorded Commands not among them.
+Pulumi deletes each Command in the state that the run does not register again.
 """
 
 from collections.abc import Callable

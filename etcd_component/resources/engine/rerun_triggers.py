@@ -124,7 +124,10 @@ class RerunTriggers:
     defer: Container[str] = ()
     """New Commands that have nothing to do until an input changes. Each has only `create`."""
     has_arguments: bool = False
-    """Whether the login comes from a program's arguments, which `switch-transport` cannot read."""
+    """Whether the login comes from a program's arguments, and not from an inventory.
+
+    `switch-transport` cannot read arguments, so it may have recorded the login in another form.
+    """
     _inputs: FormerInputs = field(default_factory=_former, init=False)
     _equivalent_logins: dict[Login | None, Login | None] = field(default_factory=dict, init=False)
 
@@ -138,7 +141,10 @@ class RerunTriggers:
         return None if self.lost else self.desired_logging(name, again=again)
 
     def desired_logging(self, name: str, *, again: bool = False) -> str | None:
-        """Return the input `logging` even for a lost machine, whose step must run if it returns."""
+        """Return the input `logging` as `logging` does, but for a lost machine too.
+
+        The step of a lost machine must still run if the machine comes back.
+        """
         before = self._inputs.commands.get(name)
         if before is None or not before.create:
             return None
@@ -258,10 +264,11 @@ class RerunTriggers:
     def line_unless_idle(
         self, name: str, update: pulumi.Output[str], former: Scripts, stdin: pulumi.Input[str]
     ) -> pulumi.Output[str]:
-        """Return the script `update`, or `former.update` if nothing else would make a Command run.
+        """Return the `update` script for a Command, keeping `former.update` if it need not run.
 
-        A founding member that waited for the others has its `create` script as `update` too. A
-        return to the usual script would show as a change in a preview, although nothing was edited.
+        Return `update` if another input makes the Command run anyway. A founding member that waited
+        for the other founders has recorded its `create` script as `update` too. Going back to the
+        usual script would show as a change in a preview, although nothing was edited.
         """
         before = self._inputs.commands.get(name)
         if before is None:
@@ -350,7 +357,8 @@ def _has_same_inputs(
     """Return whether these inputs equal a Command's recorded ones, ignoring the login and sudo.
 
     `ignored` names inputs whose changes are ignored. A value that a preview does not know yet
-    counts as a difference. A placeholder may stand for the last value, so the result is unknown.
+    counts as a difference. If an input contains a placeholder, the result is unknown, because the
+    real value may turn out to equal the recorded value.
     """
     compared = [name for name in SCRIPTS if name not in ignored]
 

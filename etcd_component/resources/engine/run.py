@@ -129,7 +129,7 @@ def current() -> EngineRun:
 def reading_state() -> Iterator[None]:
     """Read the state in a thread while the body of the `with` runs. Raises RunError.
 
-    The read mostly waits for Pulumi.
+    This saves time, because the read mostly waits for Pulumi.
     """
     if sdk.is_mocked() or __name__ in vars(pulumi.runtime.settings.get_monitor()):
         yield
@@ -162,7 +162,8 @@ def _current(read: Callable[[], reading.Past]) -> EngineRun:
 
 
 def _watch_failures(run: EngineRun) -> None:
-    # `destroy --run-program` skips recorded resources without any failure.
+    # Count a skipped resource as failed only in an update. `destroy --run-program` skips recorded
+    # resources although nothing has failed.
     recorded = run.previous.resources if run.invoked.line.is_update else ()
     failed_steps.watch(run.failed, {each.urn for each in recorded})
 

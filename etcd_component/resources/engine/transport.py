@@ -1,7 +1,8 @@
-"""The resources by which a step reaches its machine. No other module knows their types.
+"""The resources by which a step reaches its machine. No other module registers their types.
 
 The built-in transport has the plugin's remote resources. With OpenSSH, a step is a local Command
-whose interpreter is the launcher or its stub. `state/steps.py` reads what they leave in the state.
+whose interpreter is the launcher, or a stub: a short script that runs the launcher from a file.
+`state/steps.py` reads what these resources leave in the state.
 """
 
 from collections.abc import Callable, Sequence
@@ -155,7 +156,8 @@ def _script(name: str, route: Route, *, has_delete: bool) -> pulumi.Input[str]:
         local_files.offer_launcher(name, current)
         return current
     keeps, recorded = route.launcher
-    # `--replace` runs even a step that keeps all its inputs.
+    # Offer the file for the recorded stub too, because `--replace` runs even a step that keeps all
+    # its inputs.
     local_files.offer_launcher(name, current, recorded)
     return keeps.apply(lambda is_kept: recorded if is_kept else current)
 

@@ -38,7 +38,8 @@ def before(
 
     `after` is the step that brings the agent up to date. `takes_away` says that the Command would
     invalidate held credentials. A failure to place the hold then fails the program, so that the
-    engine neither runs the Command nor deletes anything.
+    engine neither runs the Command nor deletes anything. With `even_if_idle`, the hold is placed
+    even if the Command will not run.
     """
     hold, model = steps.plan.delivery.hold, steps.model
     if not hold or model.lost or model.is_absent or pulumi.runtime.is_dry_run() or sdk.is_mocked():
@@ -48,7 +49,8 @@ def before(
     async def placed() -> Sequence[pulumi.Resource]:
         if failed := await ordering.unfinished([after]).future():
             return failed
-        # Wait for the CA bundle, with which the state records the credential rotations.
+        # Wait for the CA bundle. It is an output of `Pki`, whose outputs also record the credential
+        # rotations in the state.
         await steps.context.pki.bundle.future()
         line = await steps.command("hold").future()
         if line and (even_if_idle or await will_run.future()):

@@ -1,4 +1,4 @@
-"""The guard that takes a member away only when Patroni is sure to know another member.
+"""The guard that removes or restarts a member only when Patroni is sure to know another member.
 
 The wait is not a Command and changes no input. So it has no time limit, holds no lock on a node,
 and leaves saved plans valid. The engine deletes nothing while the program waits, or after the

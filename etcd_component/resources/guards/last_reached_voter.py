@@ -45,7 +45,10 @@ class _Removal:
 
 
 class _Removals(list[_Removal]):
-    """The removals of all clusters of a program. The engine makes all of them, or none."""
+    """The voter removals of all clusters of a program.
+
+    One refusal prevents all deletions, so the removals are checked together.
+    """
 
     is_guarded = False
 
@@ -66,7 +69,7 @@ def guard_removal(
         return settled
     current = run.current()
     current.state(HeldSummaries).hold()
-    # As a package for another language, we are not told when the deletions begin, so the check runs
+    # The plugin for other languages is not told when the deletions begin, so there the check runs
     # as soon as the steps have finished.
     is_package = pulumi.runtime.get_root_resource() is None
     removals = current.state(_Removals)

@@ -1,4 +1,4 @@
-"""The guard that checks root's passwords as the engine returns them, so it needs no review."""
+"""The guard that checks root's passwords as their Stashes return them, even without a review."""
 
 from collections.abc import Mapping
 

@@ -11,13 +11,19 @@ from etcd_component.state.records.stack import StackRecord
 
 
 def require_recorded(previous: StackRecord, model: Cluster | Monitor) -> None:
-    """Raise RunError if Pulumi would delete a component's steps, because their type changes."""
+    """Raise RunError if a component's transport differs from the recorded transport.
+
+    The steps would change their resource type, so Pulumi would delete the recorded steps.
+    """
     if problem := transport_switch.of_component(previous, model, run.stack_name()):
         raise display.run_error(render(str(problem), model.terms))
 
 
 def as_recorded_if_lost(previous: StackRecord, monitor: Monitor) -> Monitor:
-    """Return the monitor, with the recorded transport of its frozen steps if it is lost."""
+    """Return the monitor, with the transport that the state records if its machine is lost.
+
+    The steps of a lost machine stay in the state as they are, so they must keep their type.
+    """
     recorded = previous.transports.get("")
     if not (monitor.lost and recorded):
         return monitor

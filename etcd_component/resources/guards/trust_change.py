@@ -1,4 +1,4 @@
-"""The guard that delays a member's TLS change until Patroni has survived the earlier members'.
+"""The guard that changes a member's TLS only if Patroni can use the members changed before it.
 
 The check is not a Command and changes no input, so it restarts nothing and saved plans stay valid.
 """
@@ -83,7 +83,7 @@ class TrustGuard:
 
 
 async def _may_have_patroni(patroni: PatroniBaseline | None) -> bool:
-    """Return whether a Patroni that is not known to accept the change may use the cluster."""
+    """Return whether the cluster may have a Patroni that could reject the TLS change."""
     if patroni is None:
         return True
     reading = await asyncio.wrap_future(patroni.reading)

@@ -9,7 +9,7 @@ from etcd_component.shared.io.printable import printable_message
 
 
 def show(message: Message) -> None:
-    """Show a note or a warning. `etcd-cluster` also gets its fields."""
+    """Show a note or a warning. Under `etcd-cluster`, send its fields and not only its text."""
     message = message.rendered(_printed)
     text = message_protocol.encode(message) if message_protocol.request() else str(message)
     if message.rank is Rank.NOTE:

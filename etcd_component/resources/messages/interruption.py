@@ -38,6 +38,7 @@ def advise_if_stopped() -> Callable[[], None]:
         with child:
             child.kill()
 
-    # A program that still registers resources gets an error instead, and then exits normally.
+    # If the engine stops while the program still registers resources, the program gets an error and
+    # exits normally, which ends the child. So that error must carry the advice.
     interceptor.explain_stopped_engine(_ADVICE, applies=lambda: child.poll() is None)
     return atexit.register(end)

@@ -46,7 +46,8 @@ def _report(
     sign_of_life: Callable[[str], str],
     failed: pulumi.ErrorHookArgs,
 ) -> bool:
-    # A step that is deleted was not registered in this run.
+    # The machine of a step that is being deleted is unknown, because this run did not register the
+    # step.
     address, port = current.state(_RunState).machines.get(failed.name, ("", DEFAULT_PORT))
     if text := explanation(failed.name, address, port, failed.errors[0], sign_of_life):
         display.warn(text)

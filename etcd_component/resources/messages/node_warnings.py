@@ -66,12 +66,14 @@ def hooks() -> pulumi.ResourceOptions:
 
 
 async def _ran(current: EngineRun, step: pulumi.ResourceHookArgs) -> None:
-    # A program may have made the output secret. The agent prints no secrets.
+    # Unwrap the output, which a program may have marked as secret. It is safe to show, because the
+    # agent prints no secrets.
     old, new = [
         await pulumi.Output.from_input((outputs or {}).get("stdout")).future()
         for outputs in (step.old_outputs, step.new_outputs)
     ]
-    # The update of a Command without a script keeps the output of its last run.
+    # Skip an unchanged output: the update of a Command without a script keeps the output of its
+    # last run.
     if new and new != old:
         show(current, step.name, new)
 

@@ -60,8 +60,8 @@ def report(
             return
         updated = as_updated(plan.cluster, *known[2:])
         joined = 0 if known[0] else time.time()
-        # As a package for another language, we are not told when the deletions end, so we compare
-        # before them.
+        # The plugin for other languages is not told when the deletions end, so there the comparison
+        # runs before them.
         is_package = pulumi.runtime.get_root_resource() is None
 
         def compare() -> tuple[str, bool]:

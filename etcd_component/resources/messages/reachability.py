@@ -98,9 +98,9 @@ def before_update(previous: ClusterRecord, cluster: Cluster) -> Cluster:
 def silent(cluster: Cluster) -> dict[str, Message]:
     """Return a warning for each instance whose client port does not answer, by name.
 
-    If no member answers, a firewall may block all client ports from here, so only refused
-    connections count. A member that any node can reach is behind such a firewall, and gets no
-    warning. A member behind the user's own SSH proxy is probed only from the nodes.
+    A firewall may block the client ports for this machine only. So a member that a node can reach
+    gets no warning, and if no member answers, only refused connections count. A member behind the
+    user's own SSH proxy is probed only from the nodes.
     """
     instances = cluster.present
     hidden = [each for each in instances if _is_behind_own_proxy(each.node.login)]

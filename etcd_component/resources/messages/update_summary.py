@@ -57,7 +57,8 @@ def report(
     names = [instance.name for instance in cluster.present]
     steps = [*earlier, *(commands[name] for commands in (members, rollouts) for name in names)]
     outputs = {command.pulumi_resource_name: command.stdout for command in steps}
-    # A URN is known once the Command has run, see `Machine.run`.
+    # Wait for the URNs, because `Machine.run` lets a Command's URN resolve only after the Command
+    # has run.
     finished = [rollout.urn for rollout in rollouts.values()]
 
     def summarise(known: Sequence[Any]) -> None:

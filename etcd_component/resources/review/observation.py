@@ -1,4 +1,4 @@
-"""Observations of the machines. Each asks one question, and adds the answers to the plan."""
+"""Observations of the machines. Each function observes one subject, and adds it to the plan."""
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace

@@ -273,7 +273,10 @@ class UpdateReview:
         self._check(CheckStage.LOGINS, plan)
 
     def _check(self, stage: CheckStage, plan: StackPlan) -> StackPlan:
-        """Run a stage and show its warnings. Raises InvalidInventory or RunError if it refuses."""
+        """Run a stage of checks and show its warnings.
+
+        Raises InvalidInventory or RunError if a check refuses the update.
+        """
         plan = checked(self._in_context(plan), stage)
         self._report.problems(plan, stage)
         return plan

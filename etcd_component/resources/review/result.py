@@ -31,7 +31,7 @@ class PatroniBaseline:
     ready_for_tls_change: frozenset[str] = frozenset()
     """The prefixes of the scopes whose servers are known to accept this update's TLS change."""
     guarded_removal: GuardedRemoval | None = None
-    """None if no voter leaves, or if no client of Patroni has `hosts`."""
+    """The check before voters leave; None if none leaves, or no Patroni client has `hosts`."""
 
 
 @dataclass(frozen=True, slots=True, repr=False)
@@ -40,7 +40,7 @@ class ReviewResult:
 
     plan: ClusterPlan | None = None
     patroni: PatroniBaseline | None = None
-    """None in a preview and under mocks."""
+    """Patroni's state at the start of the update; None in a preview and under mocks."""
 
 
 class ReviewedClusters(dict[str, ReviewResult]):

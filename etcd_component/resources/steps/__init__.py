@@ -1,1 +1,1 @@
-"""The registration of a plan's resources. No module here reads a record of the last update."""
+"""The registration of a plan's resources. The plan decides what each step has to do."""

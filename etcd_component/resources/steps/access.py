@@ -163,7 +163,8 @@ class DeclaredAccess:
         create: pulumi.Output[str] | None = None,
         delete: pulumi.Output[str] | None = None,
     ) -> pulumi.Resource:
-        # Replacing a role or a user removes it, so all are created again.
+        # Replacing the Command of a role or user runs its delete script. So replace the Command
+        # that creates all roles and users with it, which creates the removed one again.
         after = pulumi.ResourceOptions(
             depends_on=sdk.by_urn(self.done[-1:]),
             replace_with=None if create is None else list(self.done),

@@ -59,7 +59,9 @@ def guard_order(
         return pulumi.ResourceOptions(depends_on=list(guards))
     if not (adoption and adoption.orders_guards):
         return pulumi.ResourceOptions()
-    # With `--target`, the engine fails if a recorded dependency is registered too late.
+    # The state may still record the chain from the adoption, so keep registering the guards in that
+    # order. With `--target`, the engine fails if a resource is registered before its recorded
+    # dependency.
     return ordering.after(guards)
 
 

@@ -45,10 +45,11 @@ class ClientCertificates(pulumi.ComponentResource):
     def certify(self, pki: Pki, after: Sequence[pulumi.Resource]) -> Identity:
         """Issue or renew the current certificate, once all in `after` are done."""
         identity = pki.issue(self._plan, ordering.after(after, pulumi.ResourceOptions(parent=self)))
-        # Record no dependency on the certificate. A destroy would then delete this record early,
-        # although the nodes may still refuse the destroy.
+        # Wait for the certificate without depending on it. With a dependency, a destroy would
+        # delete the list of serial numbers early, although the nodes may still refuse the destroy.
         current = ordering.awaited(identity.serial)
-        # Its output collects the serial number of each run, which is hex and so safe in a shell.
+        # The Command's output collects the serial number of each run. A serial number is hex, and
+        # so safe in a shell.
         local.Command(
             self._serials(self._model.cert_generation),
             create=current.apply(lambda serial: f"echo {serial}"),

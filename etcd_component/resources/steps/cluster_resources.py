@@ -119,8 +119,8 @@ class ClusterResources:
         """
         # A refused destroy still deletes whatever no protected resource depends on.
         guarded = [finished, *self._context.clients.values()]
-        # Depend on the machines only while the safeguard is on. Once it is off, the guard of a dead
-        # machine must not keep the cluster protected.
+        # Depend on the instances only while the safeguard is on. Otherwise the update that turns it
+        # off would wait for the step `guard` of a dead machine, and never unprotect this resource.
         if self.model.settings.safeguard:
             guarded += self._machines
         opts = self._context.protected_options.merge(pulumi.ResourceOptions(depends_on=guarded))

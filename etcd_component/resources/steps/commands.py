@@ -190,7 +190,8 @@ class Machine:
         if stdout and rerun_triggers.is_new_output(name, stdout):
             run.current().has_acted = True
             if self._holds_connection:
-                # If the machine was still booting at first, only this step opened the connection.
+                # Hold the connection again. The first attempt may have failed while the machine was
+                # booting, and then only this step has opened the connection.
                 self._hold_connection(None)
 
     def _require_proof(

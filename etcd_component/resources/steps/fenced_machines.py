@@ -28,7 +28,8 @@ def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi
 def guard_options(context: ClusterContext) -> list[tuple[str, str]]:
     """Return the options of `guard` that name the machines which missed a restore.
 
-    A node's fence connects to those machines.
+    The fence, a service that stops a member which has missed a restore, connects to those machines
+    from each node.
     """
     machines = context.plan.fencing.left_behind
     peers = ",".join(f"{each.name}={each.peer_url}" for each in machines if each.peer_url)

@@ -35,7 +35,8 @@ def configure(plan: ClusterPlan, instances: Iterable[Instance]) -> list[pulumi.R
     commands: list[pulumi.Resource] = []
     for instance in (each for each in instances if not each.steps.model.lost):
         steps, name = instance.steps, instance.steps.name(LEADER_ZONE)
-        # A member that leaves still needs the file, which its uninstall removes.
+        # Skip this step's deletion if the node is uninstalled too. A member that leaves still needs
+        # its list of preferred leaders, and the uninstall removes that file.
         opts = steps.depending_on([instance.claimed], deleted_with=instance.claimed)
         if steps.model.is_absent or steps.model.keeps_preference:
             if steps.machine.reruns.has_command(name):
@@ -68,7 +69,8 @@ def with_leader_placed(
         if failed or not (owner and logins):
             return steps
         ran = [await rerun_triggers.has_run(step) for step in steps]
-        # Pulumi does not see the leader transfer, and would certify that the cluster is unchanged.
+        # With a saved plan or --expect-no-changes, transfer only if a step has run. Pulumi does not
+        # see the transfer, and would report that the cluster is unchanged.
         if any(ran) or not line.limits_changes:
             await _place_and_report(cluster, voters, owner, logins)
         return steps

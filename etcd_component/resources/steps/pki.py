@@ -111,8 +111,9 @@ class Pki(pulumi.ComponentResource):
             lambda by_client: [*chain.from_iterable(by_client), *by_serial]
         )
         planned = plan.revocations
-        # List ended revocations by label only. Their serial numbers would make the command line
-        # grow without limit.
+        # `ended` has the certificates that a client's removal or change of login has revoked. List
+        # them by label only, because their serial numbers would make the command line grow without
+        # limit.
         labels = planned.ended_labels.values()
         self.revoked = self._listed.apply(lambda listed: [*map(str, listed), *labels])
         ended = [*chain.from_iterable(planned.ended.values())]
@@ -194,7 +195,8 @@ class Pki(pulumi.ComponentResource):
             subject = {"common_name": "", "unit": plan.subject}
         key = _key(plan.key_name, opts)
         if plan.changes_signer:
-            # The provider would keep the certificate if the former CA's text was not strict PEM.
+            # Force the replacement. The provider would keep the certificate if the text of the
+            # previous CA was not strict PEM.
             opts = opts.merge(pulumi.ResourceOptions(replace_on_changes=["caCertPem"]))
         # The request is derived from the secret key, but is not secret itself.
         request = pulumi.Output.unsecret(

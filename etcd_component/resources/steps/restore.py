@@ -62,8 +62,9 @@ def register(
     prepared = _prepare(first, restore, passwords, after)
     ready = [prepared, *_back_up(first, others, restore, prepared)]
     stopped = [_run(other, "restore-stop", wanted, ready) for other in others]
-    # Wait for `ready` too, because preparing deletes the seed's readings. In a repeated attempt the
-    # others have already stopped, so `stopped` alone would pass the readings too early.
+    # Wait for `ready` too, because `restore-prepare` deletes the Patroni keys that were passed to
+    # the seed. In a repeated attempt the other members have already stopped, so after `stopped`
+    # alone the keys would arrive before that deletion.
     passed = restore_readings.passed_on(
         context, first.steps.model, wanted.number, [*ready, *stopped]
     )

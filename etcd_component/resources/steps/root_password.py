@@ -81,7 +81,10 @@ def root_credentials(
 def _record(
     password: pulumi.Input[str], begun: pulumi.Input[str] = ""
 ) -> dict[str, pulumi.Input[str]]:
-    """Return the record of a generation. In a cluster's first, `begun` is the stack's ID."""
+    """Return the value of a generation's Stash.
+
+    `begun` is the stack's ID if the cluster was created with this generation, and otherwise empty.
+    """
     begun = ordering.awaited(pulumi.Output.from_input(begun))
     return {"password": pulumi.Output.secret(password), "begun": begun}
 

@@ -14,7 +14,7 @@ from etcd_component.plan.delivery.types import CredentialRotations, DeliveryPlan
 
 
 def outputs(plan: DeliveryPlan, rotations: pulumi.Input[CredentialRotations]) -> dict[str, Any]:
-    """Return the outputs by name; nothing for a cluster that has never had `hosts`."""
+    """Return the outputs by name; none if no client has `hosts` and no rotation ever began."""
     if not (plan.clients or plan.rotations.number):
         return {}
     if plan.hold and pulumi.runtime.is_dry_run():

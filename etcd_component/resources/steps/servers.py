@@ -87,7 +87,10 @@ class Servers:
         return await asyncio.to_thread(self._settled, deliveries)
 
     def _without_clashes(self, deliveries: dict[str, Delivery]) -> dict[str, Delivery]:
-        """Omit late servers whose files clash with others, as the review would have refused."""
+        """Omit, with a warning, each server from an Output whose files clash with other files.
+
+        The review refuses such a clash, but these servers were not known then.
+        """
         settings = self._cluster.settings
         cluster = replace(self._cluster, settings=settings.with_deliveries(deliveries))
         declarations = self._run.state(Declarations)

@@ -21,8 +21,8 @@ def read(state: LastUpdate, cluster: str, present: Iterable[str]) -> AccessRecor
     rollouts = [step.stdin or "" for name in present if (step := state.step(name, "rollout"))]
     newest = max(known, default=1)
     # With the safeguard on, a reverted password change leaves its Stash, unprotected, for one more
-    # update. Ignore that generation. An update that lifts the safeguard looks the same, but has
-    # given the password to the members.
+    # update. Ignore that generation. An update that lifts the safeguard unprotects the Stash too,
+    # but then the rollouts have the password in their input.
     is_in_use = known.get(newest) and any(json.dumps(known[newest]) in each for each in rollouts)
     if state.has_safeguard(cluster) and newest not in protected and not is_in_use:
         newest = 0
@@ -58,7 +58,8 @@ def _reached_generation(
     """
     wanted = known.get(newest, "")
     is_behind = any(wanted and logins and json.dumps(wanted) not in logins for logins in rollouts)
-    # Two generations may have one password, and either of them logs in.
+    # If the previous generation has the same password, root can log in with either, so count the
+    # previous generation.
     if newest and rollouts and not is_behind:
         return newest - 1 if wanted and known.get(newest - 1) == wanted else newest
     return min((number for number in known if applied and known[number] == applied), default=0)

@@ -22,11 +22,12 @@ def has_begun(state: LastUpdate, cluster: str, instances: Sequence[str]) -> bool
 def _has_served(state: LastUpdate, cluster: str, instances: Sequence[str]) -> bool:
     """Return whether all members have run once.
 
-    The evidence is a Stash that a destroy deletes only after the nodes.
+    The evidence is the Stash `certified`, which a destroy deletes only after the nodes.
     """
     if state.is_of_release_0_2(cluster):
-        # In release 0.2 that Stash depends on the rollouts, so a destroy deletes it early. But the
-        # component has outputs only after the rollouts, which proves the same.
+        # In release 0.2 the Stash `certified` depends on the rollouts, so a destroy deletes it
+        # early. But that release gave the component its outputs only after the rollouts, so the
+        # outputs prove that all members have run.
         return True
     is_certified = state.is_stashed(resource_names.record(cluster, "certified"))
     return is_certified or has_deleted_credentials(state, cluster, instances)

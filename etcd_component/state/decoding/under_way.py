@@ -24,8 +24,8 @@ def operations(
     found = {Operation.DESTROY} if is_destroying else set()
     if record.adoption.is_pending and record.adoption.has_begun:
         found.add(Operation.ADOPTION)
-    # A destroy, a pending adoption and a migration lack the steps from which the other operations
-    # are detected.
+    # Stop here during a destroy, a pending adoption or a migration. The state then lacks the steps
+    # from which the other operations are detected.
     if is_destroying or record.adoption.is_pending or record.is_migrating:
         return frozenset(found)
     if record.restoring:
@@ -49,12 +49,12 @@ def operations(
 def _of_membership(state: LastUpdate, record: ClusterRecord) -> Iterator[Operation]:
     """Yield GROW for each instance that is joining, and SHRINK for each that is leaving.
 
-    A leaving instance has lost steps and a joining instance does not have them yet, so only the
-    position in the state tells them apart. The engine lists the resources that an update did not
-    register after all those that it did, of which the safeguard is the last.
+    Both kinds of instance lack some of their steps, so only the position in the state tells them
+    apart. The engine first lists the resources that the last update registered, which end with the
+    safeguard. An instance after the safeguard was not registered, and so is leaving.
 
-    If the order is unknown, a member that has left is taken for a joining one. An update that does
-    not declare the member then undoes that join.
+    If the order is unknown, a member that has left is taken for a joining member. An update that
+    does not declare the member then undoes that join.
     """
     last = state.position(resource_types.SAFEGUARD, resource_names.safeguard(record.name))
     for instance in record.installed:

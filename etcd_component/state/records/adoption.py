@@ -31,5 +31,8 @@ class AdoptionRecord:
 
     @property
     def from_other_tool(self) -> list[str]:
-        """The instances adopted from another tool, to whose unit they may have been handed back."""
+        """The instances that were adopted from another tool.
+
+        They may have been handed back to that tool's systemd unit since.
+        """
         return list(self.found.members) if self.found and self.found.origin != OURS else []

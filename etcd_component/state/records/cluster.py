@@ -96,7 +96,7 @@ class ClusterRecord:
 
     @property
     def installed(self) -> list[InstanceRecord]:
-        """The instances whose removal has something to remove on their nodes."""
+        """The instances that are claimed and not lost, so that their removal uninstalls a node."""
         return [each for each in self.instances.values() if each.is_installed]
 
     @property
@@ -114,10 +114,11 @@ class ClusterRecord:
         }
 
     def is_permanent(self, instance: str) -> bool:
-        """Return whether an instance is bound to its data, so that it cannot simply be corrected.
+        """Return whether an instance has joined, so that its address and data are fixed.
 
-        An instance can be corrected until it has joined. After an interrupted join it may be a
-        member although this returns False. Its node and the other members then refuse the change.
+        Until then, a mistake in the instance's declaration can simply be corrected. Without a
+        state, return True. After an interrupted join the instance may be a member although this
+        returns False. Its node and the other members then refuse the change.
         """
         return not self.available or self.of(instance).is_member
 

@@ -114,15 +114,15 @@ class InstanceRecord(MachineRecord):
     After an interrupted join, the cluster may list an instance for which this is false.
     """
     bootstrapping: bool = False
-    """Whether it is a founding member that was waiting for others when the update ended."""
+    """Whether the instance is a founder that still waited for others when the update ended."""
     protected: bool = False
-    """Whether Pulumi refuses to remove it (`etcd_safeguard`)."""
+    """Whether Pulumi refuses to remove the instance (`etcd_safeguard`)."""
     stays_member: bool = False
-    """Whether the program's `retain_on_delete` keeps it from leaving when it is removed."""
+    """Whether the program's `retain_on_delete` keeps a removed instance in the cluster."""
     final_snapshot: bool = False
     """Whether a destroy keeps a snapshot of the data that it deletes (`etcd_final_snapshot`)."""
     origin: Sequence[str] | None = None
-    """Its first address, data directory and role; empty if they are secret."""
+    """The instance's first address, data directory and role; empty if they are secret."""
     declared: Declared | None = None
     passwords: str = field(default="", repr=False)
     """The `passwords_digest` that the last update wanted, recorded along with `declared`."""
@@ -153,7 +153,7 @@ class InstanceRecord(MachineRecord):
     """The change that the last backup before an update was for; see `render.backup.guarded`."""
     defrag_settings: str = field(default="", repr=False)
     preferred_leaders: list[str] | None = None
-    """The voters that its node prefers in leader transfers; None without a leader's zone."""
+    """The voters that the node prefers in leader transfers; None without a leader's zone."""
     has_tried_to_join: bool = False
     is_learner: bool = False
     joined_with: Counters = field(default_factory=Counters)
@@ -177,29 +177,29 @@ class InstanceRecord(MachineRecord):
 
     @property
     def seq(self) -> int:
-        """Its number in the cluster."""
+        """The instance's number in its cluster."""
         return int(self.name.rpartition("-")[2])
 
     @property
     def address(self) -> str:
-        """Its first address, or the last one that it has moved to; empty if unknown."""
+        """The first address, or the last address that the member moved to; empty if unknown."""
         return self.move.address or (self.origin[0] if self.origin else "")
 
     @property
     def awaits_move(self) -> bool:
-        """Whether the last update wanted another address for it, and ended before its claim."""
+        """Whether the last update declared a new address, and ended before claiming the node."""
         url = self.declared.peer_url if self.declared else ""
         wanted = url.removeprefix("https://").rpartition(":")[0].strip("[]")
         return self.is_present and bool(wanted) and self.address not in {"", wanted}
 
     @property
     def is_moving(self) -> bool:
-        """Whether an update has given it an address that the cluster does not know yet."""
+        """Whether an update has given the member an address that the cluster does not know yet."""
         return self.awaits_move or self.move.count != self.move.announced
 
     @property
     def located(self) -> str:
-        """Its name and address, as the subject of a sentence."""
+        """The instance's name and address, for use in a message."""
         return f"{self.name} ({self.address or 'address unknown'})"
 
     @property
@@ -209,12 +209,12 @@ class InstanceRecord(MachineRecord):
 
     @property
     def is_present(self) -> bool:
-        """Whether it is a member that was not marked lost."""
+        """Whether the instance is a member that was not marked lost."""
         return self.is_member and not self.lost
 
     @property
     def is_installed(self) -> bool:
-        """Whether its removal has something to remove on its node."""
+        """Whether the node is claimed and not lost, so that a removal uninstalls it."""
         return self.is_claimed and not self.lost
 
     @property
@@ -229,7 +229,7 @@ class InstanceRecord(MachineRecord):
 
     @property
     def allows_cert_logins(self) -> bool:
-        """Whether its configuration takes the common name of a client's certificate for a login."""
+        """Whether the installed configuration accepts a certificate's common name as a login."""
         return cert_logins.are_allowed(self.etcd_config)
 
     @property

@@ -38,7 +38,7 @@ class MachineRecord:
     """A machine after the last update."""
 
     was_reached: bool = False
-    """Whether an update has logged in to it, which comes before the claim."""
+    """Whether an update has logged in to the machine, which comes before the claim."""
     first_login: Login | None = field(default=None, repr=False)
     """The login of the first contact.
 
@@ -46,15 +46,18 @@ class MachineRecord:
     """
     claim: ClaimRecord | None = None
     lost: bool = False
-    """Whether its removal does nothing on the machine (`etcd_lost`)."""
+    """Whether the machine was marked lost (`etcd_lost`), so that its removal runs nothing."""
     retained: bool = False
-    """Whether the program's `retain_on_delete` keeps Pulumi from uninstalling it."""
+    """Whether the program's `retain_on_delete` keeps Pulumi from uninstalling the machine."""
     deleted_with: str = ""
-    """The name of a resource of the program with whose deletion Pulumi skips the uninstall."""
+    """The name of the resource in the program's option `deleted_with`, or empty.
+
+    Pulumi skips the uninstall if that resource is deleted too.
+    """
 
     @property
     def is_claimed(self) -> bool:
-        """Whether an update has changed it, so that a removal has something to remove."""
+        """Whether an update has claimed the machine, and so has installed something on it."""
         return self.claim is not None
 
     @property
@@ -64,15 +67,15 @@ class MachineRecord:
 
     @property
     def claimed_with(self) -> Login | None:
-        """The login with which it would be uninstalled; None if that cannot be decrypted."""
+        """The login that an uninstall would use; None without a claim, or if it is encrypted."""
         return self.claim.login if self.claim else None
 
     @property
     def pinned_login(self) -> Login | None:
-        """The login that pins its host key."""
+        """The login that pins the machine's host key: that of the claim or of the first contact."""
         return self.claim.login if self.claim else self.first_login
 
     @property
     def removes_data(self) -> bool:
-        """Whether its removal deletes its data (`etcd_rm_data` at the last update)."""
+        """Whether an uninstall deletes the data (`etcd_rm_data` at the last update)."""
         return self.claim is not None and "data" in self.claim.uninstall_removes

@@ -117,9 +117,12 @@ class PkiRecord:
     is_certified: bool = False
     """Whether all members have run with certificates."""
     signing: frozenset[str] = frozenset()
-    """The CAs that have issued every certificate in use; two after an interrupted update."""
+    """The label of the CA that has issued every certificate in use.
+
+    An interrupted update may leave the labels of both the previous and the new CA.
+    """
     trusted: frozenset[tuple[str, ...]] = frozenset()
-    """Each list of several CAs that every member has trusted."""
+    """The labels of each bundle of several CAs that all members have run with."""
 
     def ca(self, number: int) -> CertificateRecord:
         """Return a generated CA, or an empty record if it does not exist."""

@@ -16,7 +16,7 @@ from etcd_component.state.records.monitor import MonitorRecord
 
 @dataclass(frozen=True, slots=True)
 class ResourceRecord:
-    """The consequences of replacing or deleting a resource. It holds none of the values."""
+    """A resource, with the consequences of replacing or deleting it, but without its values."""
 
     urn: str
     kind: str
@@ -24,14 +24,14 @@ class ResourceRecord:
     tainted: bool = False
     """Whether the next update is to replace it (`pulumi state taint`)."""
     claim_of: str = ""
-    """The instance or monitor that its deletion uninstalls."""
+    """The instance or monitor that deleting this resource uninstalls, or empty."""
     membership_of: str = ""
-    """The instance that its deletion removes from its cluster."""
+    """The instance that deleting this resource removes from its cluster, or empty."""
     holds_serials: bool = False
-    """Whether it remembers the certificates of a client."""
+    """Whether the resource records the serial numbers of a client's certificates."""
     only_holds_a_value: bool = False
     is_ca: bool = False
-    """Whether it is the key or the certificate of a CA, other than the monitor's."""
+    """Whether the resource is the key or the certificate of a CA, other than the monitor's."""
 
     @property
     def name(self) -> str:
@@ -87,7 +87,10 @@ class StackRecord:
 
     @property
     def known_machines(self) -> tuple[KnownMachine, ...]:
-        """The machines whose host keys are pinned. Every login of the state has them all."""
+        """The machines whose host keys are pinned.
+
+        Every recorded login carries the whole list, so any login serves as the source.
+        """
         return next((login.known_machines for login in self.logins), ())
 
     def machine(self, name: str) -> MachineRecord:

@@ -27,7 +27,7 @@ class Sources:
 
 
 class Instance(pulumi.ComponentResource):
-    """An etcd member as a component. Its creation joins the cluster, and its deletion leaves."""
+    """An etcd member as a component. The member joins at creation, and leaves at deletion."""
 
     claimed: pulumi.Resource
     """The step that runs the node's preflight and claims it. Nothing changes there earlier."""

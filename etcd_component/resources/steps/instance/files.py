@@ -34,7 +34,8 @@ def back_up_first(
         # One at a time, so that the snapshots never load the disks of a majority.
         turn = ordering.unfinished(earlier).apply(lambda _: [checked])
         opts = opts.merge(pulumi.ResourceOptions(depends_on=turn))
-    # `steps.command` would add the rejoin counter, so a rejoin would back up suspect data.
+    # Build the line without `steps.command`, which adds the rejoin counter. A rejoin would then run
+    # this step again, and back up suspect data.
     restored = [("--restored", str(number))] if (number := steps.plan.restore_number) else []
     create = steps.subject.apply(
         lambda subject: steps.machine.agent("backup-first", subject, *restored, change, "--local")
@@ -105,8 +106,8 @@ def certificate(
         pulumi.Output.all(**files).apply(join_sections)
     )
     name, create = steps.name("tls"), steps.command("tls", *keep, more=revoked)
-    # Place the hold even if nothing is revoked. A restore runs this step too, and so learns of the
-    # held users.
+    # Place the hold even if nothing is revoked. A restore runs this step too, and the node must
+    # then know the held users.
     revokes = bool(steps.plan.delivery.hold.serials)
     held = hold.before(steps, name, create, stdin, after=checked, takes_away=revokes)
     return steps.machine.run(name, create=create, stdin=stdin, opts=opts.merge(held))

@@ -44,7 +44,8 @@ def join(
     rejoin = [version, ("--peers", cluster.peers_of(steps.model))] if steps.generation else []
     opts = steps.depending_on(
         instance.installed,
-        # The peers at the time of the join do not matter later.
+        # Ignore `create`, because it lists the peers at the time of the join. A later change of the
+        # peers must not run the step again.
         ignore_changes=["create"],
         # A member need not leave a cluster that is destroyed as a whole.
         deleted_with=bootstrap,
@@ -54,8 +55,9 @@ def join(
     update, leave = steps.command("join", *learner, *rejoin), steps.command("leave")
     name, logins = steps.name("member"), steps.context.root.logins
     if steps.member.resumes_bootstrap:
-        # The bootstrap's values may have been corrected while this founder waited, so always pass
-        # them again. After an interrupted update, only the agent knows which ones it began with.
+        # The token and the founders may have been corrected while this founder waited for the
+        # others, so always pass them again. After an interrupted update, only the agent knows which
+        # values the member started with.
         update = create
     else:
         as_founder = Scripts(create, create, leave)
@@ -83,13 +85,13 @@ def remove(
     through, name, peer_url = instances[removal.through], removal.name, removal.peer_url
     steps, context = through.steps, through.steps.context
     options = [("--lost", f"{name}={peer_url}"), ("--peers", steps.cluster.peers_of(steps.model))]
-    # Once a lost member is removed, a node that has not joined yet must not try it again.
-    # The peers at the time of the removal do not matter later.
+    # Ignore all changes once the removal is done, or it might run again through a node that has not
+    # joined yet. Always ignore `create`, because it lists the peers at the time of the removal.
     ignored = ["*" if removal.is_done else "create"]
     return steps.machine.run(
         resource_names.of_step(name, reason),
-        # Omit this instance's name. `create` never changes, but it may run on another node once
-        # this instance is removed or lost in turn.
+        # Omit the name of the instance whose node runs the step. `create` never changes, but the
+        # step moves to another node if that instance is removed or lost in turn.
         create=context.owner.apply(
             lambda owner: steps.machine.agent(
                 "remove-member", ("--cluster", steps.cluster.name, "--owner", owner), *options

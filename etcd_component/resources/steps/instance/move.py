@@ -15,7 +15,7 @@ from etcd_component.resources.steps.instance import Instance
 def register(
     context: ClusterContext, instances: Mapping[str, Instance], after: Sequence[pulumi.Resource]
 ) -> list[pulumi.Resource]:
-    """Start all moved members, and then announce the new peer URLs from one after another."""
+    """Start all moved members, and then let one after another announce its new peer URL."""
     models = [each.instance for each in context.plan.present if each.move]
     peers = ("--peers", ",".join(f"{each.name}={each.peer_url}" for each in models))
     version = ("--version", context.cluster.settings.version)

@@ -82,8 +82,8 @@ def _scripts(
         names = []
         if former := move.expects_data_from:
             desired.append(("--moved-from", former))
-    # For the first run only, since changes of `create` are ignored. The peers know whether the
-    # cluster has removed the member whose data the node may hold.
+    # These options reach only the first run, since changes of `create` are ignored. The agent asks
+    # the peers whether the cluster has removed the member whose data the node may hold.
     once = ("--peers", steps.member.peers, "--quota", str(settings.quota_bytes))
     now = steps.context.now if steps.member.node.is_new else 0
     removal = [
@@ -108,10 +108,11 @@ def _scripts(
 
 
 def removal_check(steps: Steps, claimed: pulumi.Resource) -> pulumi.Resource:
-    """Register the check that refuses to uninstall a listed member, except in a full destroy.
+    """Register the check that refuses to uninstall a member which etcd still lists.
 
-    The engine decides in each run whether the whole cluster is deleted, so a refused destroy leaves
-    no permission behind.
+    The check is the Command's delete script. Pulumi skips that script if the whole cluster is
+    deleted, and decides so in each run. A refused destroy therefore leaves no permission to
+    uninstall on the node.
 
     Return the resource that the other steps of the node depend on. A destroy therefore deletes this
     Command only when the guards of all nodes have agreed, directly before the uninstalls.

@@ -19,8 +19,8 @@ Options = Sequence[str | Sequence[str]]
 
 def _to_run_again(plan: ClusterPlan, member: MemberPlan) -> Sequence[Step]:
     """Return the steps that must run with unchanged inputs, because their work may be lost."""
-    # After an unfinished destroy, `guard_again` empties the fence's list of machines. Only the step
-    # `guard` restores that list.
+    # After an unfinished destroy, `guard_again` empties the node's list of the machines that missed
+    # a restore. Only the step `guard` writes that list again, so force it to run.
     guard: Sequence[Step] = ("guard",) if plan.unfinished_destroy else ()
     if member.node.is_half_removed:
         return "login", "agent", "node", *guard

@@ -29,7 +29,7 @@ def finish_operations(
 def place_leader(
     context: ClusterContext, restored: Sequence[pulumi.Resource], after: Sequence[pulumi.Resource]
 ) -> pulumi.Input[Sequence[pulumi.Resource]]:
-    """Move the leader to its zone, if one is set, after the steps in `after`.
+    """Transfer the leadership to `etcd_leader_zone`, if set, after the steps in `after`.
 
     Return an Input that then resolves to those steps, without the steps in `restored`.
     """

@@ -55,11 +55,13 @@ def create_credentials(
     }
     revoked = [client.revoked for client in clients.values()]
     pki = Pki(cluster, plan.pki, plan.delivery, revoked, protected)
-    # This wait precedes all steps, because a new certificate already lacks the previous address.
+    # If a member gets a new endpoint, wait for Patroni before all steps and not only before the
+    # restart. The member's new certificate is not valid for its previous address.
     patroni_wait = wait_before(plan, patroni, DepartureKind.NEW_ENDPOINT)
     reading, now = clock.read(plan, protected.merge(patroni_wait))
-    # Only some updates use the clock, or the owner in root's password, but all wait for them:
-    # with `--target`, the engine fails if a recorded dependency is registered too late.
+    # Only in some updates does a resource take a value from the clock, or root's password from the
+    # owner. Keep this order in all updates: with `--target`, the engine fails if a resource is
+    # registered before its recorded dependency.
     owner = random_values.stash(
         resource_names.record(cluster.name, "owner"),
         random_values.identifier,

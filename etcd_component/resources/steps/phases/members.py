@@ -117,7 +117,8 @@ def _adopt(
 ) -> dict[str, StepCommand]:
     """Adopt one running member after another, once all nodes are prepared.
 
-    A learner that hides from Patroni comes before the voters, and any other learner after them.
+    A learner that hides its client URL from Patroni comes before the voters, and any other learner
+    after them.
     """
 
     def rank(name: str) -> tuple[bool, bool]:
@@ -149,7 +150,8 @@ def _roll_out(
     for name in filter(instances.__contains__, names_of(plan.restart_order)):
         previous = [] if plan.bootstrap.is_first_attempt else list(rollouts.values())
         order = ordering.after([*restored, *previous])
-        # Both guards protect Patroni's connection to a serving voter, and a deferral restarts none.
+        # Both guards protect Patroni's connection to a serving voter. An update with a deferral
+        # restarts no serving voter, so it needs neither guard.
         if not plan.deferral:
             order = order.merge(trust.before(name, [*joined, *previous])).merge(patroni_wait)
         rollouts[name] = member.roll_out(instances[name], joined, order)
