@@ -1,1 +1,1 @@
-"""What both the agent and the Pulumi program need. Standard library only, Python 3.9 or newer."""
+"""Code that the agent and the Pulumi program share. Standard library only, Python 3.9 or newer."""

@@ -1,4 +1,4 @@
-"""What the members must not take away from clients yet, although the stack has retired it."""
+"""Retired logins and certificates that the members keep valid during a credential rotation."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
 _INTERIM = "+interim-"
-"""No declared name has a `+`."""
+"""A declared user name cannot contain `+`, so an interim user never collides with one."""
 
 
 def interim_user(user: str, number: int = 1) -> str:
@@ -21,12 +21,12 @@ def interim_user(user: str, number: int = 1) -> str:
 
 
 def lasting_user(name: str) -> str:
-    """Return the user for which an interim user stands in, and any other name as it is."""
+    """Return the user that an interim user stands in for, or any other name unchanged."""
     return re.sub(rf"{re.escape(_INTERIM)}[0-9]+$", "", name)
 
 
 def interim_users(names: Iterable[str]) -> list[str]:
-    """Return those of the names that belong to interim users."""
+    """Return the names that belong to interim users."""
     return [name for name in names if lasting_user(name) != name]
 
 
@@ -35,10 +35,10 @@ class Hold:
     """The logins and certificates that stay valid until their successors are in use."""
 
     users: tuple[str, ...] = ()
-    """By their names in etcd. They keep their passwords and their interim users."""
+    """The users' names in etcd. Each keeps its password and its interim users."""
     roles: tuple[str, ...] = ()
     serials: tuple[str, ...] = ()
-    """In hex. They stay out of the revocation list, unless it has them already."""
+    """Serial numbers in hex. They stay out of the revocation list, unless it has them already."""
 
     @classmethod
     def from_json(cls, values: Mapping[str, Iterable[str]]) -> Hold:
@@ -49,11 +49,11 @@ class Hold:
         return cls(tuple(values["users"]), tuple(values["roles"]), serials)
 
     def keeps_user(self, name: str) -> bool:
-        """Return whether this is a held user, or the interim user of one."""
+        """Return whether `name` is a held user, or the interim user of a held user."""
         return lasting_user(name) in self.users
 
     def among(self, present: Names) -> Names:
-        """Return those of the users and roles that are held."""
+        """Return the users and roles in `present` that are held."""
         roles = (name for name in present.roles if name in self.roles)
         return Names(tuple(filter(self.keeps_user, present.users)), tuple(roles))
 

@@ -1,4 +1,4 @@
-"""The roles and users that a step is about."""
+"""A set of etcd users and roles, by name."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ class Names:
     roles: tuple[str, ...] = ()
 
     def excluding(self, others: Names) -> Names:
-        """The users and roles that are not in `others`."""
+        """Return the users and roles that are not in `others`."""
         return Names(
             tuple(excluding(self.users, others.users)), tuple(excluding(self.roles, others.roles))
         )
@@ -28,6 +28,6 @@ class Names:
 
 
 def excluding(names: Iterable[str], others: Iterable[str]) -> list[str]:
-    """The names that are not in `others`, without duplicates."""
+    """Return the names that are not in `others`, without duplicates."""
     left_out = set(others)
     return [name for name in dict.fromkeys(names) if name not in left_out]

@@ -15,7 +15,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class RangePermission:
-    """Access to a range of keys without its end; to a single key if the end is empty."""
+    """Access to the keys from `key` up to but excluding `end`.
+
+    If `end` is empty, the permission covers only `key`.
+    """
 
     access: str
     """read, write or readwrite."""
@@ -25,7 +28,7 @@ class RangePermission:
 
     @classmethod
     def of(cls, access: str, key: bytes, end: bytes = b"") -> RangePermission:
-        """A permission on a range as etcd's API has it."""
+        """Build a permission from a range in bytes, as etcd's API gives it."""
         return cls(access, *(each.decode(errors="surrogateescape") for each in (key, end)))
 
     @property
@@ -35,7 +38,7 @@ class RangePermission:
 
     @property
     def described_span(self) -> str:
-        """The range, for people."""
+        """The range as text for messages."""
         key, end = self.span
         first = _readable(key)
         if not end:
@@ -48,20 +51,17 @@ class RangePermission:
         return f"{self.access} on {self.described_span}"
 
     def span_as_json(self) -> dict[str, str]:
-        """The fields of the range for a request."""
+        """Return the range as fields of an API request."""
         key, end = (base64.b64encode(each).decode() for each in self.span)
         return {"key": key, "range_end": end} if end else {"key": key}
 
     def as_json(self) -> dict[str, str]:
-        """The permission as a request has it."""
+        """Return the permission as fields of an API request."""
         return {"permType": self.access.upper(), **self.span_as_json()}
 
 
 def desired(grants: Iterable[RangePermission]) -> list[RangePermission]:
-    """The permissions that a command line grants.
-
-    etcd stores one permission for each range, so several for the same range are merged.
-    """
+    """Merge the grants into one permission for each range, which is all that etcd stores."""
     accesses: dict[tuple[bytes, bytes], str] = {}
     for grant in grants:
         is_same = accesses.get(grant.span, grant.access) == grant.access
@@ -70,7 +70,7 @@ def desired(grants: Iterable[RangePermission]) -> list[RangePermission]:
 
 
 def covers(rights: Iterable[RangePermission], access: str, first: bytes, end: bytes) -> bool:
-    """Tell whether the permissions leave no gap in a range. etcd joins those that touch."""
+    """Return whether the permissions leave no gap in a range. etcd joins adjacent ranges."""
     for key, key_end in sorted(each.span for each in rights if access in each.access):
         if key <= first:
             first = end if key_end == NO_END else max(first, key_end or key + b"\0")

@@ -1,6 +1,6 @@
-"""Whether a running etcd can be adopted, and whether an inventory describes it.
+"""Checks that a running etcd can be adopted, and that the inventory describes it.
 
-No client may be cut off, so whatever a client may rely on must stay.
+An adoption must not cut off any client, so it has to keep everything that a client may rely on.
 """
 
 from __future__ import annotations
@@ -32,14 +32,14 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
 EVERYWHERE = frozenset({"0.0.0.0", "::"})  # noqa: S104
-"""In Go either of them covers IPv4 and IPv6."""
+"""The wildcard addresses. In Go, each of them covers both IPv4 and IPv6."""
 NOTHING_RUNS = MachineFinding(
     Coded("adopt-no-etcd", "no etcd runs on this machine"), adoption_ways.start()
 )
 
 
 def endpoint(url: str) -> tuple[str, int]:
-    """Host and port of a URL in canonical form; the port is 0 if it has none."""
+    """Return the canonical host and the port of a URL. The port is 0 if the URL has none."""
     try:
         parts = urlsplit(url)
         host, port = parts.hostname or "", parts.port or 0
@@ -52,21 +52,21 @@ def endpoint(url: str) -> tuple[str, int]:
 
 
 def listener(url: str) -> tuple[str, int]:
-    """The address and the port that etcd binds to for a URL."""
+    """Return the address and the port that etcd binds to for a URL."""
     host, port = endpoint(url)
     return "127.0.0.1" if host == "localhost" else host, port
 
 
 def is_in_the_way(found: Found, ports: Iterable[int], data_dir: str) -> bool:
-    """Whether a running etcd has one of the ports, or the data directory, of a new member."""
+    """Return whether a running etcd uses a port or the data directory of a new member."""
     own = {endpoint(url)[1] for url in found.client.listens + found.peer.listens}
     return not own.isdisjoint(ports) or found.data_dir == data_dir
 
 
 def choose(running: Sequence[Found], wanted: Wanted) -> Found | MachineFinding:
-    """The etcd of a machine that an instance stands for, or why there is none.
+    """Return the running etcd that corresponds to an instance, or a finding that says why not.
 
-    It may be of another cluster, which `mismatches` reports.
+    The chosen etcd may belong to another cluster, which `mismatches` reports.
     """
     if not running:
         return NOTHING_RUNS
@@ -94,7 +94,10 @@ def choose(running: Sequence[Found], wanted: Wanted) -> Found | MachineFinding:
 
 
 def _taken_unit(running: Sequence[Found], chosen: Found, wanted: Wanted) -> MachineFinding | None:
-    """The adoption would replace that unit, and so stop a member of another cluster."""
+    """Return a finding if another etcd runs under the unit name that the adoption needs.
+
+    The adoption would replace that unit, and so stop a member of another cluster.
+    """
     unit = Paths(wanted.cluster).unit if wanted.cluster else chosen.unit
     if chosen.unit == unit or all(found.unit != unit for found in running):
         return None
@@ -118,9 +121,9 @@ def _taken_unit(running: Sequence[Found], chosen: Found, wanted: Wanted) -> Mach
 
 
 def obstacles(found: Found) -> list[MachineFinding]:
-    """Why a member cannot be adopted with any inventory, each with the way that works.
+    """Return the findings that prevent a member's adoption whatever the inventory says.
 
-    The fix is `MOVE` itself where no change of the running cluster is known to be safe.
+    The fix is `MOVE` where no change of the running cluster is known to be safe.
     """
     if found.container:
         return [
@@ -241,7 +244,8 @@ def _layout(found: Found) -> Iterator[MachineFinding]:
             ),
             adoption_ways.move_wal(usual),
         )
-    # The WAL has its own way: a member must not lose it while it runs.
+    # Do not report the WAL as a stray file: it has its own fix above, and a running member must not
+    # lose it.
     wal = posixpath.normpath(settings.get("wal-dir", usual)).removeprefix(f"{found.data_dir}/")
     if others := [name for name in found.beside_data if name != wal.partition("/")[0]]:
         yield MachineFinding(
@@ -294,9 +298,11 @@ def _further_urls(found: Found) -> Iterator[MachineFinding]:
 
 
 def _cluster(found: Found) -> Iterator[MachineFinding]:
-    # Root's password of ours may be lost, so the adoption resets it and makes room; see `_quota`.
+    # A NOSPACE alarm does not block the adoption of a member that this package installed. Its root
+    # password may be lost, so the adoption itself resets the password and frees space; see
+    # `_quota`.
     alarm = {Trouble.NOSPACE_HISTORY} if found.is_full and not found.installed else ()
-    # No stack has root's login yet, as after the loss of a state.
+    # No stack has root's login yet, which the table treats like a lost state.
     decision = table.in_trouble(Operation.ADOPTION, {Trouble.LOST_STATE, *alarm})
     if decision.is_refused:
         yield MachineFinding(
@@ -322,7 +328,8 @@ def _cluster(found: Found) -> Iterator[MachineFinding]:
                 ),
                 adoption_ways.remove_member(member.id),
             )
-    # No other tool manages a member of ours, so the adoption itself ends that change.
+    # If this package installed the member, no other tool can finish its upgrade, so the adoption
+    # finishes it.
     minor = minor_of(found.cluster_version)
     if not found.installed and minor not in {"", minor_of(found.version)}:
         # etcd does not support a rolling upgrade from 3.4 with authentication on.
@@ -366,9 +373,9 @@ def _cluster(found: Found) -> Iterator[MachineFinding]:
 
 
 def mismatches(found: Found, wanted: Wanted) -> list[MachineFinding]:
-    """Where an inventory does not describe a member, each with the edit.
+    """Return the differences between a member and the inventory, each with the edit that fixes it.
 
-    Empty for a member whose cluster is unknown, which always has `obstacles`.
+    The list is empty if the member's cluster ID is unknown. Such a member always has `obstacles`.
     """
     if not found.cluster_id:
         return []
@@ -402,7 +409,10 @@ def mismatches(found: Found, wanted: Wanted) -> list[MachineFinding]:
 
 
 def _dependents(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
-    """With another unit or user, the adoption is a stop and a start instead of one restart."""
+    """Yield a finding for each dependent unit that the adoption would stop or break.
+
+    If the unit's name or user changes, the adoption stops and starts etcd instead of restarting it.
+    """
     is_renamed = bool(wanted.cluster and Paths(wanted.cluster).unit != found.unit)
     stopped = running_with(found.dependents, BINDS_TO)
     for dependent in found.dependents:
@@ -479,7 +489,7 @@ def _identity(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
 
 
 def has_room(found: Found, limit: int) -> bool:
-    """Whether a member takes writes after an adoption with a quota of `limit` bytes."""
+    """Return whether a member accepts writes after an adoption with a quota of `limit` bytes."""
     keeps_alarm = found.is_full and found.database_size * 100 > limit * SAFE_PERCENT
     return quota.fits(found.database_size, limit) and not keeps_alarm
 
@@ -560,7 +570,7 @@ def _addresses(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
 def _listeners(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     if wanted.listens is None:
         return
-    # Another port has been reported.
+    # `_addresses` reports a port that differs.
     ports = {endpoint(url)[1] for url in wanted.listens}
     urls = [url for url in found.client.listens + found.peer.listens if endpoint(url)[1] in ports]
     if closing := closed(urls, wanted.listens):
@@ -592,7 +602,7 @@ def _listeners(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
 
 
 def closed(before: Iterable[str], after: Iterable[str]) -> list[str]:
-    """The URLs that etcd listens on before, and no longer after."""
+    """Return the URLs in `before` that etcd does not serve once it listens on `after`."""
     kept = set(map(listener, after))
     wide = {port for host, port in kept if host in EVERYWHERE}
     return [url for url in before if listener(url) not in kept and listener(url)[1] not in wide]
@@ -671,7 +681,10 @@ def _certificates(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
 
 
 def _admission(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
-    """Members that are not yet adopted must admit the certificates of those that are."""
+    """Yield a finding for each flag with which this member would reject adopted members.
+
+    Members are adopted one at a time, so the remaining ones must accept the new certificates.
+    """
     if wanted.keeps_certificate and found.client.cert_pem == found.peer.cert_pem:
         return
     hostnames = found.client.names if wanted.keeps_certificate else wanted.names

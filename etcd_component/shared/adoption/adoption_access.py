@@ -1,4 +1,4 @@
-"""Where an inventory would take a login or a permission from the clients of a running cluster."""
+"""Checks that an adoption takes no login or permission from the cluster's clients."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _LEAVE = Text("or delete it from the {inventory}, which leaves it as it is")
 
 
 def mismatches(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
-    """The part of `adoption.mismatches` about authentication, users and roles."""
+    """Yield the part of `adoption.mismatches` about authentication, users and roles."""
     if wanted.removes_unmanaged:
         yield MachineFinding(
             Coded(

@@ -1,4 +1,4 @@
-"""The record of an adoption on a node. Once `claim` has written it, it drives all other steps."""
+"""The record of an adoption on a node. `claim` writes it, and it drives all later steps."""
 
 from __future__ import annotations
 
@@ -10,15 +10,25 @@ RETURNING, FINISHED = "returning", "finished"
 
 @dataclass(frozen=True)
 class NodeAdoption:
-    """What is adopted, how far that has come, and what is needed to undo it."""
+    """The member that is adopted, the adoption's progress, and what is needed to undo it."""
 
     cluster_id: str
     """Hexadecimal."""
     stage: str = CLAIMED
-    """CLAIMED: the former unit has the member. SWITCHING: either may have it. SWITCHED: ours has.
-    RETURNING: it is being put back. FINISHED: all members have switched, and all steps have run."""
+    """How far the adoption has got on this node.
+
+    - CLAIMED: the former unit runs the member.
+    - SWITCHING: either unit may run the member.
+    - SWITCHED: this package's unit runs the member.
+    - RETURNING: the member is being handed back to the former unit.
+    - FINISHED: all members have switched, and all steps have run.
+    """
     has_finished: bool = False
-    """Whether it was ever FINISHED: a hand-back may be interrupted, and undone by a repair."""
+    """Whether the stage was ever FINISHED.
+
+    If a repair undoes an interrupted hand-back, the stage then returns to FINISHED instead of
+    SWITCHED.
+    """
     origin: str = "other"
     """`pigsty`, `other`, or `ours` for a member that etcd-node installed for another stack."""
     unit: str = ""
@@ -29,16 +39,16 @@ class NodeAdoption:
     program: str = ""
     """The path of the former etcd."""
     version: str = ""
-    """The release of the former etcd. Our unit may run a later one."""
+    """The release of the former etcd. This package's unit may run a later release."""
     cert_file: str = ""
-    """Like `key_file` and `ca_file`, what the former member uses on its client port."""
+    """The former member's certificate on the client port. `key_file` and `ca_file` go with it."""
     key_file: str = ""
     ca_file: str = ""
     peer_cert_file: str = ""
     peer_key_file: str = ""
     peer_ca_file: str = ""
     former_files: list[str] = field(default_factory=list)
-    """What the former unit reads. `Paths.former` has copies."""
+    """The files that the former unit reads. `Paths.former` holds copies of them."""
     owners: dict[str, list[int]] = field(default_factory=dict)
     """User, group and mode of the data directory and of /etc/etcd before the adoption, by path."""
 
@@ -54,11 +64,11 @@ class NodeAdoption:
 
     @property
     def awaits_switch(self) -> bool:
-        """Whether the former unit has the member, or may have it."""
+        """Whether the former unit runs the member, or may run it."""
         return self.is_foreign and self.stage not in {SWITCHED, FINISHED}
 
     def at(self, stage: str) -> NodeAdoption:
-        """The record with another stage."""
+        """Return a copy at `stage`. SWITCHED becomes FINISHED if the adoption finished before."""
         has_finished = self.has_finished or stage == FINISHED
         stage = FINISHED if has_finished and stage == SWITCHED else stage
         return replace(self, stage=stage, has_finished=has_finished)

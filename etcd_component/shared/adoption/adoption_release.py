@@ -6,8 +6,9 @@ from etcd_component.etcd_api.versions import minor_of, older
 
 
 def can_switch(running: str, desired: str) -> bool:
-    """Whether the restart of an adoption may take a member from one release to the other.
+    """Return whether an adoption may restart a member with the `desired` release.
 
-    The releases of a minor version share their data format, so the former unit can take it back.
+    That must be the running release or a later patch of it. The releases of a minor version share
+    their data format, so the former unit can still take the member back.
     """
     return minor_of(running) == minor_of(desired) and not older(desired, running)

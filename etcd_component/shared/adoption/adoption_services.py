@@ -1,4 +1,4 @@
-"""Where an inventory would take backups or metrics from a member that etcd-node has installed."""
+"""Checks that a member which etcd-node installed loses no backups or metrics by an adoption."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _LATER = "change that after the adoption"
 
 
 def mismatches(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
-    """The part of `adoption.mismatches` about backups, the exporter and Pigsty's files."""
+    """Yield the mismatches about backups, defragmentation, the exporter and Pigsty's files."""
     installed, services = found.installed, wanted.services
     if installed is None or services is None:
         return

@@ -1,6 +1,7 @@
-"""What a refused adoption may advise to do to the running cluster.
+"""The changes to a running cluster that a refused adoption may advise.
 
-`tests/node/test_adoption_ways.py` follows each way on nodes. An obstacle without one gets `MOVE`.
+`tests/node/test_adoption_ways.py` follows each remedy on nodes. An obstacle that has no remedy here
+gets `MOVE`.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ MOVE = by_hand(
 
 
 def is_move(fix: Remedy) -> bool:
-    """Whether a fix is the move itself. Others only name it as their alternative."""
+    """Return whether `fix` is `MOVE` itself, and not a fix that offers it as an alternative."""
     return fix.steps == MOVE.steps
 
 
@@ -41,7 +42,7 @@ def _or_move(words: str) -> Remedy:
 
 
 def start() -> Remedy:
-    """For a machine on which no etcd runs."""
+    """Return the remedy for a machine on which no etcd runs."""
     return Remedy(
         "{start}, or correct the address. If etcd is part of another program, {move}",
         start=_step("start it"),
@@ -50,7 +51,7 @@ def start() -> Remedy:
 
 
 def start_others(unit: str) -> Remedy:
-    """For a cluster that is not healthy."""
+    """Return the remedy for an unhealthy cluster."""
     return Remedy(
         "repair it first: {start} (`journalctl -u {unit}` shows what fails). If the quorum is lost"
         " for good, see `etcd-cluster help adoption/a-cluster-without-a-quorum`",
@@ -60,25 +61,25 @@ def start_others(unit: str) -> Remedy:
 
 
 def remove_member(member_id: int) -> Remedy:
-    """For a member that the cluster lists, and that has no machine."""
+    """Return the remedy for a member that the cluster lists, but that has no machine."""
     remove = Command(f"etcdctl member remove {member_id:x}")
     return Remedy("if it is gone for good, run {remove}", remove=remove)
 
 
 def plain_settings() -> Remedy:
-    """For a configuration file that cannot be read."""
+    """Return the remedy for a configuration file that cannot be read."""
     return _or_move("write the settings that it runs with as plain `key: value` lines")
 
 
 def close_listener() -> Remedy:
-    """For a further client URL that has no TLS."""
+    """Return the remedy for an additional client URL without TLS."""
     return _prepared(
         "move its users to an advertised URL", "delete it from listen-client-urls and restart etcd"
     )
 
 
 def trust_ca(ca: str) -> Remedy:
-    """For a client port that asks for no certificate."""
+    """Return the remedy for a client port that does not ask for a certificate."""
     return _prepared(
         f"give every client a certificate of the CA in {ca}",
         "set trusted-ca-file to that file and restart etcd",
@@ -86,7 +87,7 @@ def trust_ca(ca: str) -> Remedy:
 
 
 def move_wal(usual: str) -> Remedy:
-    """For a WAL outside the data directory."""
+    """Return the remedy for a WAL outside the data directory."""
     return _in_turn(
         f"stop etcd, move that directory to {usual}, delete wal-dir from the settings,"
         " and start etcd"
@@ -94,17 +95,17 @@ def move_wal(usual: str) -> Remedy:
 
 
 def clear_data_directory() -> Remedy:
-    """For a data directory that holds more than the member's data."""
+    """Return the remedy for a data directory that holds more than the member's data."""
     return _or_move("move that out of the directory")
 
 
 def delete_setting(flag: str) -> Remedy:
-    """For a setting that an adopted member cannot have."""
+    """Return the remedy for a setting that an adopted member cannot have."""
     return _in_turn(f"delete {flag} and restart etcd")
 
 
 def finish_upgrade(version: str) -> Remedy:
-    """For a cluster that is in the middle of an upgrade."""
+    """Return the remedy for a cluster that is in the middle of an upgrade."""
     return _prepared(
         f"{BEFORE_UPGRADE}, and make the checks of etcd's upgrade guide",
         f"install {version} and restart etcd",
@@ -112,7 +113,7 @@ def finish_upgrade(version: str) -> Remedy:
 
 
 def passwords() -> Remedy:
-    """For a cluster whose clients log in by certificate."""
+    """Return the remedy for a cluster whose clients log in by certificate."""
     switch = _prepared(
         "give root and every client a password, and check that each logs in with it, which a user"
         " that was added with --no-password never can",
@@ -122,7 +123,7 @@ def passwords() -> Remedy:
 
 
 def gateway() -> Remedy:
-    """For a member whose HTTP API does not work."""
+    """Return the remedy for a member whose HTTP API does not work."""
     return _in_turn(
         "set enable-grpc-gateway to true, give it a certificate of the same CA that allows"
         " clientAuth too, and restart etcd"
@@ -130,13 +131,13 @@ def gateway() -> Remedy:
 
 
 def respell_peer_url(member_id: int, url: str) -> Remedy:
-    """For a peer URL that differs only in its spelling."""
+    """Return the remedy for a peer URL that differs only in its spelling."""
     update = Command(f"etcdctl member update {member_id:x} --peer-urls {shlex.quote(url)}")
     return Remedy("run {update}", update=update)
 
 
 def advertise(url: str) -> Remedy:
-    """For a member that does not advertise the client URL that it would get."""
+    """Return the remedy for a member that does not advertise its future client URL."""
     return _prepared(
         f"check that all clients can connect to {url}",
         "add such a URL to advertise-client-urls and restart etcd",

@@ -1,4 +1,4 @@
-"""What `etcd-node contents` reports: who uses the etcds of a machine, and what is taken there."""
+"""The report of `etcd-node contents`: who uses a machine's etcds, and what is in use there."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from etcd_component.shared.patroni.scope import Scope
 KEY = "stores"
 """A key that the printed document always has."""
 DATA_PARENTS = ("/data", "/var/lib")
-"""Where the data directory of a new cluster is proposed."""
+"""The directories in which a data directory is proposed for a new cluster."""
 
 
 @dataclass(frozen=True)
 class Query:
-    """What to read, which goes to standard input as JSON."""
+    """The request, which the command reads from standard input as JSON."""
 
     root_passwords: tuple[str, ...] = field(default=(), repr=False)
     """The passwords that are tried in order, and only if etcd asks for a login."""
@@ -25,7 +25,7 @@ class Query:
 
 @dataclass(frozen=True)
 class ClusterKeys:
-    """The keys of a cluster, as one of its members returns them with the consent of a quorum."""
+    """The keys of a cluster, from a linearizable read on one of its members."""
 
     pid: int
     cluster_id: int = 0
@@ -35,11 +35,11 @@ class ClusterKeys:
     """The machine's own IP address that the member advertises; empty if it advertises another."""
     scopes: tuple[Scope, ...] = ()
     others: dict[str, int] = field(default_factory=dict)
-    """The number of keys outside the scopes, for each API that it serves."""
+    """The number of keys outside the scopes, for each API that the member serves."""
     error: str = ""
-    """Why there may be more scopes; empty if all keys were read."""
+    """Why `scopes` may be incomplete; empty if all keys were read."""
     needs_login: bool = False
-    """Whether root's password would end that error."""
+    """Whether root's password would fix `error`."""
 
 
 @dataclass(frozen=True)
@@ -49,6 +49,6 @@ class Contents:
     stores: tuple[ClusterKeys, ...] = ()
     addresses: tuple[str, ...] = ()
     ports: tuple[int, ...] = ()
-    """Those that a program listens on, that an etcd advertises, or that a cluster has claimed."""
+    """The ports that a program listens on, an etcd advertises, or a cluster has claimed."""
     names: tuple[str, ...] = ()
     """The cluster names whose unit, configuration or proposed data directory exists."""

@@ -20,11 +20,11 @@ PIGSTY, OURS, OTHER = "pigsty", "ours", "other"
 ACCEPTED, REFUSED, UNTRIED = "accepted", "refused", "untried"
 """The values of `Access.login`."""
 KEY = "running"
-"""Of the members in the document that `etcd-node inspect` prints."""
+"""The key of the list of members in the document that `etcd-node inspect` prints."""
 
 
 def certificates_in(text: str) -> list[str]:
-    """The certificates of a PEM text, in a form that is the same for equal ones."""
+    """Return the certificates of a PEM text, normalized so that they can be compared."""
     blocks = re.findall("-----BEGIN CERTIFICATE-----([^-]+)-----END CERTIFICATE-----", text)
     bodies = ("\n".join(re.findall(".{1,64}", "".join(block.split()))) for block in blocks)
     return [f"-----BEGIN CERTIFICATE-----\n{body}\n-----END CERTIFICATE-----\n" for body in bodies]
@@ -35,9 +35,9 @@ class InspectionRequest:
     """The logins to try, which go to standard input as JSON."""
 
     root_password: str = field(default="", repr=False)
-    """Empty: that of Pigsty's file, if there is one."""
+    """If empty, the password in Pigsty's file is tried, if that file exists."""
     passwords: dict[str, str] = field(default_factory=dict, repr=False)
-    """Of other users, by name."""
+    """The passwords of other users, by name."""
     cluster_id: int = 0
     """The only cluster that gets these passwords; 0 for any."""
     reveal: bool = False
@@ -64,21 +64,21 @@ class Port:
     revoked: tuple[str, ...] = ()
     """Serial numbers in lower-case hex, without leading zeros."""
     issuers: tuple[str, ...] = ()
-    """The certificates in `ca_pem` that have the name of the certificate's issuer."""
+    """The certificates in `ca_pem` whose name is that of the port's certificate's issuer."""
 
 
 @dataclass(frozen=True)
 class Access:
-    """Authentication, users and roles. The last two need a login while authentication is on."""
+    """Authentication, users and roles. Listing them needs a login if authentication is on."""
 
     enabled: bool | None = None
-    """None if the member did not say."""
+    """Whether authentication is on; None if the member did not say."""
     login: str = UNTRIED
-    """What etcd said to root's password: the given one, else that of Pigsty's file."""
+    """The result of logging in as root with the given password, or else with Pigsty's."""
     password_file: str = ""
     """The file that root's password was read from; empty if it was given, or is unknown."""
     root_password: str = field(default="", repr=False)
-    """The accepted password, only if it was asked for."""
+    """The accepted password; set only if the request has `reveal`."""
     is_listed: bool = False
     """Whether `users` and `roles` were read."""
     users: dict[str, tuple[str, ...]] = field(default_factory=dict)
@@ -87,7 +87,7 @@ class Access:
     wrong_passwords: tuple[str, ...] = field(default=(), repr=False)
     """The users whose given password etcd refused."""
     has_backup_login: bool = False
-    """Whether the user of a timer can set root's password; only tried if that is unknown."""
+    """Whether a timer's etcd user can set root's password. Tried only if that is unknown."""
     problem: str = ""
     """Why the gRPC gateway, which the agent needs, did not answer; empty if it did."""
 
@@ -103,7 +103,7 @@ class Installed:
     backup: str = ""
     """The backup settings as JSON, without passwords and keys; empty without backups."""
     users: tuple[str, ...] = ()
-    """Those that its stack declared, which are known without root's password."""
+    """The users that the member's stack declared. They are known without root's password."""
     exporter_port: int = 0
     pigsty_paths: bool = False
     defrag: str = ""
@@ -112,7 +112,7 @@ class Installed:
 
 @dataclass(frozen=True)
 class Found:
-    """A running etcd. Files and API are read only if it has a `unit`."""
+    """A running etcd. Its files and its API are read only if it has a `unit`."""
 
     pid: int
     unit: str = ""
@@ -130,9 +130,9 @@ class Found:
     """The YAML file of --config-file."""
     environment_files: tuple[str, ...] = ()
     settings: dict[str, str] = field(default_factory=dict)
-    """What is configured, by the names of etcd's flags and as a flag would have it."""
+    """The configuration by the names of etcd's flags, with values written as for a flag."""
     unreadable: str = ""
-    """Why the settings are not known to be those of the process; empty if they are."""
+    """Why `settings` may differ from those of the running process; empty if they match."""
     name: str = ""
     data_dir: str = ""
     beside_data: tuple[str, ...] = ()
@@ -147,7 +147,10 @@ class Found:
     database_size: int = 0
     """In bytes, as the quota counts it."""
     unhealthy: str = ""
-    """Why it fails its health check; empty if it passes. For ours, NOSPACE does not count."""
+    """Why the member fails its health check; empty if it passes.
+
+    NOSPACE does not count for a member that etcd-node installed.
+    """
     alarms: tuple[str, ...] = ()
     access: Access = field(default_factory=Access)
     installed: Installed | None = None
@@ -156,7 +159,7 @@ class Found:
 
     @property
     def cluster_hex(self) -> str:
-        """The cluster ID as `etcd_adopt` has it."""
+        """The cluster ID in hex, as `etcd_adopt` takes it."""
         return f"{self.cluster_id:x}"
 
     @property
@@ -166,7 +169,7 @@ class Found:
 
     @property
     def peer_urls(self) -> tuple[str, ...]:
-        """Where the other members reach it: the member list counts, not its configuration."""
+        """The URLs at which peers reach the member. The member list overrides its configuration."""
         return self.member.peer_urls if self.member else self.peer.urls
 
     @property
@@ -180,7 +183,7 @@ class Found:
         return self.is_on("client-cert-auth") and certificates.are_for_logins(self.client.ca_pem)
 
     def is_on(self, setting: str) -> bool:
-        """Whether a switch is configured, in any of the ways that Go reads as true."""
+        """Return whether a boolean setting has a value that Go reads as true."""
         return self.settings.get(setting, "").lower() in {"true", "t", "1"}
 
 
@@ -190,9 +193,9 @@ class WantedServices:
 
     exporter_port: int = 0
     targets: tuple[str, ...] = ()
-    """Their names; empty without backups."""
+    """The names of the backup targets; empty without backups."""
     keep: dict[str, int] = field(default_factory=dict)
-    """As in a node's backup settings."""
+    """The retention counts, as in a node's backup settings."""
     encrypts: bool = False
     pigsty_paths: bool = False
     unpruned: tuple[str, ...] = ()
@@ -202,7 +205,7 @@ class WantedServices:
 
 @dataclass(frozen=True)
 class Wanted:
-    """What an inventory declares for a member. What is None is not compared."""
+    """What an inventory declares for a member. A field that is None is not compared."""
 
     cluster_id: int
     peer_url: str
@@ -212,7 +215,7 @@ class Wanted:
     cluster: str | None = None
     name: str | None = None
     peer_urls: tuple[str, ...] | None = None
-    """Those of all instances, with its own."""
+    """The peer URLs of all instances, including this one."""
     is_learner: bool | None = None
     quota: int | None = None
     """In bytes."""
@@ -229,7 +232,7 @@ class Wanted:
     auth: bool | None = None
     """`etcd_auth`."""
     users: dict[str, bool] | None = None
-    """Whether each declared user's password is given. None: root's login is not checked either."""
+    """Whether each declared user has a given password. If None, root's login is not checked."""
     removes_unmanaged: bool = False
     user_roles: dict[str, tuple[str, ...]] = field(default_factory=dict)
     """The roles of each declared user."""
@@ -240,5 +243,8 @@ class Wanted:
 
 
 def oldest_version(members: Iterable[Found]) -> str:
-    """The release with which a cluster is adopted: the others can always go back to it."""
+    """Return the oldest release among the members, with which the cluster is adopted.
+
+    The other members can always go back to that release.
+    """
     return min((found.version for found in members), key=numbers)

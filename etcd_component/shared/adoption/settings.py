@@ -1,4 +1,4 @@
-"""etcd's three ways of configuration as one mapping, by the names of its flags. Pure.
+"""etcd's flags, environment and configuration file as one mapping by flag name. Pure.
 
 Sources: `server/etcdmain/config.go` and `server/embed/config.go` of etcd.
 """
@@ -28,15 +28,21 @@ _NESTED = {
     "PeerTLSInfo": {"CRLFile": "peer-crl-file"},
     "socket-options": {"reuse-port": "socket-reuse-port", "reuse-address": "socket-reuse-address"},
 }
-"""The flags of the keys in the sections of a configuration file."""
+"""The flag that each key stands for, by section of the configuration file."""
 NESTED_FLAGS = frozenset(flag for section in _NESTED.values() for flag in section.values())
-"""etcd ignores these at the top of a file."""
+"""The flags that etcd ignores at the top level of a configuration file."""
 _SECRET = re.compile("pass|secret|^discovery")
-"""Environment files also have variables that are not etcd's, and discovery has a login."""
+"""Names of settings that are omitted because they may hold a secret.
+
+An environment file may also have variables that are not etcd's, and discovery has a login.
+"""
 
 
 def of_process(arguments: Sequence[str], environment: Mapping[str, str]) -> dict[str, str]:
-    """The flags and the variables. With `config-file` among them, etcd ignores all others."""
+    """Return the settings in a process's flags and `ETCD_*` variables.
+
+    If they include `config-file`, etcd ignores all the others.
+    """
     settings = {
         name.removeprefix("ETCD_").lower().replace("_", "-"): value
         for name, value in environment.items()
@@ -52,7 +58,7 @@ def of_process(arguments: Sequence[str], environment: Mapping[str, str]) -> dict
 
 
 def of_file(document: Mapping[str, Any]) -> dict[str, str]:
-    """The keys of a configuration file."""
+    """Return the settings in a parsed configuration file."""
     settings = {}
     for key, value in document.items():
         if isinstance(value, dict):

@@ -11,6 +11,6 @@ _MAGIC = b"age-encryption.org/"
 
 
 def is_encrypted(file: Path) -> bool:
-    """Whether a file is encrypted with age. Raises OSError."""
+    """Return whether a file is encrypted with age. Raises OSError."""
     with file.open("rb") as stream:
         return stream.read(len(_MAGIC)) == _MAGIC

@@ -13,16 +13,17 @@ if TYPE_CHECKING:
     from etcd_component.shared.backups.backup_names import StoredBackup
 
 VERIFIED_KEPT = 2
-"""So many of the newest verified backups are never pruned."""
+"""The number of newest verified backups that are never pruned."""
 GRACE = 1800
-"""Seconds for members that take over, and for taking, storing and verifying a backup."""
+"""Seconds allowed for another member to take over, and to take, store and verify a backup."""
 
 
 @dataclass(frozen=True)
 class Keep:
-    """How many backups a store keeps. Each rule keeps the newest of a period, for so many periods.
+    """How many backups a store keeps.
 
-    A backup stays while one rule wants it.
+    `last` counts the newest backups. Each other rule keeps the newest backup of a period, for that
+    many periods. A backup stays as long as any rule keeps it.
     """
 
     last: int
@@ -32,17 +33,17 @@ class Keep:
 
 
 def is_due(newest: float, now: float, every: float, patience: float) -> bool:
-    """Whether a store needs a new backup from this member. All in seconds.
+    """Return whether a store needs a new backup from this member. All times are in seconds.
 
-    `newest` is when the newest one was taken. `patience` is longer for members that leave the work
-    to others, so the next one takes over when they fail. A backup of the future does not count,
-    unless a clock explains it.
+    `newest` is when the newest backup was taken. `patience` grows with the member's rank, so the
+    next member takes over only if those before it fail. A backup that is dated more than `SKEW` in
+    the future does not count.
     """
     return not -SKEW <= now - newest < every + patience
 
 
 def is_first_due(since: float, now: float, rank: int) -> bool:
-    """Whether a store without any backup needs one from this member. All in seconds.
+    """Return whether an empty store needs a backup from this member. All times are in seconds.
 
     `since` is when backups were declared. Each rank waits a minute longer than the one before.
     """
@@ -50,27 +51,31 @@ def is_first_due(since: float, now: float, rank: int) -> bool:
 
 
 def is_overdue(newest: float, now: float, every: float) -> bool:
-    """Whether a store has waited for a new backup for longer than a failed member explains.
+    """Return whether a store has had no new backup for longer than one failed member explains.
 
-    `newest` is 0 without any, or when the settings last changed if that was later.
+    `newest` is when the newest backup was taken (0 without any), or when the settings last changed
+    if that was later.
     """
     return now - newest > 2 * every + GRACE
 
 
 def is_unverified(newest: float, now: float, verify_every: float) -> bool:
-    """Whether none was verified for too long; see `is_overdue`. Never if `verify_every` is 0."""
+    """Return whether no backup was verified for too long; never if `verify_every` is 0.
+
+    See `is_overdue` for `newest`.
+    """
     return bool(verify_every) and now - newest > 2 * verify_every + DAY
 
 
 def patience(rank: int, tick: float) -> float:
-    """How much longer the member of that rank waits than the first one, in seconds."""
+    """Return how many seconds longer a member of `rank` waits than the first member."""
     return rank * tick
 
 
 def outdated(backups: Iterable[StoredBackup], keep: Keep) -> list[StoredBackup]:
-    """The backups to prune, the oldest first.
+    """Return the backups to prune, the oldest first.
 
-    The newest one and the newest verified ones stay, whatever the rules say.
+    The newest backup and the newest verified ones stay, whatever the rules say.
     """
     newest_first = sorted(backups, reverse=True)
     restorable = [backup for backup in newest_first if backup.is_restorable]
@@ -91,5 +96,5 @@ def _newest_of_each(
 
 
 def _week(taken: int) -> int:
-    """Weeks begin on Monday, in UTC; 1970 began on a Thursday."""
+    """Return the number of the week. Weeks begin on Monday in UTC; 1970 began on a Thursday."""
     return (taken // DAY + 3) // 7

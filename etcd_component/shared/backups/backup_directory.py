@@ -23,7 +23,10 @@ LOST = {
     ),
     "/etc/etcd-monitor": "which is deleted with the monitor",
 }
-"""Directories of the stack's machines that lose backups, also those sent by SFTP; with reasons."""
+"""Directories on the stack's machines in which backups would be lost, each with the reason.
+
+This also applies to backups that are sent there by SFTP.
+"""
 UNUSABLE = {
     **dict.fromkeys(_TEMPORARY, "which the backup service sees as a temporary copy (PrivateTmp)"),
     **dict.fromkeys(("/home", "/root"), "which is hidden from the backup service (ProtectHome)"),
@@ -33,18 +36,18 @@ UNUSABLE = {
 
 
 def of_instance(cluster: str, name: str, data: str) -> dict[str, str]:
-    """The directories that the removal of an instance empties, each with the reason."""
+    """Return the directories that the removal of an instance empties, each with the reason."""
     own = (f"{CONFIGURATIONS}/{cluster}", f"{SNAPSHOTS}/{cluster}")
     return {**dict.fromkeys(own, f"which is deleted with {name}"), **of_data(name, data)}
 
 
 def of_data(owner: str, data: str) -> dict[str, str]:
-    """A data directory with the reason; nothing if `data` is empty."""
+    """Return a data directory with the reason against it, or nothing if `data` is empty."""
     return {data: f"the data directory of {owner}, which is deleted with it"} if data else {}
 
 
 def conflict(directory: str, unusable: Mapping[str, str]) -> str:
-    """`PARENT, REASON` if the directory is one of `unusable` or inside it; otherwise empty."""
+    """Return `PARENT, REASON` if `directory` is or is inside one of `unusable`, else ""."""
     for parent, reason in unusable.items():
         if PurePosixPath(directory).is_relative_to(parent):
             return f"{parent}, {reason}"

@@ -1,10 +1,10 @@
 """What a backup consists of, and the names of its files in a store.
 
-A backup is a snapshot, its manifest, and once it was restored successfully, a note of that. The
-manifest is written last, so a backup without one is not complete.
+A backup is a snapshot and its manifest, plus a note once it was restored successfully. The manifest
+is written last, so a backup without a manifest is incomplete.
 
-Several stacks may share a store, and each may have a cluster `etcd`. So names end with an ID of the
-stack, which counts and deletes its own backups only.
+Several stacks may share a store, and each may have a cluster `etcd`. Names therefore end with an ID
+of the stack, and each stack counts and deletes only its own backups.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ NAME = re.compile(
 
 
 def stack_of(owner: str) -> str:
-    """The ID of a stack in the names of its backups, from the one that claims its nodes."""
+    """Return the stack's ID in backup names, derived from the ID that claims its nodes."""
     return hashlib.sha256(owner.encode()).hexdigest()[:8]
 
 
@@ -42,7 +42,7 @@ class BackupName:
     """`CLUSTER-20261218T140500Z-r81234-0123abcd`: sorts by time."""
 
     taken: int
-    """Seconds since 1970, when the snapshot was asked for."""
+    """When the snapshot was requested, in seconds since 1970."""
     revision: int
     cluster: str
     stack: str
@@ -54,7 +54,7 @@ class BackupName:
 
     @classmethod
     def parse(cls, text: str) -> BackupName | None:
-        """None for the name of something else."""
+        """Parse a backup's name, or return None if `text` is not such a name."""
         match = NAME.fullmatch(text)
         if match is None:
             return None
@@ -72,7 +72,7 @@ class StoredBackup:
     name: BackupName
     is_encrypted: bool = False
     is_verified: bool = False
-    """Whether it was restored successfully, as it is stored."""
+    """Whether the stored file was restored successfully."""
     is_tested: bool = False
     """Whether it was restored successfully before it was encrypted."""
     size: int = 0
@@ -85,7 +85,7 @@ class StoredBackup:
 
     @property
     def is_ahead(self) -> bool:
-        """Whether it was taken in the future: a clock was wrong then, or is now."""
+        """Whether it is dated in the future: a clock was wrong then, or is wrong now."""
         return is_ahead(self.name.taken, time.time())
 
     @property
@@ -100,7 +100,11 @@ class StoredBackup:
 
     @property
     def files(self) -> tuple[str, ...]:
-        """All of its files. The manifest first: without it, what remains is no backup."""
+        """The names of all its files.
+
+        The manifest comes first, so that an interrupted deletion leaves nothing that counts as a
+        backup.
+        """
         notes = ((VERIFIED, self.is_verified), (TESTED, self.is_tested))
         present = (f"{self.name}{end}" for end, is_present in notes if is_present)
         return (self.manifest, *present, self.snapshot)
@@ -108,7 +112,7 @@ class StoredBackup:
 
 @dataclass(frozen=True)
 class Listing:
-    """What a store holds of the clusters with one name."""
+    """The backups in a store that belong to clusters of one name."""
 
     backups: tuple[StoredBackup, ...]
     """The oldest first."""
@@ -122,12 +126,12 @@ class Listing:
 
     @property
     def newest(self) -> StoredBackup | None:
-        """The newest backup; none that a machine with a wrong clock has dated in the future."""
+        """The newest backup that is not dated in the future."""
         return max((backup for backup in self.backups if not backup.is_ahead), default=None)
 
     @property
     def newest_restorable(self) -> StoredBackup | None:
-        """The newest of them that was restored successfully."""
+        """The newest backup that was restored successfully and is not dated in the future."""
         candidates = (
             backup for backup in self.backups if backup.is_restorable and not backup.is_ahead
         )
@@ -135,7 +139,10 @@ class Listing:
 
 
 def split(file: str) -> tuple[BackupName | None, str]:
-    """The backup that a file belongs to, and which part it is; None for another program's file."""
+    """Split a file's name into the backup's name and the suffix.
+
+    The backup's name is None for another program's file.
+    """
     for end in (VERIFIED, TESTED, MANIFEST, ENCRYPTED, SNAPSHOT):
         if file.endswith(end):
             return BackupName.parse(file[: -len(end)]), end
@@ -143,9 +150,9 @@ def split(file: str) -> tuple[BackupName | None, str]:
 
 
 def listing(cluster: str, files: Mapping[str, int], stack: str = "") -> Listing:
-    """Sort the files of a store, with their sizes. Those of other clusters or programs are left.
+    """Group a store's files, given with their sizes, into complete and incomplete backups.
 
-    With `stack`, those of other stacks are left too.
+    Files of other clusters or programs are skipped. With `stack`, so are those of other stacks.
     """
     parts: dict[BackupName, dict[str, int]] = {}
     for file, size in files.items():

@@ -1,6 +1,7 @@
 """What to do about backups that are dated in the future.
 
-No node deletes them by itself: to a node whose clock is behind, every backup looks like that.
+No node deletes such backups by itself, because every backup is in the future for a node whose clock
+is far behind.
 """
 
 from __future__ import annotations
@@ -15,13 +16,13 @@ if TYPE_CHECKING:
 
 
 def counted(count: int) -> str:
-    """What so many of them mean."""
+    """Return a sentence that `count` backups are dated in the future, and what follows."""
     subject = "1 backup is" if count == 1 else f"{count} backups are"
     return f"{subject} dated in the future, and neither counted as recent nor pruned"
 
 
 def removal(names: Sequence[str], target: str, directory: str = "", instance: str = "") -> Remedy:
-    """The step that deletes them from a target, which may be a `directory` on a node."""
+    """Return the remedy that deletes the backups from a target, or from `directory` on a node."""
     patterns = [f"{name}.*" for name in names]
     if not directory:
         return by_hand(Action.OTHER, f"delete the files {', '.join(patterns)} in {target}")

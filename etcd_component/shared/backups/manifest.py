@@ -1,4 +1,4 @@
-"""What is written beside a snapshot, for people and for a restore."""
+"""The manifest and the verification note that are stored beside a snapshot."""
 
 from __future__ import annotations
 
@@ -25,14 +25,14 @@ class UnknownSchema(ValueError):
 
 
 def verification(by: str, keys: int) -> str:
-    """The note that a backup was restored now: by which instance, and how many keys it has."""
+    """Return the JSON note that instance `by` has just restored a backup with `keys` keys."""
     document = {"verified": int(time.time()), "by": by, "keys": keys}
     return json.dumps({"schema": SCHEMA, **document}) + "\n"
 
 
 @dataclass(frozen=True)
 class Manifest:
-    """Where a snapshot comes from, and what it must be like."""
+    """A snapshot's origin, and the sizes and checksums that it must have."""
 
     cluster: str
     cluster_id: int
@@ -46,13 +46,13 @@ class Manifest:
     size: int
     """Bytes of the snapshot before encryption."""
     sha256: str
-    """Of the snapshot before encryption."""
+    """The checksum of the snapshot before encryption."""
     stored_sha256: str
-    """Of the file in the store."""
+    """The checksum of the file in the store."""
     version: str
     """The release of etcd that the member ran."""
     root_password_generation: int
-    """The stack's generation of root's password in the snapshot; a restore sets today's."""
+    """The generation of root's password in the snapshot. A restore sets the current one."""
     recipients: tuple[str, ...] = ()
     """Public keys of age for which it is encrypted; empty if it is not."""
     stored_size: int = 0
@@ -64,12 +64,12 @@ class Manifest:
 
     @property
     def text(self) -> str:
-        """As JSON."""
+        """The manifest as JSON."""
         return json.dumps({"schema": SCHEMA, **asdict(self)}, indent=2) + "\n"
 
     @classmethod
     def parse(cls, text: str) -> Manifest:
-        """Raises ValueError."""
+        """Parse a manifest from JSON. Raises ValueError."""
         try:
             document = json.loads(text)
             if (schema := document.pop("schema")) != SCHEMA:

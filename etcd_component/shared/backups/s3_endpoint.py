@@ -23,12 +23,15 @@ class AwsEndpoint(NamedTuple):
     private: str
     """The labels that name a VPC endpoint, which exists in its own region only."""
     service: str
-    """With its variants, such as `s3-fips.dualstack`."""
+    """The service with its variants, such as `s3-fips.dualstack`."""
     region: str
     domain: str
 
 
 def parse(url: str) -> AwsEndpoint | None:
-    """None for any other server, including one that runs on a machine of AWS."""
+    """Parse the URL of an Amazon S3 endpoint.
+
+    Return None for any other server, even if it runs on a machine of AWS.
+    """
     match = _URL.fullmatch(url.lower())
     return AwsEndpoint(**match.groupdict("")) if match else None

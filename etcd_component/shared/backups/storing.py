@@ -40,27 +40,28 @@ class Target:
     cluster: str
     store: Store
     stack: str = ""
-    """Whose cluster of that name; empty: that of all stacks. See `names.stack_of`."""
+    """The ID of the stack whose backups count; empty for all stacks. See `names.stack_of`."""
 
     def __str__(self) -> str:
         return f"{self.name} ({self.store.where})"
 
     def listing(self) -> Listing:
-        """What it holds. Raises StoreError."""
+        """List the cluster's backups in the store. Raises StoreError."""
         doing(f"looking at {self}")
         return listing(self.cluster, self.store.files(), self.stack)
 
     def add(self, backup: StoredBackup, stored: Path, manifest: Manifest, work: Path) -> Path:
-        """Store a backup; the copy that was read back. Raises AlreadyThere, StoreError.
+        """Store a backup and return the copy that was read back. Raises AlreadyThere, StoreError.
 
-        The manifest comes last: only what was read back unchanged is a backup.
+        The manifest is written last, so a snapshot counts as a backup only once it was read back
+        unchanged.
         """
         doing(f"storing the backup in {self}")
         was_there = False
         try:
             self.store.put(backup.snapshot, stored)
         except AlreadyThere:
-            # It may be this file, if the answer to its upload was lost.
+            # The existing file may be this snapshot, if the answer to its upload was lost.
             was_there = True
         doing(f"reading the backup back from {self}")
         copy = self._get(backup.snapshot, work / f"{self.name}.copy")
@@ -79,7 +80,7 @@ class Target:
         return copy
 
     def manifest_of(self, backup: StoredBackup, work: Path) -> Manifest:
-        """What the backup must be like. Raises StoreError."""
+        """Fetch and parse a backup's manifest. Raises StoreError."""
         try:
             return Manifest.parse(files.read_text(self._get(backup.manifest, work / "manifest")))
         except (StoreError, ValueError) as error:
@@ -88,7 +89,7 @@ class Target:
             ) from None
 
     def verified_keys(self, backup: StoredBackup, work: Path) -> int | None:
-        """How many keys it had when it was restored; None without a readable verification."""
+        """Return the number of keys in a backup's verification note; None if it is unreadable."""
         if not backup.is_restorable:
             return None
         note = f"{backup.name}{VERIFIED if backup.is_verified else TESTED}"
@@ -98,7 +99,7 @@ class Target:
             return None
 
     def fetch(self, backup: StoredBackup, manifest: Manifest, work: Path) -> Path:
-        """The snapshot as it was stored, perhaps encrypted. Raises StoreError."""
+        """Fetch the stored snapshot, perhaps encrypted, and verify it. Raises StoreError."""
         doing(f"fetching {backup.name} from {self}")
         try:
             stored = self._get(backup.snapshot, work / backup.snapshot)
@@ -111,14 +112,15 @@ class Target:
     def add_verification(
         self, backup: StoredBackup, text: str, work: Path, *, is_decrypted: bool = True
     ) -> None:
-        """Note that a backup was restored successfully. Raises StoreError.
+        """Record that a backup was restored successfully. Raises StoreError.
 
-        `is_decrypted` is whether the stored file itself was restored, and not what was encrypted.
+        `is_decrypted` is true if the stored file itself was restored, and false if the snapshot was
+        restored before its encryption.
         """
         self._put_text(f"{backup.name}{VERIFIED if is_decrypted else TESTED}", text, work)
 
     def _get(self, name: str, file: Path) -> Path:
-        """Fetch a file; one of the same name from another target is replaced. Raises StoreError."""
+        """Fetch a file, replacing any local file of that name. Raises StoreError."""
         files.remove(file)
         self.store.get(name, file)
         return file
@@ -138,9 +140,10 @@ class Target:
             files.remove(file)
 
     def prune(self, keep: Keep) -> None:
-        """Delete what the rules no longer keep. Raises StoreError.
+        """Delete the backups that the rules no longer keep. Raises StoreError.
 
-        It only warns of a key that may not delete, and of backups and uploads that stay.
+        Only warn if the access key may not delete, if a manifest cannot be fetched, or if
+        unfinished uploads cannot be removed.
         """
         doing(f"pruning {self}")
         try:
@@ -155,13 +158,13 @@ class Target:
             warn(f"target {self.name}: {problem}")
 
     def prune_first(self, keep: Keep) -> None:
-        """Make room before a file is stored. Errors are left to the storing, which reports them."""
+        """Prune to free space before an upload. Ignore errors, which the upload will report."""
         doing(f"pruning {self}")
         with contextlib.suppress(StoreError, OSError):
             self._remove_outdated(keep)
 
     def clean_up(self) -> str:
-        """Remove what interrupted uploads left. Returns why that failed; empty if it did not."""
+        """Remove what interrupted uploads left. Return why that failed, or "" on success."""
         try:
             self.store.clean_up(self._is_own)
         except StoreError as error:
@@ -173,7 +176,10 @@ class Target:
         return name is not None and (name.cluster, name.stack) == (self.cluster, self.stack)
 
     def _remove_outdated(self, keep: Keep) -> list[StoreError]:
-        """Returns an error for each backup that stays because its manifest cannot be fetched."""
+        """Delete the outdated backups and the abandoned incomplete ones.
+
+        Return an error for each backup that stays because its manifest cannot be fetched.
+        """
         held = self.listing()
         present = [backup for backup in held.backups if not backup.is_ahead]
         unwanted = {backup.name: [*backup.files] for backup in outdated(present, keep)}
@@ -196,7 +202,10 @@ class Target:
         return errors
 
     def _has_unknown_format(self, manifest: str) -> bool:
-        """Whether another release wrote it, which alone knows its files. Raises StoreError."""
+        """Return whether a manifest has another release's schema. Raises StoreError.
+
+        Only that release knows which files belong to the backup.
+        """
         # /tmp may be on the full disk that is being pruned.
         with scratch.directory("etcd-prune-") as work:
             try:
@@ -207,7 +216,7 @@ class Target:
 
 
 def not_pruned(error: StoreError) -> str:
-    """What a store's refusal to delete means, and the fix."""
+    """Explain a store's refusal to delete, and give the fix."""
     return (
         f"old backups could not be deleted: {error}. If a lifecycle rule or another program"
         " deletes them, set `prune: false` on the target"

@@ -1,4 +1,4 @@
-"""Backups for people, on a node and on the machine that runs Pulumi."""
+"""The table of backups that is printed on a node and on the machine that runs Pulumi."""
 
 from __future__ import annotations
 
@@ -13,14 +13,15 @@ if TYPE_CHECKING:
     from etcd_component.shared.backups.backup_names import Listing, StoredBackup
 
 _COLUMNS = {"name": "<", "age": ">", "size": ">", "verified": "<", "encrypted": "<"}
-"""Each with its alignment."""
+"""The alignment of each column."""
 _KIB = 1024
 
 
 def table(held: Listing, now: float) -> Iterator[str]:
-    """The backups of a target as lines, the newest first; `now` in seconds since 1970.
+    """Yield the lines of a target's table, the newest backup first.
 
-    It advises no deletion: to a clock that is behind, the newest good backups are in the future.
+    `now` is in seconds since 1970. The table never advises deleting backups that are dated in the
+    future: if this machine's clock is behind, those are the newest good backups.
     """
     if not held.backups:
         yield "  no backup"

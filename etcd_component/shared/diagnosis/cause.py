@@ -1,4 +1,4 @@
-"""The cause of a trouble, and its words in a failed step."""
+"""The diagnosed cause of a fault, and how a failed step reports it."""
 
 from __future__ import annotations
 
@@ -25,14 +25,17 @@ class Cause:
     """What was seen, without a full stop. It is printed after the name of `member`."""
     remedy: Remedy
     member: str = ""
-    """The instance on whose machine it is; empty if it is on none in particular."""
+    """The instance whose machine has the cause; empty if no single machine has it."""
     explains: tuple[str, ...] = ()
     """The members whose symptoms follow from it."""
     trouble: Trouble | None = None
     is_note: bool = False
-    """Whether etcd works in spite of it. Then it fails no preflight, and explains no failure."""
+    """Whether etcd works despite the cause. A note fails no preflight and explains no failure."""
     is_one_sided: bool = False
-    """Whether it guesses about another machine. The status omits it, because it asks that one."""
+    """Whether the cause is a guess about another machine.
+
+    The status omits such a cause, because it inspects that machine itself.
+    """
 
     @property
     def line(self) -> str:
@@ -43,12 +46,12 @@ class Cause:
 def of_member(
     type_: FindingType, name: str, problem: str, remedy: Remedy, trouble: Trouble | None = None
 ) -> Cause:
-    """A cause on one machine, which explains the symptoms of its member."""
+    """Return a cause on one machine, which explains the symptoms of that machine's member."""
     return Cause(type_, problem, remedy, name, (name,), trouble)
 
 
 def before_symptom(causes: Sequence[Cause], symptom: str, *, is_certain: bool = True) -> str:
-    """The message of a failed step: the causes, what has failed, and the fix for the causes."""
+    """Return the message of a failed step: the causes, the symptom, and the causes' fixes."""
     return Text(
         "{causes}. {link}: {symptom}. Fix: {fixes}; then run this again",
         causes=join(". ", (cause.line for cause in causes)),

@@ -1,4 +1,4 @@
-"""The one list of causes. The preflight, a failed step and the status all ask it. Pure."""
+"""The one list of causes, which the preflight, a failed step and the status all use. Pure."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 def _each(
     rule: Callable[[str, Readings], Iterable[Cause]],
 ) -> Callable[[Mapping[str, Readings]], Iterable[Cause]]:
-    """Apply a rule about one machine to all."""
+    """Turn a rule about one machine into a rule about all machines."""
     return lambda nodes: (cause for name, seen in nodes.items() for cause in rule(name, seen))
 
 
@@ -32,12 +32,12 @@ RULES: tuple[Callable[[Mapping[str, Readings]], Iterable[Cause]], ...] = (
     clocks.skewed,
     network.rule,
 )
-"""A cause stands before those that may follow from it."""
+"""The rules in order: a cause comes before those that may follow from it."""
 
 
 def diagnose(nodes: Mapping[str, Readings]) -> list[Cause]:
-    """The causes that readings show, which are given by instance.
+    """Return the causes that the readings show. `nodes` maps instances to their readings.
 
-    The status has those of all inspected nodes; the preflight and a step have only their own.
+    The status passes all inspected nodes. The preflight and a step pass only their own node.
     """
     return [cause for rule in RULES for cause in rule(nodes)]

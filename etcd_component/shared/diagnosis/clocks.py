@@ -21,10 +21,15 @@ CLOCK_SKEW = FindingType(
 _TOLERATED = 5
 """Seconds; the preflight refuses a clock that is further behind."""
 _OF_THE_READER = Clock()
+"""The clock of the machine that took the readings, which has no offset from itself."""
 
 
 def skewed(nodes: Mapping[str, Readings]) -> Iterator[Cause]:
-    """A clock differs from most others. That of the reader can only speak for a node."""
+    """Yield a cause for each node whose clock is skewed.
+
+    A clock is skewed if it differs from most other nodes' clocks, or from one that agrees with the
+    reader's clock. A clock that agrees with the reader's is never reported.
+    """
     clocks = {
         name: seen.clock for name, seen in nodes.items() if seen.clock.read and seen.clock.asked
     }
@@ -42,9 +47,10 @@ def skewed(nodes: Mapping[str, Readings]) -> Iterator[Cause]:
 
 
 def _lead(first: Clock, second: Clock) -> float:
-    """The seconds by which the first is certainly ahead, or if negative, behind.
+    """Return the seconds by which `first` is certainly ahead of `second`; negative if behind.
 
-    Each was read at some time between question and answer, so a slow node never looks skewed.
+    Each clock was read at some time between the request and the answer. Only a difference beyond
+    that uncertainty counts, so a slow node never looks skewed.
     """
     least = (first.read - first.answered) - (second.read - second.asked)
     most = (first.read - first.asked) - (second.read - second.answered)

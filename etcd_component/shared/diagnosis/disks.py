@@ -58,16 +58,16 @@ DISK_QUOTA = FindingType(
 
 
 SLOW_FLUSH = 0.1
-"""Seconds: etcd's default heartbeat interval, and ten times what it asks of a disk."""
+"""Seconds: etcd's default heartbeat interval, and ten times the latency that it asks of a disk."""
 _HARMFUL_FLUSH = 0.5
-"""Two such flushes outlast the default election timeout."""
+"""Seconds. Two such flushes outlast the default election timeout."""
 _LEAST_EVIDENCE = 1.0
 """Seconds that etcd must have waited in all, so that one hiccup is not a finding."""
 _SLOW_TRIAL_MS = 10.0
 
 
 def broken(name: str, seen: Readings) -> Iterator[Cause]:
-    """The disk does not take etcd's writes, however much space it has."""
+    """Yield a cause if the disk hangs, has I/O errors, is read-only or is over its quota."""
     disk, words = seen.data_disk, seen.ending.last_words
     it = f"the disk of {disk.directory or 'the data'} on {name}"
     if disk.silence:
@@ -89,7 +89,7 @@ def broken(name: str, seen: Readings) -> Iterator[Cause]:
 
 
 def full(name: str, seen: Readings) -> Iterator[Cause]:
-    """The disk lacks the space or the inodes for the next file of etcd's log."""
+    """Yield a cause for each disk without the space or the inodes for etcd's next log file."""
     if seen.data_disk.error:
         return  # Its free space is unknown.
     state = seen.process.state
@@ -109,7 +109,7 @@ def full(name: str, seen: Readings) -> Iterator[Cause]:
 
 
 def slow(name: str, seen: Readings) -> Iterator[Cause]:
-    """The flushes of the running etcd are slow now."""
+    """Yield a cause if the running etcd's flushes are slow at present."""
     flushes = seen.flushes
     if seen.process.is_suspended or seen.process.is_frozen or seen.data_disk.silence:
         return
@@ -130,7 +130,7 @@ def slow(name: str, seen: Readings) -> Iterator[Cause]:
 
 
 def tried(name: str, seen: Readings) -> Iterator[Cause]:
-    """The same faults on a disk that need not have an etcd yet."""
+    """Yield a cause if the preflight's trial write failed or was slow. That needs no etcd."""
     trial = seen.trial_write
     if trial.lacks_inodes:
         remedy = by_hand(Action.FREE_DISK, free_inodes(trial.directory), name)

@@ -41,7 +41,7 @@ class Trait(Flag):
     DISK_FAILURE = auto()
     """The member cannot write to its data disk."""
     INDEPENDENT_OF_DISK = auto()
-    """A failed or missing disk does not hide it, although it advises a repair or a rejoin."""
+    """A failed or missing disk does not hide the finding, though it advises a repair or rejoin."""
     FIXED_BY_RESTART = auto()
     """Its repair restarts a running member, so the rules for a restart apply."""
     PRINTED_ONCE = auto()
@@ -88,11 +88,11 @@ class Condition(Flag):
 
 
 class Urgency(IntEnum):
-    """Problems are fixed in this order, because an earlier one can make a later cure fail."""
+    """The order in which to fix problems, because an earlier problem can make a later fix fail."""
 
     SPLIT_BRAIN = auto()
     SILENT_MAJORITY = auto()
-    """No cure on the other machines can bring the quorum back."""
+    """Too few voters' machines answer, so no fix on those can restore the quorum."""
     CAUSE = auto()
     ALARM = auto()
     SILENT_MACHINE = auto()
@@ -101,7 +101,7 @@ class Urgency(IntEnum):
     UNFINISHED = auto()
     OUTAGE = auto()
     OBSTACLE = auto()
-    """The table holds the cure back, and the steps only clear its way."""
+    """The table of operations blocks the fix, and the advised steps only unblock it."""
     UNEXPLAINED_OUTAGE = auto()
     OTHER = auto()
     UNEXPLAINED = auto()
@@ -121,4 +121,4 @@ class FindingType:
     needs: tuple[str, ...] = ()
     """The finding is omitted if one of these parts of `agent.report.facts` is unknown."""
     urgency: Urgency = Urgency.UNEXPLAINED
-    """The finding is at least this urgent. A known cure, an outage or a cause ranks it higher."""
+    """The finding's minimum urgency. A known fix, an outage or a cause ranks it higher."""

@@ -1,4 +1,7 @@
-"""How far new connections from one node get. Established ones outlive a change of a firewall."""
+"""How far new connections from one node get.
+
+Established connections prove nothing, because they outlive a change of a firewall.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +14,7 @@ FORBIDDEN = "forbidden"
 DROPPED = "dropped"
 REJECTED = "rejected"
 REFUSED = "refused"
-"""By a reset: nothing listens there, or a firewall pretends so."""
+"""The connection was reset: nothing listens there, or a firewall pretends so."""
 OPEN = "open"
 """The port accepts connections, and no more is known: etcd may be starting, busy or frozen."""
 TLS_FAILED = "tls-failed"
@@ -31,7 +34,7 @@ WORDS = {
     FOREIGN: "it does not answer as etcd does",
     ANSWERED: "answered",
 }
-"""For each outcome, in the order of how far the connection got."""
+"""The text for each outcome, in the order of how far the connection got."""
 BLOCKED = (NO_NAME_SERVER, UNRESOLVED, NO_ROUTE, FORBIDDEN, DROPPED, REJECTED)
 
 
@@ -45,12 +48,12 @@ class Link:
     outcome: str
     is_peer_port: bool = True
     address: str = ""
-    """What `host` resolves to; of several addresses, the one with which it got furthest."""
+    """What `host` resolves to; of several addresses, the one where the connection got furthest."""
     detail: str = ""
-    """The error of TLS."""
+    """The TLS error."""
     loses_large_packets: bool = False
     mtu: int = 0
-    """If it does, the bytes of the largest packet that has arrived there; 0 if unknown."""
+    """With `loses_large_packets`, the size of the largest packet that arrived; 0 if unknown."""
     source: str = ""
     """The address from which the connection left; empty if unknown."""
 
@@ -66,19 +69,19 @@ class Network:
 
     links: tuple[Link, ...] = ()
     host: str = ""
-    """Its advertised name or address; empty if nothing was probed."""
+    """The node's advertised name or address; empty if nothing was probed."""
     addresses: tuple[str, ...] = ()
     """What `host` resolves to on the node itself."""
     ports: tuple[int, ...] = ()
-    """Its peer port and its client port."""
+    """The node's peer port and client port."""
     serving: tuple[int, ...] = ()
-    """Those on which its etcd listens, unless it has only just started."""
+    """The ports on which the node's etcd listens, unless it has only just started."""
     is_listed: bool = False
-    """Whether the links follow its etcd's member list. Otherwise their ports may not be in use."""
+    """Whether the links come from etcd's member list. Otherwise their ports may not be in use."""
     is_isolated: bool = False
-    """Whether it reaches no other peer port, and its etcd has no leader."""
+    """Whether the node reaches no other peer port, and its etcd has no leader."""
     lacks_address: bool = False
-    """Whether it is isolated, and no interface has the address that its etcd binds to."""
+    """Whether the node is isolated, and no interface has the address that its etcd binds to."""
     connected: tuple[str, ...] = ()
     """If a link is blocked, the members to which its etcd still has an older connection."""
     is_preflight: bool = False

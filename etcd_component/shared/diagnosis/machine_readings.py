@@ -14,9 +14,9 @@ class DataDisk:
 
     directory: str = ""
     read_only: str = ""
-    """Its mount point if it is mounted read-only."""
+    """The mount point if the file system is mounted read-only; otherwise empty."""
     error: str = ""
-    """What the disk or its server has answered instead of a listing."""
+    """The error with which a listing of the directory failed."""
     silence: float = 0
     """The seconds for which a listing has had no answer; 0 if it had one."""
 
@@ -37,7 +37,7 @@ class Flushes:
 
     count: int = 0
     seconds: float = 0
-    """Of all of them together."""
+    """The total duration of the flushes."""
     blocked: float = 0
     """For how many seconds etcd was seen in one system call on its log."""
 
@@ -47,13 +47,13 @@ class EtcdProcess:
     """etcd's unit and its process. A limit of 0 means none, or unknown."""
 
     name: str = ""
-    """Of the unit."""
+    """The name of the unit."""
     state: str = ""
     """The unit's ActiveState."""
     is_suspended: bool = False
-    """By a signal such as SIGSTOP."""
+    """Whether a signal such as SIGSTOP has stopped the process."""
     is_frozen: bool = False
-    """By its control group."""
+    """Whether the unit's control group is frozen."""
     open_files: int = 0
     file_limit: int = 0
     memory: int = 0
@@ -63,18 +63,18 @@ class EtcdProcess:
 
 @dataclass(frozen=True)
 class EtcdExit:
-    """How etcd last ended in this boot; empty also if it runs since a requested start."""
+    """How etcd last exited in this boot; empty if it has run since it was started on request."""
 
     kind: str = ""
     detail: str = ""
     """The exit status, or the name of the signal."""
     age: int = 0
-    """Seconds since then."""
+    """Seconds since the exit."""
     hit_start_limit: bool = False
     is_overcome: bool = False
     """Whether a later process is ready, or has run for a while."""
     last_words: str = ""
-    """Its last fatal error, unless it is overcome."""
+    """etcd's last fatal error; empty if `is_overcome`."""
     unit: str = ""
 
     def __str__(self) -> str:
@@ -89,7 +89,10 @@ class EtcdExit:
 
 @dataclass(frozen=True)
 class Clock:
-    """A node's clock, in seconds since 1970. The status adds its own; 0 means unknown."""
+    """A reading of a node's clock, in seconds since 1970; 0 means unknown.
+
+    `read` is the node's time. The status adds its own times of the request and the answer.
+    """
 
     read: float = 0
     asked: float = 0

@@ -1,7 +1,8 @@
 """The causes that the links between the nodes show. Pure.
 
-A machine that is off looks like a firewall that drops, and a stopped etcd like one that resets. So
-a failed link is a fault only with evidence that its other end is there.
+A machine that is off looks like a firewall that drops packets, and a stopped etcd looks like a
+firewall that resets connections. A failed link therefore counts as a fault only if there is
+evidence that its other end is up.
 """
 
 from __future__ import annotations
@@ -26,7 +27,10 @@ _OF_NAMES = (causes.no_name_server, causes.wrong_name)
 
 
 def rule(nodes: Mapping[str, Readings]) -> Iterator[Cause]:
-    """The causes in the network. A preflight only warns: the other machines may not be ready."""
+    """Yield the causes in the network.
+
+    In a preflight they are only notes, because the other machines may not be ready yet.
+    """
     networks = {name: readings.network for name, readings in nodes.items()}
     is_preflight = any(each.is_preflight for each in networks.values())
     for cause in causes_in(networks):
@@ -34,7 +38,7 @@ def rule(nodes: Mapping[str, Readings]) -> Iterator[Cause]:
 
 
 def causes_in(networks: Mapping[str, Network]) -> Iterator[Cause]:
-    """One cause for each kind of fault, and for each machine on which to look for it."""
+    """Yield one cause for each kind of fault and each machine on which to look for it."""
     faults = dict(_faults(networks))
     for name, network in networks.items():
         if network.is_isolated and (cut := _cut_of(name, networks, faults)):
@@ -51,7 +55,7 @@ def causes_in(networks: Mapping[str, Network]) -> Iterator[Cause]:
 
 
 def causes_among_running(name: str, failed: Sequence[Link]) -> list[Cause]:
-    """The causes of one member's failed links to members that are known to serve."""
+    """Return the causes of one member's failed links to members that are known to serve."""
     faults = {Fault(name, link): _of_itself(link) or causes.closed_port for link in failed}
     return [*_grouped(faults)]
 
@@ -66,7 +70,7 @@ def _grouped(faults: Mapping[Fault, _Kind]) -> Iterator[Cause]:
 
 
 def broken_pairs(networks: Mapping[str, Network]) -> set[frozenset[str]]:
-    """The pairs of members of which at least one cannot connect to the other's peer port."""
+    """Return the pairs of members in which at least one cannot reach the other's peer port."""
     return {
         fault.ends
         for fault, kind in _faults(networks)
@@ -86,11 +90,15 @@ def _faults(networks: Mapping[str, Network]) -> Iterator[tuple[Fault, _Kind]]:
 
 
 def _kind(link: Link, own: Network, other: Network | None) -> _Kind | None:
-    """What is wrong with a link. `other` is the reading at its far end, if there is one."""
+    """Return the kind of a link's fault, or None if it has none.
+
+    `other` is the reading at the link's far end, if there is one.
+    """
     is_expected = other or own.is_preflight or link.name in own.connected
     if link.outcome == links.UNRESOLVED and not is_expected:
         return causes.silent  # A cloud deletes the name with the machine.
-    # Without a listener no segment size is agreed, so TCP may never send such packets.
+    # Lost large packets prove nothing on a refused link: without a listener no segment size is
+    # agreed, so TCP may never send such packets.
     if (link.outcome != links.REFUSED or own.is_preflight) and (kind := _of_itself(link)):
         return kind
     kind = _failure(link, own, other)
@@ -100,7 +108,7 @@ def _kind(link: Link, own: Network, other: Network | None) -> _Kind | None:
 
 
 def _of_itself(link: Link) -> _Kind | None:
-    """The kinds that need no comparison with another link."""
+    """Return the kind of fault that a link shows without comparison with other links, if any."""
     if link.loses_large_packets:
         return causes.small_mtu
     kinds = {
@@ -132,7 +140,7 @@ def _failure(link: Link, own: Network, other: Network | None) -> _Kind | None:
 def _cut_of(
     name: str, networks: Mapping[str, Network], faults: Mapping[Fault, _Kind]
 ) -> list[Fault]:
-    """The faults around an isolated member; none if a more exact cause describes them."""
+    """Return the faults around an isolated member, or none if a more exact cause explains them."""
     around = [each for each in faults if name in each.ends and len(each.ends) > 1]
     kinds = {faults[each] for each in around}
     if kinds == {causes.silent} or networks[name].lacks_address:
@@ -143,7 +151,11 @@ def _cut_of(
 
 
 def _place(kind: _Kind, fault: Fault, alike: Sequence[Fault]) -> str:
-    """The member on whose machine to look: for a path, the end that most such faults share."""
+    """Return the member on whose machine to look for a fault.
+
+    For a fault of the path between two members, that is the end which most faults of this kind
+    share.
+    """
     if kind in (*_OF_NAMES, causes.outgoing_rule, causes.silent):
         return fault.source
     if kind in (causes.closed_port, causes.foreign_listener):

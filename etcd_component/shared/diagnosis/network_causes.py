@@ -1,4 +1,4 @@
-"""The words and the remedy for each kind of fault between nodes; `network` decides the kind.
+"""The message and the remedy for each kind of fault between nodes; `network` decides the kind.
 
 Each function takes the member on whose machine to look, and the faults of that kind there.
 """
@@ -84,7 +84,7 @@ class Fault(NamedTuple):
 
 
 def cut_off(name: str, faults: Sequence[Fault]) -> Cause:
-    """A member without a leader reaches no peer, and no peer reaches it."""
+    """Return the cause for a leaderless member that reaches no peer, and that no peer reaches."""
     fix = _restore(name, faults)
     outward = [each for each in faults if each.source == name] or faults
     problem = f"{name} is cut off from its peers: {_who(outward)}"
@@ -93,7 +93,7 @@ def cut_off(name: str, faults: Sequence[Fault]) -> Cause:
 
 
 def cut_off_or_alone(name: str, faults: Sequence[Fault]) -> Cause:
-    """The same, without a sign of life from any peer."""
+    """Return the cause for a member that is cut off, or whose peers' machines are all down."""
     problem = f"{name} is cut off from its peers, or their machines are down: {_who(faults)}"
     fix = Text(
         "restore its network or start those machines; {etcd-cluster:status} tells which is needed"
@@ -102,7 +102,7 @@ def cut_off_or_alone(name: str, faults: Sequence[Fault]) -> Cause:
 
 
 def lost_address(name: str, host: str) -> Cause:
-    """A member is cut off because its machine no longer has its address."""
+    """Return the cause for a member whose machine no longer has the member's address."""
     problem = f"{name} is cut off from its peers: no interface of its machine has {host}"
     fix = Text(
         "bring up the network interface of {name} with {address}; if the machine has a new address,"
@@ -114,7 +114,7 @@ def lost_address(name: str, host: str) -> Cause:
 
 
 def silent(name: str, faults: Sequence[Fault]) -> Cause:
-    """Nothing comes back from a machine, which may be off."""
+    """Return the cause for a machine that does not reply, and may be off."""
     listed = ", ".join(
         f"{link.name} at {link.host} port {link.port} ({link.words})" for _, link, _ in faults
     )
@@ -124,13 +124,13 @@ def silent(name: str, faults: Sequence[Fault]) -> Cause:
 
 
 def closed_port(name: str, faults: Sequence[Fault]) -> Cause:
-    """A firewall stops new connections to a machine that is up."""
+    """Return the cause for a firewall that blocks new connections to a machine that is up."""
     fix = Text("open {ports} on {name} {how}", ports=_ports(faults), name=name, how=_how(faults))
     return _blocking(PORT_CLOSED, name, faults, Action.OPEN_PORT, fix)
 
 
 def outgoing_rule(name: str, faults: Sequence[Fault]) -> Cause:
-    """A machine's own firewall does not let it connect."""
+    """Return the cause for a machine whose own firewall blocks its outgoing connections."""
     fix = (
         f"allow outgoing connections to {_ports(faults)} in the firewall of {name}"
         " (`nft list ruleset` or `iptables -S` shows its rules)"
@@ -139,13 +139,17 @@ def outgoing_rule(name: str, faults: Sequence[Fault]) -> Cause:
 
 
 def unreachable(name: str, faults: Sequence[Fault]) -> Cause:
-    """Nothing comes back from a machine that is up."""
+    """Return the cause for a machine that is known to be up, but does not reply."""
     fix = _restore(name, faults)
     return _blocking(PEER_UNREACHABLE, name, faults, Action.MEND_NETWORK, fix)
 
 
 def only_established(name: str, faults: Sequence[Fault]) -> Cause:
-    """The same, if only etcd's connection shows that. It outlives a machine by some seconds."""
+    """Return the cause for a machine that does not reply, but still has a connection with etcd.
+
+    That connection is weak evidence that the machine is up, because it outlives a machine by some
+    seconds.
+    """
     cause = unreachable(name, faults)
     remedy = cause.remedy + ", unless a machine has gone down in the last seconds"
     return replace(cause, remedy=remedy, is_one_sided=True)
@@ -170,7 +174,10 @@ def _blocking(
 
 
 def no_name_server(name: str, faults: Sequence[Fault]) -> Cause:
-    """A machine's lookups time out or fail, which says nothing about the names themselves."""
+    """Return the cause for a machine whose name server fails or times out.
+
+    That says nothing about whether the names themselves are correct.
+    """
     hosts = _and(each.link.host for each in faults)
     problem = f"{name} cannot resolve {hosts}: its name server fails, or does not answer in time"
     fix = (
@@ -181,7 +188,7 @@ def no_name_server(name: str, faults: Sequence[Fault]) -> Cause:
 
 
 def wrong_name(name: str, faults: Sequence[Fault]) -> Cause:
-    """A member's name has no address on another machine, or a different one."""
+    """Return the cause for a member's name that another machine resolves wrongly or not at all."""
     seen = (
         f"{name} cannot reach {link.name}: {link.host} resolves to {link.address} on {name}, but to"
         f" {_and(expected)} on {link.name}"
@@ -196,7 +203,7 @@ def wrong_name(name: str, faults: Sequence[Fault]) -> Cause:
 
 
 def small_mtu(name: str, faults: Sequence[Fault]) -> Cause:
-    """Small packets arrive and large ones are lost, without a message to their sender."""
+    """Return the cause for a path that delivers small packets and silently drops large ones."""
     mtu = min((each.link.mtu for each in faults if each.link.mtu), default=0)
     lost = f"packets above {mtu} bytes" if mtu else "large packets"
     problem = (
@@ -214,7 +221,7 @@ def small_mtu(name: str, faults: Sequence[Fault]) -> Cause:
 
 
 def foreign_listener(name: str, faults: Sequence[Fault]) -> Cause:
-    """Another program answers at a member's peer URL."""
+    """Return the cause for another program that answers at a member's peer URL."""
     link = faults[0].link
     problem = f"another program answers in the place of {name}: {_who(faults)}"
     fix = (
@@ -227,7 +234,11 @@ def foreign_listener(name: str, faults: Sequence[Fault]) -> Cause:
 
 
 def tls_failure(name: str, faults: Sequence[Fault]) -> Cause:
-    """Only the far end knows why it has rejected a certificate."""
+    """Return the cause for a failed TLS handshake.
+
+    The remedy points to the far end's journal, because only that end knows why it rejected a
+    certificate.
+    """
     look = Text(
         'search the journal of {names} for "rejected connection"; if it names an address that a'
         " certificate lacks, add that to {etcd_cert_names}",
@@ -245,7 +256,7 @@ def _cause(
 
 
 def _who(faults: Sequence[Fault]) -> str:
-    """Who cannot reach whom, on which port, and how far the connections get."""
+    """Describe who cannot reach whom, on which port, and how far the connections get."""
     targets: dict[str, list[str]] = {}
     for source, link, _ in faults:
         targets.setdefault(source, []).append(link.name)
@@ -273,7 +284,10 @@ def _and(words: Iterable[str]) -> str:
 
 
 def _how(faults: Sequence[Fault]) -> str:
-    """Say for whom to open a port. The command depends on rules that only its machine can read."""
+    """Describe for whom to open a port, and where to find the command.
+
+    The command depends on firewall rules that only the port's machine can read.
+    """
     sources = [each.link.source for each in faults if each.link.source]
     such_as = f", such as {_and(sources)}" if sources else ""
     return Text(

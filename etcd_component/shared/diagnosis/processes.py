@@ -46,13 +46,16 @@ ETCD_KILLED = FindingType(
 
 _AT_LIMIT = 0.95
 _RESERVED_FILES = 150
-"""etcd keeps these for itself, and accepts no further client (`server/embed/etcd.go`)."""
+"""The file descriptors that etcd keeps for itself.
+
+etcd accepts no further client when only these are left (`server/embed/etcd.go`).
+"""
 _RECENT = 3600
 """Seconds for which a kill is worth a note after etcd has come back."""
 
 
 def suspended(name: str, seen: Readings) -> Iterator[Cause]:
-    """The process exists, and gets no processor time."""
+    """Yield a cause if the process exists, but is frozen or stopped by a signal."""
     process = seen.process
     if process.is_frozen:
         problem, line = "etcd's unit is frozen", f"systemctl thaw {process.name}"
@@ -66,7 +69,7 @@ def suspended(name: str, seen: Readings) -> Iterator[Cause]:
 
 
 def out_of_files(name: str, seen: Readings) -> Iterator[Cause]:
-    """The process cannot open another file or connection."""
+    """Yield a cause if the process cannot open another file or connection."""
     process, words = seen.process, seen.ending.last_words
     if process.file_limit and process.open_files >= process.file_limit - _RESERVED_FILES:
         evidence = f"it has {process.open_files}, and its limit is {process.file_limit}"
@@ -84,7 +87,10 @@ def out_of_files(name: str, seen: Readings) -> Iterator[Cause]:
 
 
 def out_of_memory(name: str, seen: Readings) -> Iterator[Cause]:
-    """The process lacks memory. Its unit exempts it from the OOM killer, so a limit stalls it."""
+    """Yield a cause if the process lacks memory.
+
+    The unit exempts etcd from the OOM killer, so a memory limit stalls etcd instead of killing it.
+    """
     process, ending = seen.process, seen.ending
     if process.memory_limit and process.memory >= _AT_LIMIT * process.memory_limit:
         evidence = f"it has reached its unit's limit of {described_size(process.memory_limit)}"
@@ -98,9 +104,9 @@ def out_of_memory(name: str, seen: Readings) -> Iterator[Cause]:
 
 
 def ended(name: str, seen: Readings) -> Iterator[Cause]:
-    """The unit is not started any more, or etcd has come back from a kill that may recur."""
+    """Yield a cause if systemd has given up on etcd, or a note if etcd was recently killed."""
     ending = seen.ending
-    # With a fatal error of its own, etcd would only fail again.
+    # If etcd logged a fatal error, a reset of the start limit would only let it fail again.
     if ending.hit_start_limit and not ending.last_words:
         problem = "systemd has given up at the start limit of etcd's unit"
         remedy = Remedy(

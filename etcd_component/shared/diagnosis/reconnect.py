@@ -17,13 +17,15 @@ if TYPE_CHECKING:
 
 
 def objection(name: str, found: Sequence[Link], voters: int, *, is_recovery: bool) -> str:
-    """Why the member must not restart, by its links to healthy voters' peer ports; or empty.
+    """Return why the member must not restart, or "" if it could reconnect afterwards.
 
-    A recovery needs only a quorum of the `voters`. So does a refused connection, because a voter
-    announces a new peer port before it listens there. TLS does not count: a restart may be what
-    loads the right CA.
+    `found` holds its links to the peer ports of the healthy voters. Any blocked link prevents a
+    restart, but a recovery only needs to reach a quorum of the `voters`. A refused connection also
+    counts only if no quorum is reached, because a voter announces a new peer port before it listens
+    there. TLS failures do not count, because the restart may be what loads the right CA.
     """
-    # Without a listener no segment size is agreed, so TCP may never send the packets that are lost.
+    # Lost large packets prove nothing on a refused link: without a listener no segment size is
+    # agreed, so TCP may never send such packets.
     tried = [each for each in found if each.outcome != links.REFUSED]
     blocked = [each for each in tried if each.outcome in links.BLOCKED or each.loses_large_packets]
     refused = [each for each in found if each.outcome == links.REFUSED and each.name != name]

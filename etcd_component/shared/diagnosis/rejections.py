@@ -1,4 +1,4 @@
-"""A member logs which clients it has rejected. `agent.probes.rejections` reads that log."""
+"""The clients that a member has rejected, as `agent.probes.rejections` finds them in its log."""
 
 from __future__ import annotations
 
@@ -15,21 +15,24 @@ REVOKED = "the client's certificate is revoked"
 NO_CERTIFICATE = "the client has no certificate"
 NO_VERSION = "they have no TLS version in common"
 NO_SUITE = "they have no cipher suite in common"
-"""A rollout tells these details of a handshake from the others."""
+"""A rollout distinguishes these four details of a handshake from all others."""
 
 RECENT_SECONDS = 120
-"""A node's facts cover this time. Patroni tries again in each cycle, by default every 10 s."""
+"""The period that a node's facts cover. Patroni retries in each cycle, by default every 10 s."""
 
 
 @dataclass(frozen=True)
 class Rejection:
-    """A member has rejected a client, once or repeatedly. The client chooses parts of the texts."""
+    """A member's rejection of a client, once or repeatedly.
+
+    The client controls parts of the texts.
+    """
 
     kind: str
     client: str
-    """A handshake has the client's IP address here, and the other kinds have the user's name."""
+    """The client's IP address for a handshake, and the user's name for the other kinds."""
     detail: str = ""
-    """A handshake has the reason as a clause here, and a denied permission has the key."""
+    """The reason as a clause for a handshake, and the key for a denied permission."""
     count: int = 1
     age: float = 0.0
-    """So many seconds have passed since the last time."""
+    """Seconds since the last rejection."""

@@ -12,7 +12,7 @@ class CauseScope(Enum):
 
     ANY = "any"
     NETWORK = "network"
-    """Another member does not answer, which no fault of this disk or process brings about."""
+    """Another member does not answer, which no fault of this disk or process can cause."""
     START = "start"
     """etcd is not ready. The network does not count if etcd fails with an error of its own."""
     UNKNOWN = "unknown"
@@ -20,11 +20,14 @@ class CauseScope(Enum):
 
 
 class Symptom(Refusal):
-    """The frame runs the probes for it. If they show a cause, its remedy replaces `advice`."""
+    """A refusal after which the agent runs the probes to find the cause.
+
+    If the probes show a cause, its remedy replaces `advice`.
+    """
 
     def __init__(
         self, problem: str, advice: str = "", details: str = "", scope: CauseScope = CauseScope.ANY
     ) -> None:
-        """`problem` and `advice` are sentences without their last full stop."""
+        """Build the refusal. `problem` and `advice` are sentences without the last full stop."""
         super().__init__(problem + ". " + advice if advice else problem, details)
         self.problem, self.scope = problem, scope

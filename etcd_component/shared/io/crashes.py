@@ -8,7 +8,10 @@ _PACKAGE = __name__.partition(".")[0]
 
 
 def described(error: BaseException) -> str:
-    """Return its type and its last place in our code. Its text may quote a password."""
+    """Return an error's type and its last location in this package.
+
+    The error's text is omitted, because it may quote a password.
+    """
     places = [
         f" in {module}, line {line}"
         for frame, line in traceback.walk_tb(error.__traceback__)

@@ -1,6 +1,6 @@
 """Reading and changing files. Changes are atomic, and on the disk when a function returns.
 
-So a power failure keeps their order, also across file systems.
+A power failure therefore cannot reorder changes, even across file systems.
 """
 
 from __future__ import annotations
@@ -30,13 +30,13 @@ OWN = r"^# Written by etcd-(node|monitor)"
 _FLUSHED_AT = 1024 * 1024
 """Bytes between two flushes; a disk writes them in a few milliseconds."""
 _NO_FSYNC = {errno.EINVAL, errno.ENOTSUP, errno.ENOSYS, errno.EROFS}
-"""What file systems answer that cannot flush a directory, such as SMB and mounted buckets."""
+"""The errors of file systems that cannot flush a directory, such as SMB and mounted buckets."""
 PRIVATE = 0o700
 """The mode of a directory that only its owner can enter."""
 
 
 def read_text(path: Path) -> str:
-    """The text of a file; empty if it is missing or unreadable."""
+    """Return the text of a file, or "" if it is missing or unreadable."""
     try:
         return path.read_text(encoding="utf-8", errors="replace")
     except OSError:
@@ -44,7 +44,7 @@ def read_text(path: Path) -> str:
 
 
 def read_bytes(path: Path) -> bytes:
-    """The content of a file; empty if it is missing or unreadable."""
+    """Return the content of a file, or no bytes if it is missing or unreadable."""
     try:
         return path.read_bytes()
     except OSError:
@@ -52,12 +52,12 @@ def read_bytes(path: Path) -> bytes:
 
 
 def has_content(path: Path) -> bool:
-    """Whether the path is a file that is not empty."""
+    """Return whether the path is a file that is not empty."""
     return size_of(path) > 0
 
 
 def size_of(path: Path) -> int:
-    """The size of a file in bytes; 0 if it is missing, or not a file."""
+    """Return the size of a file in bytes, or 0 if it is missing or not a file."""
     try:
         return path.stat().st_size if path.is_file() else 0
     except OSError:
@@ -65,7 +65,7 @@ def size_of(path: Path) -> int:
 
 
 def modified(path: Path) -> float:
-    """When a file was last written, in seconds since 1970; 0 if it is missing."""
+    """Return when a file was last written, in seconds since 1970, or 0 if it is missing."""
     try:
         return path.stat().st_mtime
     except OSError:
@@ -73,7 +73,7 @@ def modified(path: Path) -> float:
 
 
 def sha256_of(path: Path) -> str:
-    """The SHA-256 of a file in hexadecimal; empty if it is missing or unreadable."""
+    """Return the SHA-256 of a file in hexadecimal, or "" if it is missing or unreadable."""
     digest = hashlib.sha256()
     try:
         with path.open("rb") as stream:
@@ -112,7 +112,7 @@ def atomic_write(
 
 
 def _temporary(path: Path) -> Path:
-    """A hidden name for the next content of a file."""
+    """Return a hidden path for a file's next content, and delete such files of killed writers."""
     _remove_abandoned(path)
     return path.with_name(f".{path.name}.{os.getpid()}.new")
 
@@ -133,12 +133,12 @@ class SteadyWriter:
     """
 
     def __init__(self, stream: BinaryIO) -> None:
-        """`stream` is a file that is open for writing."""
+        """Wrap `stream`, a file that is open for writing."""
         self._stream = stream
         self._pending = 0
 
     def write(self, piece: bytes) -> int:
-        """Write a piece. Returns its length."""
+        """Write a chunk and return its length."""
         self._stream.write(piece)
         self._pending += len(piece)
         if self._pending >= _FLUSHED_AT:
@@ -164,7 +164,7 @@ def writing_large(path: Path, *, overwrite: bool = False) -> Iterator[SteadyWrit
 
 @contextlib.contextmanager
 def private_file(directory: Path, prefix: str, flags: int = 0) -> Iterator[tuple[int, int]]:
-    """A new file in a directory that other users can write. Raises OSError.
+    """Create a file safely in a directory that other users can write. Raises OSError.
 
     Another user could place a link where root is about to write, so the file is created in a
     private subdirectory. Yields the descriptors of the file, which is called `new`, and of that
@@ -190,7 +190,10 @@ def private_file(directory: Path, prefix: str, flags: int = 0) -> Iterator[tuple
 
 @contextlib.contextmanager
 def scratch_directory(path: Path) -> Iterator[Path]:
-    """An empty private directory for a while. What a killed run has left there is deleted."""
+    """Yield an empty private directory, and delete it afterwards.
+
+    Whatever a killed run has left at `path` is deleted first.
+    """
     shutil.rmtree(path, ignore_errors=True)
     make_directory(path.parent)
     path.mkdir(mode=PRIVATE)
@@ -204,7 +207,7 @@ def scratch_directory(path: Path) -> Iterator[Path]:
 def replacing_among_others(path: Path) -> Iterator[int]:
     """Yield the descriptor of a `private_file`, which then replaces `path`. Raises OSError.
 
-    What a killed run has left of one is deleted.
+    The private directories that killed runs have left for `path` are deleted first.
     """
     discard_abandoned_replacements(path)
     with private_file(path.parent, f"{path.name}.{os.getpid()}.") as (new, inside):
@@ -249,9 +252,9 @@ def move(source: Path, target: Path) -> None:
 
 
 def make_directory(path: Path, mode: int = 0o777) -> None:
-    """Create a directory and its parents, if they are missing; `mode` is not for the parents.
+    """Create a directory and its parents if they are missing. Raises OSError.
 
-    Raises OSError.
+    `mode` does not apply to the parents.
     """
     missing = [part for part in (path, *path.parents) if not part.exists()]
     path.mkdir(mode=mode, parents=True, exist_ok=True)
@@ -261,11 +264,11 @@ def make_directory(path: Path, mode: int = 0o777) -> None:
 def synchronize(*paths: Path) -> None:
     """Flush files, or the entries of directories, to disk. Raises OSError.
 
-    What is missing or may not be opened is left out.
+    Paths that are missing or may not be opened are skipped.
     """
     for path in paths:
         try:
-            # Another user may have put a pipe there.
+            # Another user may have put a pipe there, which would block without O_NONBLOCK.
             descriptor = os.open(path, os.O_RDONLY | os.O_NONBLOCK)
         except (FileNotFoundError, PermissionError):
             continue
@@ -281,7 +284,7 @@ def synchronize(*paths: Path) -> None:
 def synchronize_tree(directory: Path) -> None:
     """Flush a directory with its contents, and its own entry. Raises OSError.
 
-    For what other programs have written. Links are not followed.
+    Use it for files that other programs have written. Links are not followed.
     """
     for folder, _, names in os.walk(directory, topdown=False):
         paths = (Path(folder, name) for name in names)
@@ -290,16 +293,16 @@ def synchronize_tree(directory: Path) -> None:
 
 
 def keep_upload(path: Path) -> None:
-    """Flush a file that came by SFTP, if it is there. Raises OSError.
+    """Flush a file that was uploaded by SFTP, if it exists. Raises OSError.
 
-    sshd does not flush it, and Pulumi does not upload it again.
+    sshd does not flush the file, and Pulumi would not upload it again after a power failure.
     """
     if path.is_file() and not path.is_symlink():
         synchronize(path, path.parent, path.parent.parent)
 
 
 def link_target(path: Path) -> str:
-    """The target of a symbolic link; empty if there is none."""
+    """Return the target of a symbolic link, or "" if the path is not a link."""
     try:
         return str(path.readlink())
     except OSError:
@@ -307,7 +310,7 @@ def link_target(path: Path) -> str:
 
 
 def remove(*paths: Path) -> None:
-    """Delete files, with what killed writers have left of them; missing ones are ignored."""
+    """Delete files, and the temporary files of their killed writers. Ignore missing files."""
     for path in paths:
         _remove_abandoned(path)
         with contextlib.suppress(FileNotFoundError):
@@ -340,7 +343,7 @@ def discard_temporary(parent: Path, prefix: str) -> None:
 
 
 def matching(directory: Path, pattern: str) -> list[Path]:
-    """The entries whose whole name matches a regular expression; none without the directory.
+    """Return the entries whose whole name matches a regex; none if the directory is missing.
 
     Use it to find what to delete: a glob also matches the names that people give their copies.
     """
@@ -356,18 +359,18 @@ def remove_if_empty(*directories: Path) -> None:
 
 
 def is_ours(path: Path) -> bool:
-    """Whether etcd-node or etcd-monitor wrote this unit or wrapper."""
+    """Return whether etcd-node or etcd-monitor wrote this unit or wrapper."""
     return re.search(OWN, read_text(path), re.MULTILINE) is not None
 
 
 def walk(directory: Path) -> Iterator[Path]:
-    """All files below a directory; none if it is missing."""
+    """Yield all files below a directory; none if it is missing."""
     for folder, _, names in os.walk(directory):
         yield from (Path(folder, name) for name in names)
 
 
 def ids(user: str, group: str) -> tuple[int, int]:
-    """The IDs of a user and a group; without a group, the user's primary one."""
+    """Return the IDs of a user and a group. The default group is the user's primary one."""
     if user == "root" and group in {"", "root"}:
         return 0, 0
     entry = pwd.getpwnam(user)

@@ -1,4 +1,4 @@
-"""What downloads and S3 have in common: whom they trust, and when they try again."""
+"""What downloads and S3 have in common: the CAs that they trust, and when they retry."""
 
 from __future__ import annotations
 
@@ -9,9 +9,10 @@ PASSING_STATUS = {408, 429, 500, 502, 503, 504}
 
 
 def trust(ca: str = "") -> ssl.SSLContext:
-    """A TLS context with the machine's CAs; like curl, it accepts CAs that violate RFC 5280.
+    """Return a TLS context that trusts the machine's CAs, or only `ca` (PEM) if it is given.
 
-    With `ca` (PEM), only that CA is trusted. Raises ssl.SSLError or ValueError if it is invalid.
+    Like curl, the context accepts CAs that violate RFC 5280. Raises ssl.SSLError or ValueError if
+    `ca` is invalid.
     """
     context = ssl.create_default_context(cadata=ca or None)
     context.verify_flags |= getattr(ssl, "VERIFY_X509_PARTIAL_CHAIN", 0x80000)

@@ -40,7 +40,7 @@ class Address:
     login: str = field(default="", repr=False)
     """`user:password`; empty without one."""
     proxy: Proxy | None = None
-    """For this URL and those that it redirects to, unless they are exempt."""
+    """The proxy for this URL and for those that it redirects to, unless they are exempt."""
 
     @classmethod
     def parse(cls, text: str, proxy: Proxy | None = None) -> Address:
@@ -65,7 +65,7 @@ class Address:
 
 
 def opened(address: Address, connect: float, answer: float) -> http.client.HTTPResponse:
-    """The response, whose body is still to be read. Raises OSError, ValueError, HTTPException.
+    """Request a URL and return the unread response. Raises OSError, ValueError, HTTPException.
 
     `connect` and `answer` are timeouts in seconds, for the connection and for each read. Only the
     proxy of the address is used, not one of the environment; it may raise ProxyError.
@@ -88,7 +88,7 @@ def opened(address: Address, connect: float, answer: float) -> http.client.HTTPR
 
 
 def first_bytes(address: Address, count: int, seconds: float) -> bytes:
-    """Up to `count` bytes of a file, in one attempt with this timeout. Raises DownloadFailed."""
+    """Fetch up to `count` bytes of a file in a single attempt. Raises DownloadFailed."""
     try:
         with opened(address, seconds, seconds) as response:
             content = response.read(count)
@@ -165,7 +165,7 @@ class _Redirects(urllib.request.HTTPRedirectHandler):
         headers: HTTPMessage,
         newurl: str,
     ) -> urllib.request.Request | None:
-        """The request for the new location."""
+        """Return the request for the new location."""
         if req.type == "https" and urlsplit(newurl).scheme != "https":
             raise DownloadFailed("the mirror redirects from https to http, which is not followed")
         if code == http.HTTPStatus.PERMANENT_REDIRECT:
@@ -182,7 +182,7 @@ def _origin(url: str) -> tuple[str, str]:
 
 
 def may_pass(error: Exception) -> bool:
-    """Whether another attempt may succeed: the mirror is down or busy."""
+    """Return whether another attempt may succeed, because the mirror is only down or busy."""
     if isinstance(error, ProxyError):
         return error.may_pass
     if isinstance(error, urllib.error.HTTPError):
@@ -193,7 +193,7 @@ def may_pass(error: Exception) -> bool:
 
 
 def reason(error: object) -> str:
-    """The reason as text. The standard library's own text may contain the URL."""
+    """Describe a download error. The standard library's own text may contain the URL."""
     if isinstance(error, ProxyError):
         return str(error)
     if isinstance(error, urllib.error.HTTPError):

@@ -16,13 +16,19 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 WARNING = "warning: "
-"""Begins the line of a warning, which the program and `etcd-cluster` find by it."""
+"""The prefix by which the program and `etcd-cluster` find the line of a warning."""
 ANNOTATION = 'result v1: {"warning": '
-"""Begins the line that classifies the next warning. Older releases hide it as they hide results."""
+"""The prefix of the line that classifies the next warning.
+
+It looks like a result, so older releases hide the line too.
+"""
 PROGRESS = " ..."
-"""Ends a line that matters only while its step runs, or if the step fails."""
+"""The suffix of a line that matters only while its step runs, or if the step fails."""
 JOURNAL_TAG = "etcd-update"
-"""A successful step also logs its warnings, because Pulumi keeps no output of a deletion."""
+"""The tag under which a successful step logs its warnings in the journal.
+
+Pulumi keeps no output of a deletion, so the warnings would otherwise be lost.
+"""
 _LINE = 4000
 """The maximum length of a line; Pulumi's provider hangs at a line of 64 KiB."""
 _LINES = 400
@@ -35,7 +41,7 @@ class Refusal(Exception):
     status = 1
 
     def __init__(self, reason: str, details: str = "") -> None:
-        """`details` are lines that explain the reason, such as the end of a log."""
+        """Build the refusal. `details` are lines that explain it, such as the end of a log."""
         super().__init__(reason)
         self.details = details
 
@@ -72,8 +78,11 @@ def use_terms(name: str) -> None:
 
 
 def rendered(text: str) -> str:
-    """A message in the reader's words. Needed only for one that is stored or cut, not printed."""
-    if _State.terms != "arguments":  # Not `Terms`, which most runs need not load.
+    """Return a message in the reader's terms.
+
+    Printing does this by itself, so call it only for a message that is stored or truncated.
+    """
+    if _State.terms != "arguments":  # A literal, because most runs need not import `Terms`.
         return text
     return texts.render(text, terms.Terms.ARGUMENTS)
 
@@ -86,7 +95,7 @@ def say(text: str) -> None:
 
 
 def progress(text: str) -> None:
-    """Print a line on a wait or on an intermediate stage. Indented lines may follow it."""
+    """Print a line about a wait or an intermediate stage. Indented lines may follow it."""
     say(_one_line(text) + PROGRESS)
 
 
@@ -138,7 +147,7 @@ def annotated_warnings() -> tuple[str, ...]:
 
 
 def warnings() -> tuple[str, ...]:
-    """The lines of this run's warnings."""
+    """Return the lines of this run's warnings."""
     return _State.warnings
 
 
@@ -176,7 +185,7 @@ def refusing(kind: type[Exception], problem: str = "", advice: str = "") -> Iter
 
 
 def explained(error: Exception) -> str:
-    """The text of an error, followed by the details of a refusal."""
+    """Return the text of an error, followed by its details if it is a refusal."""
     details = error.details if isinstance(error, Refusal) else ""
     return f"{rendered(str(error))}\n{rendered(details)}".rstrip()
 
@@ -187,15 +196,15 @@ def doing(text: str) -> None:
 
 
 def being_done() -> str:
-    """The current step."""
+    """Return the current step, as set by `doing`."""
     return _State.doing
 
 
 def prove(program: str, command: str, result: str = "") -> None:
     """Print the last line of a command that changes something, which proves that it completed.
 
-    An SSH server that runs a different command may also report success. The lines of `result`
-    come directly before, however much was printed.
+    The exit status is no proof: an SSH server that runs a different command may also report
+    success. The lines of `result` come directly before, however much was printed.
     """
     last = printable_message(_State.last).strip().rpartition("\n")[2].strip() or "done"
     if result:

@@ -11,11 +11,17 @@ if TYPE_CHECKING:
 _In = TypeVar("_In")
 _Out = TypeVar("_Out")
 MOST_AT_ONCE = 8
-"""Also for logins: sshd drops some when ten are not authenticated yet (MaxStartups)."""
+"""The limit of parallel calls, including SSH logins.
+
+sshd drops some connections once ten are not authenticated yet (MaxStartups).
+"""
 
 
 def for_each(function: Callable[[_In], _Out], items: Iterable[_In]) -> list[_Out]:
-    """The results of the function for all items, in order. Raises its first exception."""
+    """Call the function on all items in parallel, and return the results in order.
+
+    Raises the exception of the first item that has one.
+    """
     listed = list(items)
     with ThreadPoolExecutor(min(len(listed), MOST_AT_ONCE) or 1) as pool:
         return list(pool.map(function, listed))

@@ -12,7 +12,7 @@ _IMITATION = r"(?m)^([ \t]*)(?![> \t])(?=Fix:|result v\d+:|.*\[etcd-\w+ [\w-]+ d
 
 
 def printable(line: str) -> str:
-    """One line that can control neither a terminal nor Pulumi's display.
+    """Return a line escaped so that it can control neither a terminal nor Pulumi's display.
 
     Line breaks, control codes and invisible characters become Python's escapes; tabs stay. The
     output of `json.dumps` keeps its meaning.
@@ -24,9 +24,9 @@ def printable(line: str) -> str:
 
 
 def printable_message(text: str) -> str:
-    """`printable` for each line of a message, with `> ` before one that imitates a line of ours.
+    """Apply `printable` to each line, and put `> ` before any line that imitates one of ours.
 
-    So our own messages have their "Fix:" after the problem, never at the start of a line.
+    Our own messages must therefore have "Fix:" after the problem, never at the start of a line.
     """
     lines = text.replace("\r\n", "\n").split("\n")
     return re.sub(_IMITATION, r"\1> ", "\n".join(map(printable, lines)))

@@ -27,7 +27,7 @@ class ProxyError(Exception):
     """The proxy refuses or cannot be reached. The text says why and what helps."""
 
     def __init__(self, text: str, *, may_pass: bool = False) -> None:
-        """`may_pass`: whether another attempt may succeed."""
+        """Build the error. `may_pass` says whether another attempt may succeed."""
         super().__init__(f"{text} (see `etcd-cluster help closed-networks/a-proxy`)")
         self.may_pass = may_pass
 
@@ -44,7 +44,7 @@ class Proxy:
     """Domains, and networks in CIDR notation, that are reached directly."""
 
     def serves(self, url: str) -> bool:
-        """Whether requests for a URL go through it. Names are not resolved for that."""
+        """Return whether requests for a URL go through the proxy. Names are not resolved."""
         host = (urlsplit(url).hostname or "").rstrip(".")
         try:
             address = ipaddress.ip_address(host)
@@ -59,7 +59,7 @@ class Proxy:
         return {"Proxy-Authorization": f"Basic {token}"} if token else {}
 
     def connect(self, seconds: float) -> socket.socket:
-        """A connection for a request in plain http. Raises ProxyError."""
+        """Connect to the proxy itself, as for a plain http request. Raises ProxyError."""
         parts = urlsplit(self.url)
         try:
             return dial(parts.hostname or "", parts.port or http.client.HTTP_PORT, seconds)
@@ -68,7 +68,7 @@ class Proxy:
             raise ProxyError(text, may_pass=True) from None
 
     def tunnel(self, host: str, port: int, seconds: float) -> socket.socket:
-        """A connection to a server, whose name the proxy resolves. Raises ProxyError."""
+        """Open a tunnel to a server, whose name the proxy resolves. Raises ProxyError."""
         server = f"[{host}]:{port}" if ":" in host else f"{host.encode('idna').decode()}:{port}"
         headers = (f"{name}: {value}" for name, value in {"Host": server, **self.headers}.items())
         request = "\r\n".join((f"CONNECT {server} HTTP/1.1", *headers, "", ""))
@@ -93,7 +93,8 @@ class Proxy:
     def check(self, response: http.client.HTTPResponse, server: str) -> None:
         """Raise ProxyError if the response to a plain http request is the proxy's own error.
 
-        Only 407 says so by itself. Squid and Tinyproxy mark their other errors.
+        Only status 407 always comes from a proxy. Squid and Tinyproxy mark their other errors in
+        the headers.
         """
         if (
             response.status == http.client.PROXY_AUTHENTICATION_REQUIRED

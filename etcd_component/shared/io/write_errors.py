@@ -10,7 +10,11 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 _FEWEST_INODES = 8
-"""A program that has failed gives back the inodes of its temporary files, and needs them again."""
+"""A file system with fewer free inodes counts as exhausted.
+
+The limit is above 0 because a failed program frees the inodes of its temporary files, and needs
+them again on its next run.
+"""
 _ADVICE = {
     errno.EROFS: "Mount that file system read-write (`dmesg` shows whether its disk has failed)",
     errno.EDQUOT: "Raise the disk quota there (`repquota -a` shows it)",
@@ -19,7 +23,7 @@ _ADVICE = {
 
 
 def lacks_inodes(path: Path) -> bool:
-    """Whether the file system of a path, which need not exist, is out of inodes."""
+    """Return whether the file system of a path, which need not exist, is out of inodes."""
     for each in (path, *path.parents):
         try:
             status = os.statvfs(each)
@@ -31,7 +35,7 @@ def lacks_inodes(path: Path) -> bool:
 
 
 def free_inodes(directory: Path | str) -> str:
-    """The words of the remedy for a lack of inodes."""
+    """Return the text of the remedy for a lack of inodes."""
     return (
         f"free inodes by deleting files on the disk of {directory} (`df -i` counts them, and"
         " `du --inodes -x` in its mount point finds the files)"
@@ -39,7 +43,7 @@ def free_inodes(directory: Path | str) -> str:
 
 
 def advice(path: Path | None, number: int | None = errno.ENOSPC) -> str:
-    """What to do after the error with this number, for a sentence that ends "and run ..."."""
+    """Return the advice for an errno, as the start of a sentence that ends "and run ..."."""
     if number != errno.ENOSPC:
         return _ADVICE.get(number or 0, "Fix that")
     if path and lacks_inodes(path):

@@ -1,4 +1,4 @@
-"""A unit of others that systemd stops or starts with etcd's, and what that means."""
+"""Third-party units that systemd stops or starts together with etcd's unit."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 BINDS_TO, CONFLICTS, REQUISITE, UPHOLDS = "BindsTo", "Conflicts", "Requisite", "Upholds"
 STOP_PROPAGATED = "StopPropagatedFrom"
 FOLLOW_AN_EXIT = (BINDS_TO, STOP_PROPAGATED)
-"""With these a unit stops when etcd ends by itself, as a removed member does."""
+"""The dependencies that stop a unit when etcd exits by itself, as a removed member does."""
 _EFFECTS = {
     BINDS_TO: "stops {units} whenever etcd stops or crashes, also for a restore, a move, a reset of"
     " root's password or the fence",
@@ -75,7 +75,7 @@ class Dependent:
 
     @property
     def finding(self) -> MachineFinding:
-        """For a refusal."""
+        """The problem and its fix, for a refusal."""
         return MachineFinding(self.problem, self.fix)
 
     def __str__(self) -> str:
@@ -83,5 +83,5 @@ class Dependent:
 
 
 def running_with(found: Iterable[Dependent], *settings: str) -> list[Dependent]:
-    """Those that run, and have one of these kinds of dependency."""
+    """Return the dependents that are running and have one of these kinds of dependency."""
     return [each for each in found if each.runs and each.setting in settings]

@@ -30,13 +30,13 @@ class Remark:
 
 
 def in_sentences(finding: MachineFinding | None) -> str:
-    """The problem and the fix as two sentences, without the last full stop; empty for None."""
+    """Return the problem and the fix as two sentences without the last full stop; "" for None."""
     if finding is None:
         return ""
     return finding.problem + ". " + capitalised(finding.fix) if finding.fix else finding.problem
 
 
 def listed(findings: Iterable[MachineFinding]) -> str:
-    """The findings as text, each on its own line after a line break."""
+    """Return the findings as a bulleted list, with a line break before each item."""
     lines = (Text("\n  - {problem}. Fix: {fix}.", problem=f.problem, fix=f.fix) for f in findings)
     return join("", lines)

@@ -18,13 +18,13 @@ class Missing:
     point: str
     """Its mount point, with links resolved."""
     file: str = "/etc/fstab"
-    """The file that declares it; any other is a mount unit."""
+    """The file that declares the disk: /etc/fstab or a mount unit."""
     is_stale_bind: bool = False
     """Whether it is a bind mount that was made before the disk of its source was mounted."""
     would_hide: str = ""
-    """A member's data that is on the disk below."""
+    """The path of a member's data that the mount would hide; empty if there is none."""
     is_automount: bool = False
-    """Then each access below the mount point blocks until systemd gives up."""
+    """Whether it is an automount. Each access below it then blocks until systemd gives up."""
     has_directory: bool = True
     """Whether the mount point exists. `mount` does not create it."""
 
@@ -46,10 +46,11 @@ class Missing:
         )
 
     def fix(self, instance: str = "") -> Remedy:
-        """What to do on the node of an instance, whether or not the disk comes back."""
+        """Return the remedy for an instance's node: mount the disk, or forget it if it is gone."""
         point, unit = shlex.quote(self.point), shlex.quote(Path(self.file).name)
         is_unit = self.file.endswith(".mount")
-        # A restart would reach etcd, and the units that depend on it.
+        # Restart only a stale bind mount: a restart propagates to etcd and to the units that depend
+        # on etcd.
         job = "restart" if self.is_stale_bind else "start"
         line = f"systemctl {job} {unit}" if is_unit else f"mount {point}"
         if self.is_stale_bind and not is_unit:

@@ -33,5 +33,5 @@ MARK = ".etcd-monitor"
 
 
 def recorded(path: Path) -> str:
-    """The content of a file with one line; empty if it is missing."""
+    """Return the content of a one-line file, or "" if it is missing."""
     return files.read_text(path).strip()

@@ -22,7 +22,10 @@ class Moment(Enum):
     """What the step of a service waits for in an update."""
 
     FILES = auto()
-    """Its node has etcd's files. The member may not run yet, and no step waits for this one."""
+    """The node has etcd's files.
+
+    The member may not run yet, and no other step waits for this one.
+    """
     USERS = auto()
     """The cluster runs, and has its declared users."""
     ROLLOUT = auto()
@@ -50,36 +53,39 @@ class NodeService:
     module: str
     """Its module below `etcd_component.agent`."""
     moment: Moment | None
-    """None if a module of `resources/steps` registers the step by rules of its own."""
+    """When its step runs; None if a module of `resources/steps` registers the step itself."""
     needs_data_disk: bool
     """Whether its command is refused while the disk of the data is missing."""
     words: str
-    """What a finding calls it."""
+    """The service's name in a finding."""
     announcement: Announcement | None
-    """None if the preview has sentences of its own for the service's settings, or says nothing."""
+    """The preview's sentences; None if the preview has its own for this service, or is silent."""
     removed: str
     """The last line of `--remove`, with the fields `cluster` and `name`."""
     kept: str
-    """The same during an adoption that leaves it to the former stack; empty if it does not stay."""
+    """The last line of `--remove` if an unfinished adoption keeps the service.
+
+    The service then stays for the former stack. Empty for a service that is never kept.
+    """
     units: tuple[str, ...] = ()
     """The suffixes of the units that it may have. A name proves no ownership: see `module`."""
     without: str = ""
-    """How to do without it, if somebody else's unit has the name of one of `units`."""
+    """How to turn the service off, if a foreign unit has the name of one of `units`."""
     options: str = "RemovableOptions"
     """The class of the command's options in `agent.runtime.options`."""
     limit: int = 120
     """The time limit of the command in seconds."""
 
     def unit(self, paths: Paths) -> str:
-        """Return the name of its units, without their suffix.
+        """Return the name of the service's units, without their suffix.
 
-        Cluster names have no underscores, so no cluster's unit has the name of another one's
-        service.
+        Cluster names have no underscores, so this name cannot collide with another cluster's etcd
+        unit.
         """
         return f"{paths.unit.removesuffix('.service')}_{self.name}"
 
     def unit_names(self, paths: Paths) -> tuple[str, ...]:
-        """Return the names of all units that it may have."""
+        """Return the names of all units that the service may have."""
         return tuple(self.unit(paths) + suffix for suffix in self.units)
 
 

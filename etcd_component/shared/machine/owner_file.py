@@ -1,4 +1,4 @@
-"""The file that says whose a data directory is."""
+"""The file that records the owner of a data directory."""
 
 from __future__ import annotations
 
@@ -7,6 +7,6 @@ OWNER_FILE = ".etcd-node"
 
 
 def names_instance(record: dict[str, str], cluster: str, name: str, owner: str) -> bool:
-    """Whether an owner file names this instance, and it has not left its cluster."""
+    """Return whether an owner file names this instance, and the member has not left."""
     recorded = tuple(record.get(key, "") for key in ("cluster", "name", "owner", "left"))
     return recorded == (cluster, name, owner, "")

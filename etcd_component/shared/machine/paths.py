@@ -11,7 +11,7 @@ from etcd_component.shared.io.output import refuse
 
 CONFIGURATIONS = Path("/etc/etcd")
 FORMER_ETC_OWNER = Path("/etc/.etcd-node-former-owner")
-"""The former owner of /etc/etcd, while no adoption's record in it can hold that."""
+"""The former owner of /etc/etcd, while no adoption's record in that directory can hold it."""
 SOFTWARE = Path("/opt/etcd")
 VERSIONS = SOFTWARE / "versions"
 UNITS = Path("/etc/systemd/system")
@@ -101,14 +101,14 @@ class Paths:
     defrag_settings = _Kept("defrag.json")
     """The rule of defragmentations, with a password."""
     adoption = _Kept("adoption.json")
-    """The record of the member's adoption; see `decide.adoption_record`."""
+    """The record of the member's adoption; see `shared.adoption.adoption_record`."""
     former = _Kept("former")
     """A directory with copies of the files that an adopted member had before."""
     staged_unit = _Kept("unit")
     """The unit of an adopted member, which replaces the former one at the switch."""
 
     first_owner = _OfMember("owner")
-    """On a converted machine of release 0.1: keeps that release from using it again."""
+    """A file on a machine converted from release 0.1, which keeps that release from reusing it."""
     guard = _OfMember("guard")
     """Exists while the stack uses the instance; says whether the safeguard is on."""
     membership = _OfMember("membership.yaml")
@@ -128,7 +128,7 @@ class Paths:
     restore_prepared = _OfMember("restore-prepared")
     """The data that the next step of a restore switches to."""
     restore_request = _OfMember("restore-request")
-    """Number and digest of `from` of the last restore that was prepared here."""
+    """The number of the last restore that was prepared here, and a digest of its `from`."""
     restore_stopped = _OfMember("restore-stopped")
     """Exists while the member must stay stopped, because a restore replaces its cluster."""
     fenced = _OfMember("fenced")
@@ -152,7 +152,7 @@ class Paths:
     moved_from = _OfMember("moved-from")
     """The former address, until the cluster knows the member at its new one."""
     moved_peers = _OfMember("moved-peers")
-    """Meanwhile, the new peer URLs of all members that have moved, as `name=peer-url,...`."""
+    """During a move, the new peer URLs of all moved members, as `name=peer-url,...`."""
     desired_access = _OfMember("declared")
     """Users and roles that the last update declared."""
     hold = _OfMember("hold.json")
@@ -200,7 +200,10 @@ class Paths:
 
     @property
     def backup_work(self) -> Path:
-        """The directory where backups are prepared and verified. No person would name one so."""
+        """The directory where backups are prepared and verified.
+
+        Its name is unlikely to collide with a directory that a person has made.
+        """
         return self.snapshots / ".backup-work"
 
     @property
@@ -225,7 +228,7 @@ class Paths:
 
 
 def clusters() -> list[str]:
-    """The clusters with an instance on this machine. Other directories are ignored."""
+    """Return the clusters with an instance on this machine. Other directories are ignored."""
     if not CONFIGURATIONS.is_dir():
         return []
     return sorted(
@@ -237,6 +240,6 @@ def clusters() -> list[str]:
 
 
 def overlap(first: str, second: str) -> bool:
-    """Whether one directory is or contains the other."""
+    """Return whether one directory is or contains the other."""
     path, other = PurePosixPath(first), PurePosixPath(second)
     return path.is_relative_to(other) or other.is_relative_to(path)

@@ -12,10 +12,11 @@ from etcd_component.shared.machine import paths
 
 
 def directory(prefix: str) -> tempfile.TemporaryDirectory[str]:
-    """A private directory in memory, below one that only root can write. Raises OSError.
+    """Create a private directory in memory, below one that only root can write. Raises OSError.
 
-    A timer's service can write only to the agent's own directory, which a new machine lacks. Users
-    other than root, who run this code on their own machines, get their usual temporary directory.
+    The agent's directory in /run is preferred, because a timer's service can write only there. A
+    new machine lacks that directory, so /run is the fallback. Users other than root, who run this
+    code on their own machines, get their usual temporary directory.
     """
     writable = [each for each in (paths.RUN, paths.RUN.parent) if os.access(each, os.W_OK)]
     if not writable:

@@ -11,12 +11,12 @@ _CLIENT_URL = "advertise-client-urls"
 
 
 def max_learners(configuration: str) -> int:
-    """How many learners etcd allows at a time, given the text of its configuration."""
+    """Return how many learners etcd allows at a time, given the text of its configuration."""
     return as_number(value_in(configuration, "max-learners")) or 1
 
 
 def quota_in(configuration: str) -> int:
-    """The quota in etcd's configuration, in bytes; 0 if it has none."""
+    """Return the quota in etcd's configuration in bytes, or 0 if it has none."""
     return as_number(value_in(configuration, "quota-backend-bytes"))
 
 

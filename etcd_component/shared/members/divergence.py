@@ -21,23 +21,24 @@ ONLY_COPY = (
 
 @dataclass(frozen=True)
 class DataHistory:
-    """How far a member's data goes. Values are None where it did not tell."""
+    """How far a member's data goes. A value is None if the member did not report it."""
 
     committed: int | None = None
     """The index of the last Raft entry that a quorum has stored."""
     revision: int | None = None
     compacted: int | None = None
     checksum: int | None = None
-    """Of all changes from `compacted` up to the revision of the member in question."""
+    """The checksum of all changes from `compacted` up to the revision of the member under test."""
 
 
 def overwritten(
     committed: int, own: Sequence[tuple[int, int]], theirs: Sequence[tuple[int, int]]
 ) -> int:
-    """The index of a committed entry that a later leader lacked; 0 if the logs show none.
+    """Return the index of a committed entry that a later leader lacked, or 0 if there is none.
 
-    Both logs are terms with their first indexes. In Raft a later term begins after all committed
-    entries, so this needs no quorum, and it does not matter when each log was read.
+    Each log is a list of terms with their first indexes. In Raft a later term begins after all
+    committed entries, so a later term of `theirs` that begins at or before `committed` has
+    overwritten one. This test needs no quorum, and it does not matter when each log was read.
     """
     last_term = max((term for term, first in own if first <= committed), default=0)
     later = (first for term, first in theirs if term > last_term > 0 and first <= committed)
@@ -45,7 +46,7 @@ def overwritten(
 
 
 def evidence(own: DataHistory, theirs: DataHistory) -> str:
-    """What shows that the quorum has lost writes; empty for a member that is only behind.
+    """Return the evidence that the quorum has lost writes, or "" if the member is only behind.
 
     `theirs` was read after `own`, from a member that had just confirmed a read with its quorum.
     """

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from etcd_component.etcd_api.members import Alarm, Member
 
 LAG = 1000
-"""A member that is this many entries behind counts as unhealthy."""
+"""A member that is at least this many Raft entries behind counts as unhealthy."""
 
 
 @dataclass(frozen=True)
@@ -39,17 +39,19 @@ class View:
     name: str
     """The name of the member to restart."""
     reference: ObservedMember
-    """The member that was asked about the cluster, usually that one. Its `error` says why a value
-    is unknown."""
+    """The member that was asked about the cluster, usually the one to restart.
+
+    Its `error` says why a value is unknown.
+    """
     own: ObservedMember | None = None
     """The member to restart; None if it is not in the cluster."""
     others: tuple[ObservedMember, ...] | None = None
     """All other members, including those that were not queried."""
     alarms: tuple[Alarm, ...] | None = None
     desired_quota: int = 0
-    """The quota that it would restart with, in bytes."""
+    """The quota that the member would restart with, in bytes."""
     has_full_disk: bool = False
-    """Whether its etcd would find no room for its log at a start."""
+    """Whether the member's etcd would find no free space for its log at a start."""
     preferred: tuple[str, ...] = ()
     """The names of the voters in the leader's zone."""
 
@@ -60,7 +62,7 @@ class View:
 
     @property
     def listed(self) -> list[Member]:
-        """Their entries in the member list."""
+        """The members' entries in the member list."""
         return [each.listed for each in self.members if each.listed]
 
     @property
@@ -72,7 +74,8 @@ class View:
     def raises_quota(self) -> bool:
         """Whether any member has yet to get a higher quota.
 
-        This one may have it already and restart for another reason; the others wait behind it.
+        The member to restart may have the new quota already, and restart for another reason. Its
+        restart still counts as raising the quota, because the other members wait for it.
         """
         return any(0 < each.quota < self.desired_quota for each in self.members)
 
@@ -96,27 +99,30 @@ class Pass:
     unhealthy_learners: tuple[str, ...] = ()
     """The problems of other learners."""
     absent_voters: tuple[str, ...] = ()
-    """The problems of the voters without which a recovery goes on."""
+    """The problems of the unhealthy voters that a recovery goes on without."""
     healthy_voters: tuple[Member, ...] = field(default=(), compare=False)
     """The other voters that have no problem."""
     candidates: tuple[Member, ...] = field(default=(), compare=False)
-    """The other healthy voters in the leader's zone; if it has none, those of all zones."""
+    """The other healthy voters in the leader's zone, or in all zones if there are none."""
 
 
 @dataclass(frozen=True)
 class LacksVoter(Refuse):
-    """A refusal for a voter that is away, which waiting may end. The reason is its fault."""
+    """A refusal because a voter is away, which waiting may end. `reason` is that voter's fault."""
 
     decision: table.Decision
 
 
 @dataclass(frozen=True)
 class LacksSpace(Refuse):
-    """A refusal for a full database or disk, which waiting does not end. It has the remedy."""
+    """A refusal for a full database or disk, which waiting does not end.
+
+    `reason` includes the remedy.
+    """
 
 
 def refusal(view: View, asked: Operation = Operation.RESTART) -> Refuse | None:
-    """Why the member may not stop now, for a restart or a defragmentation; None if it may."""
+    """Return why the member may not stop now for a restart or defragmentation; None if it may."""
     if fault := _cluster_fault(view):
         return Refuse(fault)
     if asked is Operation.RESTART and view.raises_quota:
@@ -143,11 +149,11 @@ def refusal(view: View, asked: Operation = Operation.RESTART) -> Refuse | None:
 
 
 def decide(view: View, asked: Operation = Operation.RESTART) -> Pass | Refuse:
-    """The `refusal`, or what the node must do before its member stops.
+    """Return the `refusal`, or else what the node must do before its member stops.
 
     All declared members have joined before the first rollout starts, so a learner that never
-    started is left from a failed join. It is removed here: nothing else would do it, and etcd
-    accepts no other learner while it exists.
+    started is left from a failed join. `Pass.abandoned` lists such learners for removal: nothing
+    else would remove them, and etcd accepts no other learner while one exists.
     """
     if refused := refusal(view, asked):
         return refused
@@ -173,7 +179,7 @@ def decide(view: View, asked: Operation = Operation.RESTART) -> Pass | Refuse:
 def _space_fault(
     view: View, own: ObservedMember, troubles: frozenset[Trouble], asked: Operation
 ) -> str:
-    """Why NOSPACE, the disk or the new quota allows no restart, with the remedy; or empty."""
+    """Return why NOSPACE, a full disk or the new quota forbids the stop, with the fix; else ""."""
     if asked is not Operation.DEFRAG and (
         reason := quota.lowering_objection(
             view.name, view.reference.size, own.quota, view.desired_quota
@@ -191,16 +197,16 @@ def _space_fault(
 
 
 def choose_successor(voters: Sequence[Member]) -> Member | None:
-    """The voter with the lowest number; None if there are no voters.
+    """Return the voter with the lowest number, or None if there are no voters.
 
-    Members restart in the order of their numbers, so this one was restarted already and will not
-    have to transfer the leadership again.
+    Members restart in the order of their numbers, so that voter has usually restarted already, and
+    will not have to transfer the leadership again.
     """
     return min(voters, key=_number, default=None)
 
 
 def choose_healthy(members: Sequence[ObservedMember], leader: ObservedMember) -> Member | Refuse:
-    """The successor among these members, or why none of them can take over from the leader."""
+    """Return the successor among `members`, or why none of them can take over from the leader."""
     voters = [each for each in members if each.is_voter]
     reason = text.join("; ", _faults(voters, leader)) or codes.Coded(
         "no-voter-in-zone", "the cluster lists no voter in that zone"
@@ -214,7 +220,7 @@ def _number(member: Member) -> tuple[bool, int]:
 
 
 def _cluster_fault(view: View) -> str:
-    """What is wrong with the cluster as a whole; empty if nothing."""
+    """Return what is wrong with the cluster as a whole, or ""."""
     reference = view.reference
     if view.others is None:
         return codes.Coded(
@@ -240,7 +246,7 @@ def _cluster_fault(view: View) -> str:
 
 
 def alarm_fault(alarms: Sequence[Alarm]) -> str:
-    """Why an alarm other than NOSPACE lets no member stop; empty if there is none."""
+    """Return the fault for an alarm other than NOSPACE, which lets no member stop; else ""."""
     for alarm in alarms:
         if alarm.kind != NOSPACE:
             return raised_alarm(alarm.kind)
@@ -265,7 +271,7 @@ def _faults(members: Sequence[ObservedMember], reference: ObservedMember) -> tup
 
 
 def _fault(member: ObservedMember, reference: ObservedMember) -> str:
-    """Why another member is unhealthy; empty if it is healthy."""
+    """Return why another member is unhealthy, or "" if it is healthy."""
     if member.listed and member.never_started:
         return codes.Coded(
             "member-never-started",
@@ -293,8 +299,9 @@ def _fault(member: ObservedMember, reference: ObservedMember) -> str:
 
 
 def _difference(member: ObservedMember, reference: ObservedMember) -> str:
-    # A node knows the IDs of each member that answers. A preview knows no leader's ID, and the
-    # cluster's only from the nodes that it has inspected.
+    # Compare the cluster IDs only if both are known. A node knows the IDs of each member that
+    # answers, but a preview knows no leader's ID, and the cluster's ID only from the nodes that it
+    # has inspected.
     if member.cluster_id and reference.cluster_id and member.cluster_id != reference.cluster_id:
         return codes.Coded(
             "member-in-another-cluster", "{name} is in another cluster", name=member.name
@@ -303,7 +310,7 @@ def _difference(member: ObservedMember, reference: ObservedMember) -> str:
         return codes.Coded(
             "member-follows-another-leader", "{name} follows another leader", name=member.name
         )
-    # NOSPACE concerns the whole cluster.
+    # NOSPACE concerns the whole cluster, so it is not this member's fault.
     errors = [error for error in member.complaints if not _is_nospace(error)]
     if errors:
         return codes.Coded(
@@ -323,7 +330,7 @@ def _is_nospace(error: str) -> bool:
 
 
 def connection_fault(streams: Sequence[tuple[str, int | None]]) -> str:
-    """Why the others are not connected to a restarted member; empty if they are.
+    """Return why the other voters are not connected to a restarted member, or "" if they are.
 
     `streams` has the name of each other voter and its number of streams to the member, or None if
     it does not report them. A voter that is down is not this member's fault: the member is ready,

@@ -46,7 +46,7 @@ class WayOfLeaving(Enum):
 
 
 def how_to_leave(seen: LeaveObservation) -> WayOfLeaving | Refuse:
-    """How the instance leaves, or why it cannot."""
+    """Return how the instance leaves, or why it cannot."""
     if seen.voters:
         return WayOfLeaving.THROUGH_VOTERS
     if seen.learners_only:
@@ -96,7 +96,7 @@ def how_to_leave(seen: LeaveObservation) -> WayOfLeaving | Refuse:
 
 
 def leave(own: ObservedMember, others: Sequence[ObservedMember]) -> Proceed | Refuse:
-    """Whether a member may leave, given the health of the others. A refusal may be temporary."""
+    """Decide whether a member may leave, given the others' health. A refusal may be temporary."""
     if not own.is_voter:
         return Proceed()
     remaining = [other for other in others if other.is_voter]
@@ -122,7 +122,7 @@ def leave(own: ObservedMember, others: Sequence[ObservedMember]) -> Proceed | Re
 
 
 def remove_lost(lost: ObservedMember, others: Sequence[ObservedMember]) -> Proceed | Refuse:
-    """Whether a member whose machine is lost may be removed, given the health of the others.
+    """Decide whether a member whose machine is lost may be removed, given the others' health.
 
     The removal needs a quorum of all current voters, including the lost one.
     """

@@ -12,7 +12,7 @@ REMOVED = "removed"
 
 
 def stage(*, has_membership: bool, holds_member: bool, has_joined: bool) -> str:
-    """The state according to the files on the machine."""
+    """Return the state of the membership according to the files on the machine."""
     if not has_membership:
         return NOT_JOINED
     if holds_member:

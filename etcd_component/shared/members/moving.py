@@ -21,9 +21,9 @@ if TYPE_CHECKING:
 
 
 def updates(members: Sequence[Member], moved: Iterable[Peer]) -> list[Member]:
-    """The `member update` requests, in order, that give the `moved` members their new URLs.
+    """Return the `member update` requests, in order, that give `moved` members their new URLs.
 
-    etcd refuses a URL that another member has, so members that exchange addresses first get one
+    etcd refuses a URL that another member has, so members that exchange addresses first get a URL
     that cannot be resolved. Their relays find them by name.
     """
     urls = {peer.name: peer.url for peer in moved}
@@ -40,7 +40,7 @@ def updates(members: Sequence[Member], moved: Iterable[Peer]) -> list[Member]:
 
 
 def learner_objection(name: str, versions: Iterable[str]) -> MachineFinding | None:
-    """Why a learner cannot get another peer URL while the members run these versions."""
+    """Return why a learner cannot get another peer URL under these versions; None if it can."""
     affected = next(filter(forgets_learner_in_update, versions), "")
     if not affected:
         return None
@@ -70,14 +70,17 @@ def learner_objection(name: str, versions: Iterable[str]) -> MachineFinding | No
 
 
 def destination(authority: str, listed: Iterable[Peer], moved: Iterable[Peer]) -> str:
-    """The peer URL of the member that is listed at `host:port`; empty if none is."""
+    """Return the current peer URL of the member listed at `host:port`, or "" if none is."""
     urls = {peer.name: peer.url for peer in moved}
     at_authority = (peer for peer in listed if urlsplit(peer.url).netloc == authority)
     return next((urls.get(peer.name, peer.url) for peer in at_authority), "")
 
 
 def endpoints(members: Iterable[Member], moved: Iterable[Peer]) -> list[str]:
-    """The voters' client URLs, without former addresses: a member announces its own when ready."""
+    """Return the client URLs of the started voters, except those with a former address.
+
+    A moved member announces its new client URL only once it is ready.
+    """
     hosts = {peer.name: urlsplit(peer.url).hostname for peer in moved}
     return [
         each.client_url

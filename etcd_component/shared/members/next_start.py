@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 DATA = "data"
 """The data on the disk is incomplete, so only the running process has all of it."""
 DATABASE = "database"
-"""The same for the file `db` alone, which a defragmentation writes again."""
+"""Only the file `db` is incomplete on the disk. A defragmentation writes it again."""
 INSTALLATION = "installation"
 """A repair installs what is missing."""
 MACHINE = "machine"
@@ -38,19 +38,19 @@ class StartObstacle:
 
 
 def described(obstacles: Sequence[StartObstacle]) -> str:
-    """The problem, to be printed after the member's name."""
+    """Return the problem, to be printed after the member's name."""
     return "etcd runs, but could not start again: " + "; ".join(each.evidence for each in obstacles)
 
 
 def save_snapshot(name: str) -> Command:
-    """The command that saves a running member's data in a file on its node."""
+    """Return the command that saves a running member's data in a file on its node."""
     cluster = name.rpartition("-")[0]
     chosen = "" if cluster == "etcd" else f"ETCD_CLUSTER={cluster} "
     return Command(f"{chosen}etcdctl --user root snapshot save /root/{name}.db", name)
 
 
 def back_up(name: str, *, has_backups: bool) -> Remedy:
-    """How to save the data that only the process has. Neither way needs an update."""
+    """Return the remedy that saves the data which only the process has. It needs no update."""
     command, where = Command("etcd-cluster backup"), ""
     if not has_backups:
         command, where = save_snapshot(name), " on its node"
@@ -60,7 +60,10 @@ def back_up(name: str, *, has_backups: bool) -> Remedy:
 
 
 def advice(name: str, obstacles: Sequence[StartObstacle], *, has_backups: bool) -> str:
-    """What to do first. The cure for the data depends on the other members."""
+    """Return the first thing to do about the obstacles.
+
+    For incomplete data that is only a backup, because the fix depends on the other members.
+    """
     if any(each.is_of_data for each in obstacles):
         return back_up(name, has_backups=has_backups) + Text("; then follow {etcd-cluster:status}")
     if cures := [each.cure for each in obstacles if each.cure]:
@@ -70,7 +73,7 @@ def advice(name: str, obstacles: Sequence[StartObstacle], *, has_backups: bool) 
 
 
 def objection(name: str, obstacles: Sequence[StartObstacle], *, has_backups: bool) -> str:
-    """Why the member must not restart; empty without obstacles."""
+    """Return why the member must not restart, or "" if there are no obstacles."""
     if not obstacles:
         return ""
     return Coded(

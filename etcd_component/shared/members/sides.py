@@ -1,7 +1,7 @@
 """Whether the members are one cluster, or sides of a split brain that may each have writes.
 
 A snapshot that is restored by hand gives its side another cluster ID. `force-new-cluster` keeps all
-IDs, so only the member lists show it: they allow two quorums that have no voter in common.
+IDs, so only the member lists show that split: they allow two quorums that have no voter in common.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Account:
-    """The cluster that a member is in, by its own answer or by its data."""
+    """One member's view of its cluster, from the member's own answer or from its data."""
 
     name: str
     peer_url: str
@@ -32,7 +32,10 @@ class Account:
     runs: bool = True
 
     def entry_in(self, members: Sequence[Member]) -> Member | None:
-        """Its entry in a member list. A restore by hand may have given it any peer URL."""
+        """Return this member's entry in a member list, found by peer URL or else by name.
+
+        A restore by hand may have given the member any peer URL.
+        """
         named = (each for each in members if each.name == self.name)
         return at_peer_url(members, [self.peer_url]) or next(named, None)
 
@@ -51,7 +54,7 @@ class Side:
 
     @property
     def names(self) -> list[str]:
-        """Those of all its members."""
+        """The names of all its members."""
         return [each.name for each in self.accounts]
 
     @property
@@ -71,14 +74,15 @@ class Side:
 
     @property
     def voters(self) -> set[int]:
-        """The IDs of the voters in that list."""
+        """The IDs of the voters in its member list."""
         return {each.id for each in self.members if each.is_voter}
 
 
 def find(accounts: Sequence[Account]) -> tuple[Side, ...]:
-    """The sides of a split brain; empty if the accounts show none.
+    """Return the sides of a split brain, or none if the accounts show no split.
 
-    A member that is only behind, or was removed, is no side: its quorum needs the others.
+    A member that is only behind, or was removed, is not a side: it has no quorum without the
+    others.
     """
     groups = _groups(accounts)
     return tuple(
@@ -89,7 +93,11 @@ def find(accounts: Sequence[Account]) -> tuple[Side, ...]:
 
 
 def _groups(accounts: Sequence[Account]) -> list[Side]:
-    """Without its member ID, an account counts only as evidence of a further cluster ID."""
+    """Group the accounts of members that agree on their cluster.
+
+    An account without a member ID is used only if it shows a cluster ID that no account with an ID
+    has.
+    """
     known = {0, *(each.cluster_id for each in accounts if each.id)}
     groups: list[list[Account]] = []
     for new in (each for each in accounts if each.id or each.cluster_id not in known):
@@ -128,27 +136,31 @@ def _are_rivals(one: Side, other: Side, accounts: Sequence[Account]) -> bool:
 
 
 def _possible_votes(side: Side, accounts: Sequence[Account]) -> set[int]:
-    """Its voters, except those that were seen outside it. A silent one may be on any side."""
+    """Return the IDs of a side's voters, except those that were seen outside the side.
+
+    A voter that does not answer may be on any side, so it counts.
+    """
     outside = [each for each in accounts if each.members and each not in side.accounts]
     removed = (each.entry_in(side.members) for each in outside if not each.id)
     return side.voters - {each.id for each in outside} - {each.id for each in removed if each}
 
 
 def side_of(name: str, sides: Iterable[Side]) -> Side | None:
-    """The side that has this member."""
+    """Return the side that has the member `name`, or None."""
     return next((side for side in sides if name in side.names), None)
 
 
 def running(sides: Iterable[Side]) -> list[Side]:
-    """The sides on which a member answers."""
+    """Return the sides on which a member answers."""
     return [side for side in sides if side.running]
 
 
 def side_to_join(own: Side, sides: Iterable[Side]) -> Side | None:
-    """Where a rejoin takes a member of `own`; None until the administrator has stopped a side.
+    """Return the side that a rejoin takes a member of `own` to, or None if that is unclear.
 
-    It only goes to a side with more running members. So two sides never give way to each other,
-    and a rejoin on the wrong host does not cost the majority its quorum.
+    There must be exactly one other running side, with more running members than `own`; the
+    administrator may have to stop a side first. Two sides thus never give way to each other, and a
+    rejoin on the wrong host does not cost the majority its quorum.
     """
     others = [side for side in running(sides) if side != own]
     is_clear = len(others) == 1 and len(others[0].running) > len(own.running)
@@ -156,7 +168,7 @@ def side_to_join(own: Side, sides: Iterable[Side]) -> Side | None:
 
 
 def in_a_clause(sides: Iterable[Side]) -> str:
-    """The split brain in one clause."""
+    """Describe the split brain in one clause."""
     names = " and ".join(f"({', '.join(side.names)})" for side in sides)
     return codes.Coded(
         "cluster-split",

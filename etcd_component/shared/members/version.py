@@ -102,18 +102,21 @@ class VersionChange:
 
 
 def follows(first: str, second: str) -> bool:
-    """Whether the second minor version directly follows the first."""
+    """Return whether the second minor version directly follows the first."""
     before = numbers(first)
     return before != [] and numbers(second) == [*before[:-1], before[-1] + 1]
 
 
 def is_change(mine: str, version: str) -> bool:
-    """Whether the change from `mine` to `version` changes the minor version."""
+    """Return whether the change from `mine` to `version` changes the minor version."""
     return bool(minor_of(mine)) and minor_of(mine) != minor_of(version)
 
 
 def _first_change_to(releases: str, example: str = "") -> Remedy:
-    """`releases` describes those that would do. `example` is one of them, or empty."""
+    """Return the remedy to change to an intermediate release first.
+
+    `releases` describes the suitable releases. `example` is one of them, or empty.
+    """
     first = Text("set {etcd_version} to {releases} first", releases=releases)
     if not example:
         return by_hand(Action.DECIDE, first)
@@ -127,7 +130,7 @@ def _first_change_to(releases: str, example: str = "") -> Remedy:
 
 
 def skip_objection(begin: str, desired: str) -> MachineFinding | None:
-    """Why etcd cannot change between these minor versions directly; None if it can."""
+    """Return why etcd cannot change between these minor versions directly; None if it can."""
     if follows(begin, desired) or follows(desired, begin):
         return None
     major, minor = numbers(begin)
@@ -142,10 +145,10 @@ def skip_objection(begin: str, desired: str) -> MachineFinding | None:
 
 
 def survey_fault(survey: Survey, version: str = "") -> str:
-    """Why the members cannot change their version, to `version` if given; empty if they can.
+    """Return why the members cannot change their version (to `version`, if given), or "".
 
-    A change begins only with all voters. Once it is half done, the gate rules on a voter that is
-    away: the cluster keeps its version until that one has changed too.
+    A change begins only if all voters answer. Once it is half done, the health gate decides about a
+    voter that is away: the cluster keeps its version until that voter has changed too.
     """
     if survey.error:
         return survey.error
@@ -176,10 +179,10 @@ def survey_fault(survey: Survey, version: str = "") -> str:
 
 
 def objection(change: VersionChange) -> MachineFinding | None:
-    """Why healthy members must not make this change; None if they may.
+    """Return why healthy members must not make this change, or None if they may.
 
-    They must run the old or the new minor version, so an incomplete change can be finished or
-    reverted, but no other change can start.
+    The members must run the old or the new minor version, so an incomplete change can be finished
+    or reverted, but no other change can start.
     """
     survey, desired = change.survey, change.desired
     if not survey.minors:
@@ -237,7 +240,7 @@ def objection(change: VersionChange) -> MachineFinding | None:
 
 
 def data_fault(survey: Survey, desired: str) -> str:
-    """Why members cannot run an older minor version yet; empty if all data is ready."""
+    """Return why the members cannot run an older minor version yet, or "" if all data is ready."""
     fault = survey_fault(survey)
     if fault:
         return fault
@@ -263,7 +266,7 @@ def data_fault(survey: Survey, desired: str) -> str:
 def join_objection(
     name: str, version: str, voters: Sequence[ObservedMember], *, rejoins: bool = False
 ) -> str:
-    """Why a member with this version cannot join these voters; empty if it can.
+    """Return why a member with this version cannot join these voters, or "" if it can.
 
     A joining member receives the entries of the others, so etcd requires the same minor version.
     All voters are queried: during an incomplete version change, the member could match some of them
@@ -300,7 +303,7 @@ def _other_minor(
     *,
     rejoins: bool,
 ) -> str:
-    """The words of a refused join. Of the `known` voters, those `apart` run another version."""
+    """Return the message of a refused join. `apart` are the voters with another minor version."""
     if len({minor_of(voter.version) for voter in known}) > 1:
         listed = ", ".join(
             f"{voter.name} {voter.version}" for voter in sorted(known, key=apart.__contains__)
@@ -337,9 +340,10 @@ def _other_minor(
 
 
 def restore_objection(name: str, mine: str, version: str) -> str:
-    """Why a member cannot restore a cluster that others then join; empty if it can.
+    """Return why a member cannot restore a cluster that others then join, or "" if it can.
 
-    It starts the restored data with the version that it has, and they would come with `version`.
+    The member starts the restored data with its installed version `mine`, but the others would join
+    with `version`.
     """
     if not is_change(mine, version):
         return ""
@@ -360,7 +364,10 @@ def restore_objection(name: str, mine: str, version: str) -> str:
 
 
 def without_member(name: str) -> Text:
-    """How a half-done change is finished if a member has lost its data, and so cannot restart."""
+    """Return the remedy that finishes a half-done change without a member that lost its data.
+
+    Such a member cannot restart, so it is marked as lost and added again.
+    """
     return Remedy(
         "set {lost} on the {host} of {name} and run {up}; then add its machine again, with a new"
         " {etcd_seq}",
@@ -371,5 +378,5 @@ def without_member(name: str) -> Text:
 
 
 def silent(members: Sequence[ObservedMember]) -> list[str]:
-    """The members that do not report their version."""
+    """Return `NAME at ADDRESS` for each member that does not report its version."""
     return [f"{member.name} at {member.address}" for member in members if not member.version]

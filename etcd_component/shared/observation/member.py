@@ -63,15 +63,15 @@ class ObservedMember:
     is_leader: bool = False
     has_leader: bool = False
     index: int = 0
-    """Of the last committed Raft entry that it knows."""
+    """The index of the last committed Raft entry that it knows."""
     applied: int = 0
     """Index of the last Raft entry that it has applied."""
     size: int = 0
-    """Of the database file."""
+    """The size of the database file."""
 
     # From `/metrics`.
     is_learner: bool = False
-    """By its own account, which is all there is without a member list."""
+    """Whether it reports itself as a learner. Without a member list, only this is known."""
     in_use: int = 0
     """The size in use. It may be too high after a compaction: etcd updates it with later writes."""
     quota: int = 0
@@ -91,11 +91,11 @@ class ObservedMember:
 
     @classmethod
     def of(cls, entry: Member) -> ObservedMember:
-        """A member of the list, before it is queried at its client URL."""
+        """Build a member from its entry in the member list, before it is queried."""
         return cls(entry.label, entry.id, entry.is_voter, entry, entry.client_url)
 
     def with_versions(self, versions: Versions) -> ObservedMember:
-        """The member after this answer to `/version`."""
+        """Return a copy with this answer to `/version`."""
         return replace(
             self,
             error="",
@@ -105,7 +105,7 @@ class ObservedMember:
         )
 
     def with_status(self, status: MemberStatus) -> ObservedMember:
-        """The member after this answer to `maintenance/status`."""
+        """Return a copy with this answer to `maintenance/status`."""
         return replace(
             self,
             error="",
@@ -120,7 +120,7 @@ class ObservedMember:
         )
 
     def with_metrics(self, text: str) -> ObservedMember:
-        """The member after this answer to `/metrics`."""
+        """Return a copy with this answer to `/metrics`."""
 
         def value(name: str) -> int:
             return int(metric_in(text, name) or 0)

@@ -1,4 +1,4 @@
-"""The terms of the table: what is under way in a cluster, what ails it, and what is asked."""
+"""The terms of the table: the operations that are requested or under way, and the troubles."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from etcd_component.etcd_api.versions import older
 
 
 class Operation(Enum):
-    """What is asked of a cluster. Those in `INTERRUPTIBLE` can also be left half done."""
+    """An operation that is requested of a cluster. Those in `INTERRUPTIBLE` can be half done."""
 
     CREATE = "create"
     GROW = "grow"
@@ -17,10 +17,10 @@ class Operation(Enum):
     RESTART = "restart"
     """A rolling restart."""
     UPGRADE = "upgrade"
-    """To the next minor version."""
+    """An upgrade to the next minor version."""
     DOWNGRADE = "downgrade"
     CA_ROTATION = "ca-rotation"
-    """Any of its three updates."""
+    """Any of the three updates of a CA rotation."""
     PASSWORD_ROTATION = "password-rotation"  # noqa: S105 - the name of an operation
     MOVE = "move"
     REJOIN = "rejoin"
@@ -40,7 +40,7 @@ class Operation(Enum):
     CONTINUE = "continue"
     """`pulumi up` without another edit, which finishes what is under way."""
     REVERT = "revert"
-    """`pulumi up` with the edit undone that began what is under way."""
+    """`pulumi up` after undoing the edit that began the operation under way."""
 
     CLAIM = "claim"
     """The first step of an instance on its machine, with the preflight."""
@@ -132,22 +132,25 @@ INTERRUPTIBLE = tuple(operation for operation in Operation if operation not in _
 
 
 def minor_change(running: str, wanted: str) -> Operation:
-    """The operation that leads from one minor version to another."""
+    """Return the operation that leads from one minor version to another."""
     return Operation.UPGRADE if older(running, wanted) else Operation.DOWNGRADE
 
 
 class Trouble(Enum):
-    """What ails a cluster."""
+    """A fault of a cluster that the table takes into account."""
 
     VOTER_AWAY = "voter-away"
     """A voter is down or unhealthy."""
     NO_SPARE_VOTER = "no-spare-voter"
-    """A voter is away, and the rest would have no quorum without one more."""
+    """A voter is away, and the cluster would have no quorum if one more stopped."""
     NO_QUORUM = "no-quorum"
     NOSPACE_HISTORY = "nospace-history"
-    """The alarm NOSPACE is raised. History is taken for its cause until the data is measured."""
+    """The alarm NOSPACE is raised.
+
+    History is assumed to be the cause until the data is measured.
+    """
     NOSPACE_LIVE = "nospace-live"
-    """In addition, a defragmentation has found that the live data itself fills the quota."""
+    """NOSPACE is raised, and a defragmentation has found that the live data fills the quota."""
     DISK_FULL = "disk-full"
     SLOW_DISK = "slow-disk"
     """A member's flushes take so long that writes time out."""
@@ -163,7 +166,7 @@ class Trouble(Enum):
 
 
 def quorum_troubles(voters: int, healthy: int) -> frozenset[Trouble]:
-    """What it means that only `healthy` of a cluster's voters are up."""
+    """Return the troubles of a cluster in which only `healthy` of its `voters` are up."""
     if healthy >= voters:
         return frozenset()
     spare = healthy - (voters // 2 + 1)
@@ -180,4 +183,4 @@ class Situation:
     under_way: frozenset[Operation] = frozenset()
     troubles: frozenset[Trouble] = frozenset()
     irreversible: frozenset[Operation] = frozenset()
-    """Those of `under_way` that can no longer be taken back, like a restore that serves."""
+    """The operations under way that cannot be undone, such as a restore that already serves."""

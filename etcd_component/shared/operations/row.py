@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 class Outcome(Enum):
-    """What becomes of an operation that is asked."""
+    """What happens to a requested operation."""
 
     GO_ON = "go on"
     TAKE_BACK = "take that back"
@@ -38,20 +38,20 @@ class TableRow:
     """A decision on the operations in `asked` while all of `when` are in one of the `stages`."""
 
     name: str
-    """Refusals print it. Write it out in full, so that a search finds it."""
+    """The name that refusals print. Write it out in full, so that a search finds it."""
     when: tuple[Operation | Trouble, ...]
     asked: tuple[Operation, ...]
     """RESTART stands for all operations in `ROLLING`, which a node cannot tell apart."""
     outcome: Outcome = Outcome.FINISH_FIRST
     reason: str = ""
-    """The situation in words, to follow "while". For BEGINNING, the table has the words."""
+    """The situation in words, to follow "while". For BEGINNING, `table` supplies the words."""
     ways: tuple[Remedy, ...] = ()
     """Alternative remedies. A decision names those that the table admits."""
     stages: tuple[OperationStage, ...] = (OperationStage.PRESENT,)
     unless: tuple[Operation, ...] = ()
-    """Operations that cure the trouble first if the same update has them."""
+    """Operations that lift this row if the same update has them, because they fix the trouble."""
     not_advised: tuple[Operation, ...] = ()
-    """Operations that fail without this row too. It only keeps them out of remedies."""
+    """Operations that fail even without this row. The row only keeps them out of remedies."""
     clause: str = ""
     """What follows "cannot ..." in a refusal, if that is not "while" and the reason."""
     note: str = ""
@@ -59,6 +59,6 @@ class TableRow:
 
     @property
     def operations(self) -> tuple[Operation, ...]:
-        """All that the row rules on."""
+        """All operations that the row rules on."""
         rolling = ROLLING if Operation.RESTART in self.asked else ()
         return tuple(dict.fromkeys((*rolling, *self.asked, *self.not_advised)))

@@ -1,7 +1,8 @@
-"""The one table: what becomes of an operation, given what is under way and what ails the cluster.
+"""The one table that decides on an operation, given what is under way and the troubles.
 
-The plan, the preview, the status and the agent all ask here, each with what it can see. A decision
-names only remedies that the table admits in the same situation, so advice cannot go in a circle.
+The plan, the preview, the status and the agent all consult it, each with what it can see. A
+decision names only remedies that the table admits in the same situation, so advice cannot go in a
+circle.
 """
 
 from __future__ import annotations
@@ -42,13 +43,13 @@ _Message = TypeVar("_Message", Remedy, str)
 
 @dataclass(frozen=True)
 class Decision:
-    """What becomes of an operation."""
+    """The table's decision on an operation."""
 
     outcome: Outcome = Outcome.GO_ON
     reason: str = ""
-    """Of a refusal: the situation in words, to follow "while"."""
+    """For a refusal, the situation in words, to follow "while"."""
     ways: tuple[Remedy, ...] = ()
-    """Of a refusal: alternative remedies."""
+    """For a refusal, the alternative remedies."""
     rule: str = ""
     """The name of the row that has decided."""
     clause: str = ""
@@ -56,7 +57,7 @@ class Decision:
 
     @property
     def remedy(self) -> Remedy:
-        """All ways in one sentence, with the steps of each."""
+        """All alternative remedies in one sentence, with the steps of each."""
         return Remedy("{ways}", ways=text.join("; or ", self.ways))
 
     @property
@@ -65,11 +66,11 @@ class Decision:
         return self.outcome in {Outcome.FINISH_FIRST, Outcome.REFUSE}
 
     def named(self, message: _Message) -> _Message:
-        """A refusal, or its last part, with the name of its rule, which is also its code."""
+        """Append the rule's name, which is also the code, to a refusal or to its last part."""
         return message + codes.Coded(self.rule, " [rule: {rule}]", rule=self.rule)
 
     def finding(self, denial: str) -> MachineFinding:
-        """The refusal and its fix. `denial` begins the sentence, like "etcd-5 cannot join"."""
+        """Return the refusal and its fix. `denial` begins it, as in "etcd-5 cannot join"."""
         clause = self.clause or "while " + self.reason
         problem = codes.Coded(self.rule, "{denial} {clause}", denial=denial, clause=clause)
         return MachineFinding(problem, self.named(self.remedy))
@@ -78,7 +79,7 @@ class Decision:
 def decide(
     situation: Situation, asked: Operation, alongside: Collection[Operation] = ()
 ) -> Decision:
-    """The decision on an operation; `alongside` are all that the same update asks for."""
+    """Decide on an operation. `alongside` are all operations that the same update requests."""
     row = _row(situation, asked, alongside)
     if row is None:
         return _beside(situation, asked, alongside)
@@ -91,23 +92,23 @@ def decide(
 
 
 def in_trouble(asked: Operation, troubles: Collection[Trouble]) -> Decision:
-    """The decision for a check that sees troubles, but not what is under way."""
+    """Decide for a check that sees troubles, but not the operations under way."""
     return decide(Situation(troubles=frozenset(troubles)), asked)
 
 
 def during(half_done: Operation, asked: Operation, *, is_irreversible: bool = False) -> Decision:
-    """The decision for a check that has found one operation half done, and sees nothing else."""
+    """Decide for a check that has found one operation half done, and sees nothing else."""
     found = frozenset({half_done})
     return decide(Situation(found, irreversible=found if is_irreversible else frozenset()), asked)
 
 
 def in_one_update(asked: Operation, other: Operation) -> Decision:
-    """The decision for a check that has found an update to begin both operations."""
+    """Decide for a check that has found that one update begins both operations."""
     return decide(Situation(), asked, (other,))
 
 
 def on_one_member(asked: Operation, other: Operation) -> Decision:
-    """The decision for a node whose member would undergo both operations at once."""
+    """Decide for a node whose member would undergo both operations at once."""
     for row in ROWS:
         if (
             OperationStage.SAME_MEMBER in row.stages
@@ -119,14 +120,14 @@ def on_one_member(asked: Operation, other: Operation) -> Decision:
 
 
 def admits(situation: Situation, advice: Remedy) -> bool:
-    """Whether the first step of a remedy may be taken now."""
+    """Return whether the first step of a remedy may be taken now."""
     operation = asked_by(advice)
     row = operation and _row(situation, operation, ())
     return not (row and row.ways)
 
 
 def asked_by(advice: Remedy) -> Operation | None:
-    """The operation that a remedy begins with; None if that is a step by hand, or unknown."""
+    """Return the operation that a remedy begins with; None for a manual or unknown step."""
     steps = advice.definite_steps
     return _operation_of(steps[0]) if steps else None
 
@@ -144,7 +145,10 @@ def _operation_of(step: Step) -> Operation | None:
 def _row(
     situation: Situation, asked: Operation, alongside: Collection[Operation]
 ) -> TableRow | None:
-    """The first row that applies. An update without an edit asks for all that is under way."""
+    """Return the first row that applies, or None.
+
+    An update without an edit requests all operations under way that an update can finish.
+    """
     operations = {asked}
     if asked is Operation.CONTINUE:
         operations |= situation.under_way.difference(_NOT_BY_UPDATES)
@@ -158,7 +162,8 @@ def _row(
         )
         if not (is_late or OperationStage.PRESENT in row.stages):
             continue
-        # What is under way never waits for something else that is, or each could wait for ever.
+        # An operation that is under way never waits for another one that is under way. Otherwise
+        # each could wait for the other for ever.
         is_about_operations = situation.under_way.issuperset(row.when)
         named = operations - situation.under_way if is_about_operations else operations
         if named.intersection(row.operations) and not any(

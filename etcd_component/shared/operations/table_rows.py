@@ -1,7 +1,8 @@
 """The rows that `table` reads: which operations wait for which, and for which recovery.
 
-The first row that applies decides, and what no row names goes on. docs/reference/half-done.md
-is generated from these rows, and tests/unit/table requires that each cell has an effect.
+The first row that applies decides, and an operation that no row names goes on.
+docs/reference/half-done.md is generated from these rows, and tests/unit/table requires that each
+cell has an effect.
 """
 
 from __future__ import annotations
@@ -85,7 +86,8 @@ _NEED_PEERS = (Op.CREATE, Op.RESTART, Op.GROW, Op.REJOIN, Op.REPAIR, Op.CONTINUE
 _HALF_DONE_OR_BEGINNING = (OperationStage.PRESENT, OperationStage.BEGINNING)
 
 _TROUBLES = (
-    # These write to every disk. The recovery of one member, or of one after another, does not.
+    # These operations write to every member's disk. The recovery of one member, or of one after
+    # another, does not.
     TableRow(
         "data-disk-full",
         (Trouble.DISK_FULL,),
@@ -130,7 +132,8 @@ _TROUBLES = (
         unless=(Op.REPLACE_CA,),
         clause="so members, their settings and users cannot change",
     ),
-    # These are causes of a lost quorum or voter, so they come before the rows about those.
+    # The next three troubles can cause the loss of a quorum or a voter, so their rows come before
+    # the rows about those losses.
     TableRow(
         "peer-port-is-closed",
         (Trouble.PEER_PORT_CLOSED,),
@@ -194,7 +197,7 @@ _TROUBLES = (
         unless=(Op.CREATE, Op.RESTORE, Op.MOVE, Op.REMOVE_LOST, Op.REJOIN, Op.RAISE_QUOTA),
         not_advised=(Op.GROW,),
     ),
-    # Our own cures need root's login from the state.
+    # This package's own fixes for NOSPACE need root's login from the state.
     TableRow(
         "nospace-without-state",
         (Trouble.LOST_STATE, Trouble.NOSPACE_HISTORY),
@@ -203,7 +206,7 @@ _TROUBLES = (
         "the alarm NOSPACE is raised in another tool's cluster, which no state has yet",
         (_MAKE_ROOM_FIRST,),
     ),
-    # They also need the agent on every node.
+    # This package's own fixes also need the agent on every node.
     TableRow(
         "nospace-during-hand-back",
         (Op.HAND_BACK, Trouble.NOSPACE_HISTORY),
@@ -267,7 +270,7 @@ _UNDER_WAY = (
         (remedy.REPEAT_LATER,),
         stages=(OperationStage.IRREVERSIBLE,),
     ),
-    # The others have yet to join that member, which needs its minor version.
+    # The other members have yet to join the restored member, for which they need its minor version.
     TableRow(
         "version-during-restore",
         (Op.RESTORE,),
@@ -523,7 +526,8 @@ _IN_ONE_UPDATE = (
         (Op.PATCH_RELEASE, *_MINOR),
         stages=(OperationStage.BEGINNING,),
     ),
-    # A member that leaves last would serve the former data until then.
+    # A member leaves at the end of the update, so it would serve the data from before the restore
+    # until then.
     TableRow(
         "removal-with-restore",
         (Op.RESTORE,),
@@ -580,4 +584,4 @@ _IN_ONE_UPDATE = (
 )
 
 ROWS = (*_TROUBLES, *_UNDER_WAY, *_IN_ONE_UPDATE)
-"""Troubles come first: nothing under way can be finished before they are cured."""
+"""Troubles come first, because no operation under way can finish before they are fixed."""

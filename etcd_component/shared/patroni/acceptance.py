@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
 
 def is_accepted(prefix: str, accepted: Iterable[str]) -> bool:
-    """Tell whether an entry, such as `/pg/main/` or `main`, names the scope with this prefix.
+    """Return whether an entry, such as `/pg/main/` or `main`, names the scope with this prefix.
 
     The entry for a Citus cluster includes its groups.
     """

@@ -1,4 +1,4 @@
-"""The rules for whether the release and the times of a Patroni suit an etcd."""
+"""The rules for whether a Patroni's release and timeouts suit an etcd."""
 
 from __future__ import annotations
 
@@ -16,20 +16,20 @@ _MARGIN = 1.2
 
 
 def logs_in_for_leases(patroni: str) -> bool | None:
-    """Tell whether a release logs in to list members and renew leases. None if it is unknown."""
+    """Return whether a release logs in to list members and renew leases; None if unknown."""
     return _has_fix(patroni, _LOGS_IN)
 
 
 def survives_a_stalled_leader(patroni: str) -> bool | None:
-    """Tell whether a release retries a renewal that a deposed leader of etcd has failed.
+    """Return whether a release retries a lease renewal that failed at a deposed etcd leader.
 
-    None if it is unknown. Source: patroni pull 3595.
+    None if the release is unknown. Source: patroni pull 3595.
     """
     return _has_fix(patroni, _RETRIES)
 
 
 def reads_any_login_variable(patroni: str) -> bool | None:
-    """Tell whether a release takes an empty or lone variable for its login; None if unknown."""
+    """Return whether a release takes an empty or lone variable for its login; None if unknown."""
     return _has_fix(patroni, ((4, 1, 6),))
 
 
@@ -42,13 +42,13 @@ def _has_fix(patroni: str, firsts: tuple[_Release, ...]) -> bool | None:
 
 
 def is_too_old(patroni: str, etcd: str, *, requires_login: bool) -> bool:
-    """Tell whether a release of Patroni is known to fail with a release of etcd."""
+    """Return whether a release of Patroni is known to fail with a release of etcd."""
     is_strict = requires_login and bool(etcd) and not lists_members_without_login(etcd)
     return is_strict and logs_in_for_leases(patroni) is False
 
 
 class Times(NamedTuple):
-    """A scope has these times, in seconds. The defaults are Patroni's."""
+    """The timeouts of a scope, in seconds. The defaults are Patroni's."""
 
     ttl: int = 30
     loop_wait: int = 10
@@ -56,12 +56,12 @@ class Times(NamedTuple):
 
     @property
     def tolerated_outage(self) -> int:
-        """Return the `retry_timeout` in effect. Patroni shortens one that `ttl` has no room for."""
+        """The `retry_timeout` in effect. Patroni shortens it if it does not fit into `ttl`."""
         return min(self.retry_timeout, (self.ttl - 1) // 2)
 
     @property
     def command(self) -> str:
-        """Return the command line that gives a scope these times."""
+        """The command line that gives a scope these times."""
         return f"patronictl edit-config -s retry_timeout={self.retry_timeout} -s ttl={self.ttl}"
 
 

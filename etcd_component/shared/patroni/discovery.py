@@ -8,13 +8,13 @@ if TYPE_CHECKING:
     from etcd_component.shared.patroni.scope import Scope
 
 _DEFAULT_SECONDS = 300
-"""A Patroni that has started with its cached configuration keeps this interval, whatever `ttl`."""
+"""The refresh interval of a Patroni that started from its cached configuration, for any `ttl`."""
 
 
 def discovery_seconds(scope: Scope) -> int:
-    """Return the time after which each member of a scope has asked for the members again.
+    """Return the time within which each member of a scope fetches etcd's member list again.
 
-    Its list expires after 10 x ttl, and is fetched before its next request. A replica may make
-    none for two cycles, and the third allows for cycles that are late.
+    Patroni's list expires after 10 x ttl, and is fetched before the next request. A replica may
+    make no request for two cycles, and a third cycle allows for delays.
     """
     return max(10 * scope.ttl, _DEFAULT_SECONDS) + 3 * scope.loop_wait

@@ -18,7 +18,7 @@ NAMES = (
     *("config", "sync", "initialize", "status", "optime/leader", "history", "failsafe"),
     *("leader", "failover"),
 )
-"""A scope has these keys, besides those below `MEMBERS`."""
+"""The keys of a scope, besides those below `MEMBERS`."""
 _CANDIDATE = re.compile(r"(/.+/)(?:initialize|members/[^/]+)", re.DOTALL)
 _FIELDS = {
     "config": {"loop_wait", "retry_timeout", "postgresql", "pause", "synchronous_mode"},
@@ -32,7 +32,10 @@ _PATTERNS = {
     "failsafe": r'\{.*/patroni"\}',
 }
 _SYSTEM_ID = r"[5-9][0-9]{18}|1[0-9]{19}"
-"""Its upper 32 bits are the time of `initdb`, so it is larger than a timestamp of any unit."""
+"""PostgreSQL's system ID.
+
+Its upper 32 bits are the time of `initdb`, so it is larger than a timestamp of any unit.
+"""
 
 
 def text(content: bytes) -> str:
@@ -46,7 +49,10 @@ def candidates(keys: Iterable[str]) -> set[str]:
 
 
 def by_prefix(values: Mapping[str, str]) -> dict[str, dict[str, str]]:
-    """A key such as /a/members/sync is listed below both prefixes that it may have."""
+    """Group the keys that have Patroni's names by their scope's prefix.
+
+    An ambiguous key such as /a/members/sync is listed below both prefixes that it may have.
+    """
     found: dict[str, dict[str, str]] = {}
     for key, value in values.items():
         for name in (*NAMES, MEMBERS + key.rpartition("/")[2]):
@@ -56,7 +62,10 @@ def by_prefix(values: Mapping[str, str]) -> dict[str, dict[str, str]]:
 
 
 def is_proven(keys: Mapping[str, str]) -> bool:
-    """Return whether there is a member, PostgreSQL's system ID, or two other values of Patroni."""
+    """Return whether the keys below a prefix are certainly those of a Patroni scope.
+
+    They must include a member, PostgreSQL's system ID, or two other values in Patroni's format.
+    """
     return (
         any(_is_member(value) for name, value in keys.items() if name.startswith(MEMBERS))
         or bool(re.fullmatch(_SYSTEM_ID, keys.get("initialize", "")))

@@ -105,7 +105,10 @@ def _leader(keys: Mapping[str, str]) -> str:
 
 
 def _host(url: str) -> str:
-    """Return the host of a URL. `urlsplit` would take it from a login that has a slash."""
+    """Return the host of a URL.
+
+    `urlsplit` is not used, because it would return part of a login that contains a slash.
+    """
     login, _, rest = url.partition("://")[2].rpartition("@")
     # After a question mark, the `@` may be part of a password among the parameters.
     match = None if "?" in login else _HOST.match(rest)
@@ -121,7 +124,7 @@ def _matching(pattern: str, value: object) -> str:
 
 
 def _has_source(standby: object) -> bool:
-    """Tell whether Patroni obeys a `standby_cluster` (`patroni/global_config.py`)."""
+    """Return whether Patroni obeys a `standby_cluster` (`patroni/global_config.py`)."""
     return isinstance(standby, dict) and any(map(standby.get, ("host", "port", "restore_command")))
 
 

@@ -21,8 +21,9 @@ def read(
 ) -> ScopesReading:
     """Read the scopes in any namespace. An ApiError becomes the reading's `error`.
 
-    `hints` are prefixes below which scopes are expected. With `leases` it queries the age of each
-    leader's lease, and of the others where no leader renews. Without a quorum the reading is stale.
+    `hints` are prefixes below which scopes are expected. With `leases`, also query the age of each
+    leader's lease, and of all leases in a scope whose leader is missing or silent. Without a quorum
+    the reading is stale.
     """
     try:
         return _read(call, hints, leases=leases and has_quorum, is_stale=not has_quorum)

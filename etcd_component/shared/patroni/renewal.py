@@ -1,7 +1,7 @@
 """The proof from two readings that a member of a scope has reached etcd between them.
 
-One reading cannot: a key outlives its Patroni by `ttl`, and a new leader of etcd refreshes all
-leases as if they had been renewed.
+One reading cannot prove that: a key outlives its Patroni by `ttl`, and a new leader of etcd
+refreshes all leases as if they had been renewed.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 def renewed(earlier: ScopesReading, later: ScopesReading, prefix: str) -> set[str]:
     """Return the members of a scope that have certainly renewed or written since `earlier`.
 
-    Leases prove nothing across terms, so start again from `later` if its term is another.
+    Lease ages prove nothing across Raft terms, so start again from `later` if its term differs.
     """
     before, after = earlier.scope(prefix), later.scope(prefix)
     if not (before and after) or earlier.is_stale or later.is_stale:

@@ -1,6 +1,7 @@
-"""Types for a cluster of Patroni, which it calls a scope, as its keys in etcd show it.
+"""Types for a Patroni cluster (a scope), as its keys in etcd show it.
 
-They hold no value that may contain a password. Each text but `Scope.prefix` is short and printable.
+They hold no value that may contain a password. Each text except `Scope.prefix` is short and
+printable.
 """
 
 from __future__ import annotations
@@ -22,26 +23,26 @@ _LATE_SECONDS = 3
 
 @dataclass(frozen=True)
 class Server:
-    """The key of this member expires `Scope.ttl` seconds after Patroni last renewed its lease."""
+    """A member of a scope. Its key expires `Scope.ttl` seconds after its lease was last renewed."""
 
     name: str
     is_primary: bool = False
     is_running: bool = True
-    """Its PostgreSQL runs."""
+    """Whether its PostgreSQL runs."""
     is_paused: bool = False
     version: str = ""
-    """Patroni has this release, such as 4.1.5. It is empty if unknown."""
+    """Patroni's release, such as 4.1.5; empty if unknown."""
     role: str = ""
     state: str = ""
     timeline: int = 0
     """PostgreSQL's timeline; 0 if unknown."""
     hosts: tuple[str, ...] = ()
-    """Its REST API and its PostgreSQL advertise these names or addresses."""
+    """The names or addresses that its REST API and its PostgreSQL advertise."""
     lease: int = 0
     revision: int = 0
-    """Its key was last written at this revision."""
+    """The revision at which its key was last written."""
     lease_age: int | None = None
-    """Its lease was refreshed so many seconds ago, rounded up. It is None if etcd was not asked.
+    """Seconds since its lease was refreshed, rounded up; None if etcd was not asked.
 
     A new leader of etcd refreshes all leases, so only a high age proves something.
     """
@@ -57,19 +58,21 @@ class Scope:
     servers: tuple[Server, ...] = ()
     leader: str = ""
     system_id: str = ""
-    """PostgreSQL has this ID. It is empty until a leader has written it."""
+    """PostgreSQL's system ID; empty until a leader has written it."""
     is_paused: bool | None = None
-    """The configuration asks for a pause. It is None until a leader has written one."""
+    """Whether the configuration asks for a pause; None until a leader has written the key."""
     ttl: int = 30
     roster: tuple[str, ...] = ()
-    """Its last leader knew the members with these slot names, which do not expire. It is empty
-    before Patroni 4 or without replication slots, unless the failsafe mode is on."""
+    """The slot names of the members that the last leader knew. They do not expire.
+
+    Empty before Patroni 4 or without replication slots, unless the failsafe mode is on.
+    """
     synchronous: tuple[str, ...] = ()
-    """The last leader and its synchronous standbys have these slot names."""
+    """The slot names of the last leader and its synchronous standbys."""
     is_standby: bool = False
     """Whether it replicates from another cluster. It then elects no leader while it is paused."""
     name: str = ""
-    """Messages call it `main`, a group `main/0`, and `/service/main` if the name is not unique."""
+    """Its name in messages: `main`, `main/0` for a group, or `/service/main` if not unique."""
     loop_wait: int = 10
     retry_timeout: int = 10
     is_failsafe: bool = False
@@ -77,30 +80,34 @@ class Scope:
 
     @property
     def known(self) -> set[str]:
-        """Return the slot names of all members of which it has a trace."""
+        """The slot names of all members that any of its keys mentions."""
         return {*self.roster, *self.synchronous, *(slot_name(each.name) for each in self.servers)}
 
     @property
     def leading(self) -> Server | None:
-        """Return the member that holds the leader's key."""
+        """The member that holds the leader's key."""
         return next((each for each in self.servers if each.name == self.leader), None)
 
     @property
     def is_live(self) -> bool:
-        """Tell whether a member has a key and is not known to be silent."""
+        """Whether any member has a key and is not known to be silent."""
         return not all(map(self.is_silent, self.servers))
 
     @property
     def unpaused(self) -> list[str]:
-        """Return the members that may still act. A silent leader would demote its primary."""
+        """The names of the members that are not paused and may still act.
+
+        A silent member is skipped unless it is the leader, which would demote its primary.
+        """
         acting = (s for s in self.servers if s.name == self.leader or not self.is_silent(s))
         return [each.name for each in acting if not each.is_paused]
 
     @property
     def has_pause(self) -> bool:
-        """Tell whether a pause is configured.
+        """Whether a pause is configured.
 
-        After a migration or a restore, only the members know that, until a leader writes it.
+        After a migration or a restore, only the members' keys show the pause, until a leader writes
+        the configuration.
         """
         if self.is_paused is None:
             return bool(self.servers) and all(each.is_paused for each in self.servers)
@@ -108,7 +115,7 @@ class Scope:
 
     @property
     def stays_paused(self) -> bool:
-        """Tell whether the members are paused and stay so. Their keys lag behind a resume."""
+        """Whether the members are paused and will stay so. Their keys lag behind a resume."""
         return not self.unpaused and self.is_paused is not False
 
     def renewal_seconds(self, server: Server) -> int:
@@ -119,21 +126,21 @@ class Scope:
         return self.loop_wait * (1 if server.name == self.leader else 2) + _LATE_SECONDS
 
     def is_silent(self, server: Server) -> bool:
-        """Tell whether a member has missed a renewal, although its key has not expired yet."""
+        """Return whether a member has missed a renewal, although its key has not expired yet."""
         return (server.lease_age or 0) > self.renewal_seconds(server)
 
 
 @dataclass(frozen=True)
 class ScopesReading:
-    """A cluster had these scopes at one moment."""
+    """The scopes that a cluster had at one moment."""
 
     scopes: tuple[Scope, ...] = ()
     error: str = ""
-    """The keys could not be read for this reason, so the cluster may have any scopes."""
+    """Why the keys could not be read. If it is set, the cluster may have any scopes."""
     is_stale: bool = False
-    """No quorum has confirmed the keys. Their member may have missed any number of changes."""
+    """Whether the keys were read without a quorum, from a member that may be far behind."""
     term: int = 0
-    """etcd was in this Raft term throughout. It is 0 if the term changed or is unknown."""
+    """etcd's Raft term throughout the reading; 0 if the term changed or is unknown."""
     began: float = 0
     ended: float = 0
     """The leases were queried between these two values of `time.monotonic`."""

@@ -1,11 +1,11 @@
 """The search for Patroni's keys among those of other programs.
 
 etcd cannot search by the end of a key, and reads the value of each key that it lists. To bound that
-load, the search skips crowded folders once it has listed `_ALWAYS_LISTED` keys, and that of
-Kubernetes at once. It reports each skip. A scope in such a folder may still be found by a hint, or
-by the lease of a member.
+load, the search skips crowded folders once it has listed `_ALWAYS_LISTED` keys, and skips the
+folder of Kubernetes at once. It reports each skip. A scope in a skipped folder may still be found
+by a hint, or by the lease of a member.
 
-It sends no transaction, which etcd may refuse when its database is full.
+The search sends no transaction, because etcd may refuse transactions when its database is full.
 """
 
 from __future__ import annotations
@@ -21,16 +21,16 @@ Call = Callable[[str, Mapping[str, Any]], Mapping[str, Any]]
 """A call of a method of etcd's gateway as root, which returns the answer or raises ApiError."""
 
 PAGE = 5000
-"""An answer has at most so many keys."""
+"""The maximum number of keys in one answer."""
 KUBERNETES = "/registry/"
 _FIRST_PAGE = 1000
 _CROWD = 500
-"""Only a page that ends with so many foreign keys can cause a skip."""
+"""A page can cause a skip only if it ends with this many foreign keys."""
 _ALWAYS_LISTED, _MOST_LISTED = 20_000, 60_000
-"""After the first number of keys a crowd ends its folder, and after the second the whole scan."""
+"""After `_ALWAYS_LISTED` keys a crowded folder is skipped, and after `_MOST_LISTED` all others."""
 _MOST_LEASES = 64
 _GAP = 8
-"""One request reads the values on both sides of fewer foreign keys than this."""
+"""Two wanted keys are read in one request if fewer foreign keys than this lie between them."""
 _DEFAULT_NAMESPACE = b"/service/"
 
 
@@ -48,17 +48,17 @@ def raft_term(answer: Mapping[str, Any]) -> int:
 
 
 class Search:
-    """A search collects the keys that may be Patroni's. Its methods raise ApiError."""
+    """A search that collects the keys that may be Patroni's. Its methods raise ApiError."""
 
     def __init__(self, call: Call, *, is_stale: bool = False) -> None:
-        """With `is_stale` the member answers from its own data, which needs no quorum."""
+        """Prepare a search. With `is_stale` the member answers locally, which needs no quorum."""
         self._call, self._is_stale = call, is_stale
         self._listed = 0
         self.values: dict[str, str] = {}
         self.stamps: dict[str, tuple[int, int]] = {}
-        """Each key has its lease and its last revision here."""
+        """The lease and the last revision of each key."""
         self.term = 0
-        """The last keys were read in this Raft term."""
+        """The Raft term in which the last keys were read."""
 
     def run(self, hints: Iterable[str]) -> tuple[str, ...]:
         """Search all namespaces, and return the skipped prefixes.
@@ -67,7 +67,8 @@ class Search:
         """
         skipped = self._scan(b"/")
         self._scan_within(skipped, {_DEFAULT_NAMESPACE, *map(_bytes, hints)})
-        # Each lease of Kubernetes has up to a thousand events.
+        # Do not search the leases if only the folder of Kubernetes was skipped: each of its leases
+        # has up to a thousand events.
         if {*skipped} - {_bytes(KUBERNETES)} and not self._is_stale:
             self._scan_within(skipped, map(_bytes, keys.candidates(self._leased_keys())))
         return tuple(map(keys.text, skipped))
@@ -82,7 +83,10 @@ class Search:
             key = _key(answer["kvs"][-1]) + b"\0"
 
     def fetch(self, names: Sequence[bytes]) -> None:
-        """Read the values of those among these consecutive keys that are named like Patroni's."""
+        """Read the values of the keys in `names` that are named like Patroni's.
+
+        `names` must be consecutive keys.
+        """
         texts = [*map(keys.text, names)]
         prefixes = keys.candidates(texts)
         grouped = keys.by_prefix(dict.fromkeys(texts, "")) if prefixes else {}

@@ -1,4 +1,4 @@
-"""Whether a member takes the certificates of clients for logins."""
+"""Whether a member accepts the certificates of clients as logins."""
 
 from __future__ import annotations
 
@@ -6,6 +6,6 @@ import re
 
 
 def are_allowed(etcd_config: str) -> bool:
-    """Whether a configuration takes the common name of a client's certificate for a login."""
+    """Return whether a configuration accepts a client certificate's common name as a login."""
     setting = r"^client-transport-security:\n(?: .*\n)*? +client-cert-auth: true$"
     return re.search(setting, etcd_config, re.MULTILINE) is not None

@@ -1,4 +1,4 @@
-"""Certificates and CRLs, read from DER: a node may not have openssl."""
+"""A reader of certificates and CRLs in DER, because a node may not have openssl."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ _CLIENT_USAGES = {bytes.fromhex("2b06010505070302"), bytes.fromhex("551d2500")}
 
 @dataclass(frozen=True)
 class Certificate:
-    """Names and public key, in DER."""
+    """The parsed fields of a certificate. Issuer, subject and key are in DER."""
 
     issuer: bytes
     subject: bytes
@@ -55,59 +55,65 @@ class Certificate:
     serial: int
 
     def may_have_signed(self, other: Certificate) -> bool:
-        """By name and key ID: a generated CA has the same name as that of a lost state."""
+        """Return whether this CA's name and key ID match the issuer of `other`.
+
+        The name alone is not enough: a generated CA has the same name as the CA of a lost state.
+        """
         key_ids = {self.key_id, other.issuer_key_id} - {b""}
         return self.subject == other.issuer and len(key_ids) <= 1
 
     def is_same_ca(self, other: Certificate) -> bool:
-        """Whether each verifies what the other has signed, as after a renewal with the same key."""
+        """Return whether both have the same subject and key, as after a renewal.
+
+        Each then verifies what the other has signed.
+        """
         return (self.subject, self.key) == (other.subject, other.key)
 
 
 def parse(pem: str) -> list[Certificate]:
-    """The certificates of a PEM text that can be read."""
+    """Parse the certificates of a PEM text, and skip those that cannot be read."""
     return [certificate for certificate in map(from_body, bodies(pem)) if certificate]
 
 
 def first(pem: str) -> Certificate | None:
-    """The first certificate of a PEM text; None if it has none."""
+    """Return the first certificate of a PEM text, or None if it has none."""
     return next(iter(parse(pem)), None)
 
 
 def are_for_logins(pem: str) -> bool:
-    """Whether a PEM text has certificates, and each has `LOGIN_UNIT` in its subject."""
+    """Return whether a PEM text has certificates, and each has `LOGIN_UNIT` in its subject."""
     cas = [from_body(body) for body in bodies(pem)]
     return bool(cas) and all(ca and LOGIN_UNIT.encode() in ca.subject for ca in cas)
 
 
 def has_expired(pem: str, now: float) -> bool:
-    """Whether the first certificate of a PEM text has expired."""
+    """Return whether the first certificate of a PEM text has expired."""
     certificate = first(pem)
     return certificate is not None and certificate.end < now
 
 
 def is_postdated(pem: str, now: float) -> bool:
-    """Whether the first certificate of a PEM text becomes valid later than a node would wait.
+    """Return whether a PEM text's first certificate becomes valid later than a node waits.
 
-    It was issued by a machine whose clock was ahead, unless `now` is wrong.
+    Such a certificate was issued by a machine whose clock was ahead, unless `now` is wrong.
     """
     certificate = first(pem)
     return certificate is not None and certificate.begin > now + CLOCK_SECONDS
 
 
 def is_out_of_date(pem: str, now: float) -> bool:
-    """Whether the first certificate of a PEM text has expired, or is postdated."""
+    """Return whether the first certificate of a PEM text has expired, or is postdated."""
     return has_expired(pem, now) or is_postdated(pem, now)
 
 
 def has_postdated_issuer(pem: str, bundle: str, now: float) -> bool:
-    """Whether the bundle has the CA that signed a certificate, but only as a postdated one."""
+    """Return whether the bundle has a certificate's CA, but only in postdated copies."""
     begins = [ca.begin for ca in _issuers(pem, bundle)]
     return bool(begins) and min(begins) > now + CLOCK_SECONDS
 
 
 def issuer_end(pem: str, bundle: str) -> int | None:
-    """When the CA that signed a certificate expires; None if it is not in the bundle.
+    """Return when the CA that signed a certificate expires, or None if the bundle lacks it.
 
     CAs above it do not count, because etcd takes each certificate of its bundle as a root.
     """
@@ -120,7 +126,7 @@ def _issuers(pem: str, bundle: str) -> list[Certificate]:
 
 
 def ends(path: Path) -> list[tuple[int, int]]:
-    """The number (from 1) and expiry date of each certificate in a PEM file.
+    """Return the position (from 1) and the expiry date of each certificate in a PEM file.
 
     Dates are in seconds since 1970. Blocks that cannot be parsed are counted but left out.
     """
@@ -129,7 +135,7 @@ def ends(path: Path) -> list[tuple[int, int]]:
 
 
 def from_body(body: str) -> Certificate | None:
-    """The certificate in one of the `bodies` of a PEM text; None if it cannot be parsed."""
+    """Parse one of the `bodies` of a PEM text, or return None if it is invalid."""
     try:
         return _certificate(_signed_part(from_base64(f"{body}==")))
     except (IndexError, ValueError):
@@ -137,7 +143,7 @@ def from_body(body: str) -> Certificate | None:
 
 
 def _certificate(fields: list[tuple[int, bytes]]) -> Certificate:
-    """From the fields of RFC 5280, 4.1. Raises IndexError or ValueError."""
+    """Build a certificate from the fields of RFC 5280, 4.1. Raises IndexError or ValueError."""
     _algorithm, issuer, validity, subject, key = _sequences(fields)
     begin, end = (_seconds(kind, text.decode("ascii")) for kind, text in _elements(validity))
     extensions = {}
@@ -169,13 +175,13 @@ def _certificate(fields: list[tuple[int, bytes]]) -> Certificate:
 
 
 def bodies(text: str) -> list[str]:
-    """The base64 of each certificate in a PEM text, without line breaks and padding."""
+    """Return the base64 of each certificate in a PEM text, without line breaks and padding."""
     parts = (part.partition(_END) for part in text.split(_BEGIN)[1:])
     return [re.sub(r"[^A-Za-z0-9+/]", "", body) for body, end, _ in parts if end]
 
 
 def _seconds(kind: int, text: str) -> int:
-    """A certificate's time in seconds since 1970. Raises ValueError."""
+    """Convert a certificate's time to seconds since 1970. Raises ValueError."""
     digits = {_UTC_TIME: 2, _GENERALIZED_TIME: 4}.get(kind)
     match = digits and re.match(rf"(\d{{{digits}}})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)", text)
     if not match:
@@ -187,7 +193,7 @@ def _seconds(kind: int, text: str) -> int:
 
 
 def revoked(crl: bytes) -> tuple[str, ...]:
-    """The serial numbers of a CRL in DER or PEM."""
+    """Return the serial numbers of a CRL in DER or PEM, in hex; none if it is invalid."""
     if b"-----BEGIN" in crl:
         body = captured("-----BEGIN [A-Z0-9 ]+-----([^-]+)", crl.decode(errors="replace"))
         crl = from_base64(re.sub(r"\s", "", body))
@@ -200,9 +206,9 @@ def revoked(crl: bytes) -> tuple[str, ...]:
 
 
 def sparing(crl: bytes, serials: Collection[str], present: bytes) -> bytes:
-    """Return a CRL in DER without those serial numbers that the `present` one has not revoked.
+    """Return a CRL in DER without `serials`, except those that the `present` CRL has revoked.
 
-    The signature no longer fits then. etcd does not check it, and a node has no key to sign with.
+    That invalidates the signature. etcd does not check it, and a node has no key to sign with.
     """
     if not serials:
         return crl
@@ -224,7 +230,7 @@ def sparing(crl: bytes, serials: Collection[str], present: bytes) -> bytes:
 
 
 def is_whole_der(content: bytes) -> bool:
-    """Whether this is a complete DER sequence without trailing bytes (X.690)."""
+    """Return whether the content is a complete DER sequence without trailing bytes (X.690)."""
     try:
         tag, _, end = _element(content, 0)
     except (IndexError, ValueError):
@@ -241,13 +247,13 @@ def _sequences(fields: list[tuple[int, bytes]]) -> list[bytes]:
 
 
 def _content(der: bytes) -> bytes:
-    """The content of the first element; empty if there is none."""
+    """Return the content of the first element, or no bytes if there is none."""
     _, begin, end = _element(der, 0) if der else (0, 0, 0)
     return der[begin:end]
 
 
 def _elements(der: bytes) -> list[tuple[int, bytes]]:
-    """Tag and content of consecutive elements."""
+    """Return the tag and the content of each consecutive element."""
     found, at = [], 0
     while at < len(der):
         tag, begin, at = _element(der, at)
@@ -267,9 +273,9 @@ def _encoded(*elements: tuple[int, bytes]) -> bytes:
 
 
 def _element(der: bytes, at: int) -> tuple[int, int, int]:
-    """The tag of the DER element at offset `at`, and the start and end of its content (X.690).
+    """Return the tag of the DER element at offset `at`, and where its content starts and ends.
 
-    Raises IndexError or ValueError if it is incomplete.
+    See X.690. Raises IndexError or ValueError if the element is incomplete.
     """
     tag, length = der[at], der[at + 1]
     at += 2

@@ -31,9 +31,9 @@ class BackupSettings:
     verify_every: int
     """Seconds between two verifications by a restore; 0: never."""
     tick: int
-    """Seconds between two looks whether a backup is due."""
+    """Seconds between two checks whether a backup is due."""
     rank: int
-    """Position among the voters: the first one does the work while it can."""
+    """The member's position among the voters. The first takes the backups unless it fails."""
     voters: int
     keep: Keep
     recipients: tuple[str, ...]
@@ -53,7 +53,7 @@ class BackupSettings:
 
     @classmethod
     def parse(cls, text: str) -> BackupSettings:
-        """Raises ValueError for another schema or a missing value."""
+        """Parse the settings. Raises ValueError for another schema or a missing value."""
         try:
             document = json.loads(text)
             if document.pop("schema") != SCHEMA:
@@ -65,7 +65,7 @@ class BackupSettings:
 
     @classmethod
     def find(cls, paths: Paths) -> BackupSettings | None:
-        """None where the cluster has no backups, or their settings cannot be read."""
+        """Read the settings, or return None if the cluster has none or they are unreadable."""
         try:
             return cls.parse(files.read_text(paths.backup_settings))
         except ValueError:
@@ -73,7 +73,7 @@ class BackupSettings:
 
     @classmethod
     def load(cls, paths: Paths) -> BackupSettings:
-        """Raises Refusal where the cluster has no backups."""
+        """Read the settings. Raises Refusal if the cluster has none or they are unreadable."""
         text = files.read_text(paths.backup_settings)
         if not text:
             refuse(

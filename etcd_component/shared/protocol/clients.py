@@ -1,4 +1,4 @@
-"""The commands `renewals` and `handshakes` answer with these values."""
+"""The modes and the answers of the commands `renewals` and `handshakes`."""
 
 from __future__ import annotations
 
@@ -11,22 +11,22 @@ LOOK = "look"
 RECONNECT = "reconnect"
 """The member resets the connections of some hosts, so that they make a new handshake."""
 DIVERT = "divert"
-"""A reset also of each first attempt to reconnect, so that Patroni tries the other members."""
+"""As RECONNECT, and each first attempt to reconnect is reset too, so Patroni tries the others."""
 
 
 @dataclass(frozen=True)
 class Renewals:
-    """A member has watched Patroni's scopes for a while."""
+    """What a member saw while it watched Patroni's scopes for a while."""
 
     reading: ScopesReading
     renewing: tuple[str, ...] = ()
-    """The leaders of the scopes with these prefixes have certainly reached etcd meanwhile."""
+    """The prefixes of the scopes whose leaders have certainly reached etcd meanwhile."""
     has_alarm: bool = False
 
 
 @dataclass(frozen=True)
 class Handshakes:
-    """A member has seen this of some hosts, which appear under the names that it was given."""
+    """What a member saw of some hosts' connections. Hosts are named as in the request."""
 
     rejected: tuple[Rejection, ...] = ()
     """The handshakes that have failed since the member last started or got new certificates."""

@@ -36,7 +36,7 @@ class DefragSettings:
 
     @classmethod
     def parse(cls, text: str) -> DefragSettings:
-        """Raises ValueError for another schema or a missing value."""
+        """Parse the settings. Raises ValueError for another schema or a missing value."""
         try:
             document = json.loads(text)
             if document["schema"] != SCHEMA:
@@ -48,13 +48,16 @@ class DefragSettings:
 
     @classmethod
     def load(cls, paths: Paths) -> DefragSettings:
-        """Raises Refusal if they are missing or damaged."""
+        """Read the settings. Raises Refusal if they are missing or damaged."""
         with refusing(ValueError, f"{paths.defrag_settings} cannot be read", _REPAIR):
             return cls.parse(files.read_text(paths.defrag_settings))
 
 
 def minute_of_day(time_zone: str, now: float) -> int:
-    """The minute of the day at a time in seconds since 1970. Raises Refusal for an unknown zone."""
+    """Return the minute of the day at `now` (seconds since 1970) in a time zone.
+
+    Raises Refusal for an unknown zone.
+    """
     if time_zone == "UTC":
         clock = time.gmtime(now)
     else:

@@ -30,14 +30,17 @@ RELOAD_SECONDS = 90
 
 @dataclass(frozen=True)
 class DeliveryRequest:
-    """What one client should have on a server. `directory` to `restart` are its delivery's."""
+    """What one client should have on a server.
+
+    The fields from `directory` to `restart` come from the client's delivery settings.
+    """
 
     mode: Mode
     cluster: str
     client: str
     kind: str
     keys: str
-    """The key prefix that it may access; for vip-manager, a single key."""
+    """The key prefix that the client may access; for vip-manager, a single key."""
     endpoints: tuple[str, ...]
     user: str
     password: str = field(repr=False)
@@ -49,7 +52,7 @@ class DeliveryRequest:
     config: str = ""
     restart: bool = False
     former_names: tuple[str, ...] = ()
-    """The clients that this one succeeds, whose directories it takes over."""
+    """The clients that this one replaces, and whose directories it takes over."""
     tries_login: bool = True
     """If false, a visit that changes nothing skips the login, and learns no role."""
     spared: tuple[str, ...] = ()
@@ -57,24 +60,24 @@ class DeliveryRequest:
     members: tuple[str, ...] = ()
     """The `member_key` of each Patroni whose stored login is to be tried at `endpoints`."""
     local_members: tuple[str, ...] = ()
-    """Those of them that advertise the address of this server."""
+    """The `members` that advertise the address of this server."""
     probed_endpoints: tuple[str, ...] = ()
     """The voters, as `host:port`, that the server tries in parallel. Empty skips the probe."""
 
 
 @dataclass(frozen=True)
 class StoredLogin:
-    """How our members have answered the login in the configuration of a running Patroni."""
+    """How the members answered the login in the configuration of a running Patroni."""
 
     member: str
-    """Its `member_key`."""
+    """The Patroni's `member_key`."""
     is_loaded: bool
     """Whether the process is proved to have that login."""
     error: str = ""
     is_rejected: bool = False
-    """Whether the login, its certificate or its key is at fault, and not the way to etcd."""
+    """Whether the login, its certificate or its key is at fault, and not the network."""
     renamed_to: str = ""
-    """The key that its files give it, if their namespace, scope or name changed after its start."""
+    """The new `member_key`, if its files changed the namespace, scope or name after its start."""
 
 
 @dataclass(frozen=True)
@@ -112,11 +115,11 @@ class FoundSettings:
     """PEM; empty if it is missing or unreadable, like `ca`."""
     ca: str = ""
     differs: tuple[str, ...] = ()
-    """Those of USER, PASSWORD, CERTIFICATE, TRUST and ENDPOINTS that are not as requested."""
+    """Which of USER, PASSWORD, CERTIFICATE, TRUST and ENDPOINTS are not as requested."""
     login_works: bool = False
-    """Whether etcd has just accepted them from there, as their user, with rights on the keys."""
+    """Whether a login with these settings just worked from the server, with rights on the keys."""
     login_error: str = ""
-    """Why it has not; empty if no login was tried."""
+    """Why the login failed; empty if none was tried."""
 
     @property
     def serial(self) -> int | None:
@@ -148,7 +151,7 @@ class ClientProgram:
     is_foreign: bool = False
     """Whether it has another scope or DCS, and is left alone; `problem` says which."""
     overrides: tuple[str, ...] = ()
-    """The variables, flags and files whose values beat the delivered ones."""
+    """The variables, flags and files whose values override the delivered ones."""
     keeps_login: bool = False
     """Whether its login comes from a variable, flag or file that no delivery changes."""
     needs_restart: bool = False
@@ -156,7 +159,7 @@ class ClientProgram:
     has_loaded_login: bool = False
     """Whether the process is proved to have the login of `settings`, by its start or a reload."""
     reload_is_due: bool = False
-    """Whether a delivery has left a reload, or a restart that the client asks for, to RELOAD."""
+    """Whether a delivery has deferred a reload, or a requested restart, to RELOAD."""
     was_reloaded: bool = False
     """Whether this visit has reloaded or restarted it."""
     name: str = ""
@@ -169,7 +172,7 @@ class ClientProgram:
 
     @property
     def member_key(self) -> str:
-        """The key of a Patroni in etcd, which tells it from the others on its server."""
+        """The key of a Patroni in etcd, which distinguishes it from the others on its server."""
         return f"{self.prefix}members/{self.name}"
 
 
@@ -183,7 +186,7 @@ class DeliveryReport:
     has_answered: bool = True
     """If false, nothing but `error` is known."""
     directory: str = ""
-    """Empty if `error` has kept the guest from looking; the rest then says nothing."""
+    """Empty if `error` kept the guest from inspecting the server; the rest is then unknown."""
     settings: FoundSettings = FoundSettings()
     """What the files in that directory say."""
     programs: tuple[ClientProgram, ...] = ()
@@ -195,7 +198,10 @@ class DeliveryReport:
     notes: tuple[str, ...] = ()
     """What else the user should know, such as that the owner does not exist yet."""
     stored_logins: tuple[StoredLogin, ...] = ()
-    """Those of the request's `members` that run here, before the visit, and despite an `error`."""
+    """The results for the request's `members` that run here.
+
+    They describe the state before the visit, and are reported despite an `error`.
+    """
     probes: tuple[Probe, ...] = ()
     """One for each Patroni or vip-manager of the client, or else one for the delivered files.
     Empty if the request has no `probed_endpoints`, or the guest could not look."""

@@ -7,13 +7,13 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True)
 class Endpoint:
-    """The client URL of a member. The defaults describe one that no client can know yet."""
+    """The state of a member's client URL. The defaults describe one that no client knows yet."""
 
     age: int = 0
-    """The cluster has listed it for at least so many seconds. Only its node's clock is used."""
+    """The minimum seconds for which the cluster has listed the URL, by its node's clock alone."""
     has_changed: bool = False
-    """The member has had another one."""
+    """Whether the member had another client URL before."""
     serving: tuple[str, ...] = ()
-    """Seen from its node, these members have a quorum and sound data at their listed URLs."""
+    """The members that, seen from this node, have a quorum and sound data at their listed URLs."""
     is_full: bool = False
-    """The alarm NOSPACE is raised."""
+    """Whether the alarm NOSPACE is raised."""

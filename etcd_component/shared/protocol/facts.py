@@ -35,13 +35,13 @@ class BackupFacts:
     error: str
     """Why the last attempt to use the target failed; empty if it succeeded."""
     failed: int = 0
-    """When that attempt failed; 0 also where release 0.2 made it."""
+    """When that attempt failed; also 0 if release 0.2 made the attempt."""
     failures: int = 0
     """How many runs in a row have failed."""
     ahead: tuple[str, ...] = ()
     """The names of the backups that are dated in the future by the node's clock."""
     directory: str = ""
-    """Where they are, if the target is a directory on a disk of this node."""
+    """The target's path, if it is a directory on a disk of this node."""
 
 
 @dataclass(frozen=True)
@@ -54,11 +54,11 @@ class DefragFacts:
     finished: int = 0
     """When the member was last defragmented, in seconds since 1970; 0 for never."""
     reclaimed: int = 0
-    """The bytes that this has reclaimed."""
+    """The bytes that the last defragmentation reclaimed."""
     failures: int = 0
     """How many runs in a row have left work undone."""
     error: str = ""
-    """Why the last one did."""
+    """Why the last run left work undone."""
 
 
 @dataclass(frozen=True)
@@ -113,7 +113,7 @@ class Facts:
     is_composed: bool = True
     unit_file: str = ""
     ca: str = ""
-    """SHA-256, like `certificate`."""
+    """The SHA-256 of the CA's file. `certificate` is a SHA-256 too."""
     certificate: str = ""
     revoked: str = ""
     """DER in base64."""
@@ -128,11 +128,11 @@ class Facts:
     backups: tuple[BackupFacts, ...] = ()
     """Targets of backups; empty without `etcd_backup`, and on learners."""
     defrag: tuple[DefragFacts, ...] = ()
-    """One if the node has the settings of `etcd_defrag`."""
+    """One entry if the node has the settings of `etcd_defrag`; otherwise empty."""
     members: tuple[Member, ...] = ()
-    """From the peer port of this member; empty if it does not answer."""
+    """The member list from this member's peer port; empty if it does not answer."""
     cluster_id: int = 0
-    """Of its data; 0 if unknown."""
+    """The cluster ID in its data; 0 if unknown."""
     restored: int = 0
     """The number of the last restore that it has finished or given up."""
     is_stopped_for_restore: bool = False
@@ -148,16 +148,19 @@ class Facts:
     adoption: str = ""
     """The stage of its adoption; empty if it was not adopted."""
     harmful_changes: tuple[str, ...] = ()
-    """What its former tool has changed since, and a repair undoes."""
+    """The harmful changes that its former tool has made since the adoption.
+
+    A repair undoes them.
+    """
     harmless_changes: tuple[str, ...] = ()
     writes_only_here: str = ""
-    """What shows that it holds writes which the other members lost; empty if nothing does."""
+    """The evidence that it holds writes which the other members lost; empty if there is none."""
     disks: tuple[Disk, ...] = ()
-    """That of its data, and the other local ones with its backups."""
+    """The disk of its data, and the other local disks that hold its backups."""
     dependents: tuple[Dependent, ...] = ()
     """The units that depend on its unit, or on that of its former tool."""
     unmounted: tuple[Missing, ...] = ()
-    """One with the details of `missing_mount`. Release 0.4 omits it."""
+    """One entry with the details of `missing_mount`, if that is set. Release 0.4 omits it."""
     hidden_data: tuple[HiddenData, ...] = ()
     instance: str = ""
     """The name of the instance that the node holds; empty if there is none."""
@@ -165,18 +168,18 @@ class Facts:
     stored_members: tuple[Member, ...] = ()
     """The member list in its database."""
     start_obstacles: tuple[StartObstacle, ...] = ()
-    """Why its etcd, which serves, could not start again."""
+    """Why its running etcd could not start again."""
     refusal: str = ""
     """The message with which it has refused a step of the last update; empty if it has not."""
     readings: Readings = Readings()  # noqa: RUF009 - it is frozen
     rejections: tuple[Rejection, ...] = ()
-    """Its etcd has rejected these clients recently. A preview does not ask for them."""
+    """The clients that its etcd has rejected recently. A preview does not ask for them."""
     lost_python: str = ""
-    """The installed agent cannot start without this Python; empty if it can."""
+    """The missing Python without which the installed agent cannot start; empty if it can start."""
     services: tuple[str, ...] = ()
     """The optional services that are installed, by the names of their steps."""
     ssh_limit: str = ""
-    """The warning of a firewall that limits the rate of SSH connections; empty without one."""
+    """The warning about a firewall that limits the rate of SSH connections; empty without one."""
     hold: Hold = Hold()  # noqa: RUF009 - it is frozen
     """What it keeps valid for the credential rotations of clients."""
 
@@ -189,7 +192,7 @@ class Facts:
 
     @property
     def all_readings(self) -> Readings:
-        """With the two readings that released documents have at their top level."""
+        """`readings`, plus the disks and the unit's state from the document's top level."""
         process = replace(self.readings.process, state=self.unit)
         return replace(self.readings, disks=self.disks, process=process)
 

@@ -15,15 +15,18 @@ if TYPE_CHECKING:
 VERSION = 1
 """Increase it when a field is renamed, changes its meaning, or is added to existing results."""
 NOSPACE_ENDED = 'result v1: {"event": "nospace-ended"}'
-"""The line of a step that has disarmed NOSPACE. It is no field of `Result`, because older releases
-refuse a state with an unknown field, whereas they skip such a line."""
+"""The line that a step prints after it has disarmed NOSPACE.
+
+It is not a field of `Result`, because older releases refuse a state with an unknown field, whereas
+they skip such a line.
+"""
 _LINE = 3000
 """Characters of JSON in one line; Pulumi's provider hangs at a line of 64 KiB."""
 
 
 @dataclass
 class Result:
-    """No secrets. The first fields are the command's options of the same names."""
+    """A step's result, without secrets. The first fields are the command's options by name."""
 
     rejoin: int = 0
     repair: int = 0
@@ -34,7 +37,7 @@ class Result:
     method: str = ""
     version: str = ""
     url: str = ""
-    """Its `digest`: a URL may contain a token."""
+    """The `digest` of the URL, because a URL may contain a token."""
     sha256_amd64: str = ""
     sha256_arm64: str = ""
     revoked: tuple[str, ...] = ()
@@ -68,10 +71,13 @@ class Result:
     kept_certificate: str = ""
     """PEM of the certificate that `tls` has kept."""
     run: str = ""
-    """Random. A Command that does not run keeps its output, so no two runs may print the same."""
+    """A random value that makes each run's output unique.
+
+    A Command that does not run keeps its previous output, so only a change proves a new run.
+    """
 
     def apply(self, options: Mapping[str, Any]) -> None:
-        """Take over the options that have a field."""
+        """Copy the options that have a field of the same name."""
         vars(self).update({name: options[name] for name in vars(self).keys() & options})
         self.url = digest(self.url)
         self.revoked = tuple(sorted({entry.partition("=")[0] for entry in self.revoked}))
@@ -83,12 +89,12 @@ class Result:
         return {arch: checksum for arch, checksum in both.items() if checksum}
 
     def encode(self) -> str:
-        """The line that precedes the last one of a run; several if it is long."""
+        """Return the result as the line before a run's last line, or as several if it is long."""
         text = printable(json.dumps({name: value for name, value in vars(self).items() if value}))
         parts = (text[start : start + _LINE] for start in range(0, len(text), _LINE))
         return "".join(f"result v{VERSION}: {part}\n" for part in parts)
 
 
 def digest(text: str) -> str:
-    """Enough to compare a text with another; empty for an empty one."""
+    """Return a short hash by which texts can be compared, or "" for an empty text."""
     return text and hashlib.sha256(text.encode()).hexdigest()[:12]

@@ -17,5 +17,5 @@ def sections(text: str) -> dict[str, str]:
 
 
 def join_sections(files: Mapping[str, str]) -> str:
-    """Each file after a line `--- NAME`. Contents end with a newline or are empty."""
+    """Join files, each after a line `--- NAME`. Contents must end with a newline or be empty."""
     return "".join(f"--- {name}\n{content}" for name, content in files.items())

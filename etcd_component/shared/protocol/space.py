@@ -26,11 +26,11 @@ _FIELDS = (
 
 
 def encode_member(member: ObservedMember) -> dict[str, Any]:
-    """The entry of a member. In this format, `has_leader` is false only if the member said so."""
+    """Return a member's entry. In this format, `has_leader` is false only if it said so."""
     entry = {name: getattr(member, name) for name in _FIELDS}
     return entry | {"has_leader": member.has_leader or bool(member.error)}
 
 
 def decode_member(entry: dict[str, Any]) -> ObservedMember:
-    """The member of an entry."""
+    """Return the member that an entry describes."""
     return ObservedMember(**entry | {"has_leader": entry["has_leader"] and not entry["error"]})

@@ -56,22 +56,23 @@ class Database:
     transaction: int
     revision: int
     index: int
-    """Of the last Raft entry that was applied."""
+    """The index of the last Raft entry that was applied."""
     index_offset: int
-    """Where the file has that number; 0 if it has none."""
+    """The offset of `index` in the file; 0 if the file has none."""
     has_checksum: bool
 
 
 def read(file: Path) -> Database:
-    """Reads a few pages only. Raises Damaged, OSError."""
+    """Read a database's summary, which takes only a few pages. Raises Damaged, OSError."""
     with file.open("rb") as stream:
         return _Reader(stream).database()
 
 
 def snapshot_size(file: Path) -> int:
-    """The bytes of a `db` file that a snapshot holds; etcd allocates up to 16 MiB more in advance.
+    """Return the size that a snapshot of a `db` file would have.
 
-    A file that cannot be read as a database counts in full, and a missing one as 0.
+    The file itself may be up to 16 MiB longer, because etcd allocates in advance. A file that
+    cannot be read as a database counts in full, and a missing one as 0.
     """
     try:
         return read(file).size if file.is_file() else 0
@@ -80,7 +81,7 @@ def snapshot_size(file: Path) -> int:
 
 
 def check(file: Path) -> Database:
-    """Like `read`, and compares the checksum if there is one. Raises Damaged, OSError."""
+    """Read the summary like `read`, and verify the checksum if any. Raises Damaged, OSError."""
     database = read(file)
     if database.has_checksum:
         digest = hashlib.sha256()
@@ -93,7 +94,7 @@ def check(file: Path) -> Database:
 
 
 def values(file: Path, bucket: bytes) -> list[bytes]:
-    """All values of a small bucket; the member may run. Raises Damaged, OSError."""
+    """Return all values of a small bucket. The member may run. Raises Damaged, OSError."""
     for _ in range(_COPY_ATTEMPTS):
         before = read(file).transaction
         # A buffer could hold pages of an earlier transaction.
@@ -105,17 +106,17 @@ def values(file: Path, bucket: bytes) -> list[bytes]:
 
 
 def revisions(file: Path) -> Iterator[tuple[bytes, int, bool]]:
-    """Key, bytes and whether it is a deletion, for each revision, the newest first.
+    """Yield the key, the size and whether it is a deletion for each revision, the newest first.
 
-    Long keys are cut off. If the member writes meanwhile, they may be incomplete. Raises Damaged,
-    OSError.
+    Long keys are cut off. If the member writes meanwhile, the revisions may be incomplete. Raises
+    Damaged, OSError.
     """
     with file.open("rb") as stream:
         yield from _Reader(stream).revisions()
 
 
 def keys(file: Path, wanted: re.Pattern[bytes]) -> dict[bytes, bytes]:
-    """The keys that contain a match and exist at the last revision, with their values.
+    """Return the keys that contain a match and exist at the last revision, with their values.
 
     Whole pages are searched first, so the pattern must have no anchors. If the member writes
     meanwhile, the keys may be incomplete. Raises Damaged, OSError.
@@ -193,7 +194,10 @@ class _Reader:
                 yield key, size, revision[17:] == b"t"
 
     def keys(self, wanted: re.Pattern[bytes]) -> dict[bytes, bytes]:
-        """Return the wanted keys. The cluster is down, so read whole pages and decode little."""
+        """Return the wanted keys with their values.
+
+        The cluster is down meanwhile, so this reads whole pages and decodes little, to be fast.
+        """
         bucket = self._buckets(self._meta()[0]).get(b"key")
         found, seen = {}, set()
         for page, count in self._leaves(self._root(bucket), set()) if bucket else ():
@@ -223,7 +227,7 @@ class _Reader:
         return {name: offset for name, offset, _ in self._entries(root * self._page_size)}
 
     def _meta(self) -> tuple[int, ...]:
-        """Root page, number of pages and transaction, from the newer meta page."""
+        """Return the root page, the number of pages and the transaction of the newer meta page."""
         if not self._length:
             raise Damaged("it is empty")
         first = self._unpack(_META, _PAGE.size) if self._length >= _SECTOR else (0,)
@@ -250,7 +254,7 @@ class _Reader:
         return root * self._page_size if root else bucket + _BUCKET.size
 
     def _entries(self, root: int) -> Iterator[tuple[bytes, int, int]]:
-        """Each key below a page with offset and size of its value, the last key first."""
+        """Yield each key below a page with its value's offset and size, the last key first."""
         for page, count in self._leaves(root, set()):
             for number in reversed(range(count)):
                 element = page + _PAGE.size + number * _LEAF.size
@@ -259,9 +263,10 @@ class _Reader:
                 yield self._bytes(key, min(length, _MAX_KEY)), key + length, size
 
     def _leaves(self, page: int, seen: set[int], depth: int = 0) -> Iterator[tuple[int, int]]:
-        """Offset and number of keys of each leaf below a page that has any, the last leaf first.
+        """Yield the offset and key count of each non-empty leaf below a page, the last first.
 
-        A tree has no page twice. `seen` are those of this tree so far.
+        `seen` holds the pages of this tree that were visited. A page that occurs twice means
+        damage.
         """
         flags, count = self._unpack(_PAGE, page)
         if flags not in {_IS_BRANCH, _IS_LEAF} or depth > _MAX_DEPTH or page in seen:

@@ -8,18 +8,18 @@ KEPT_LABELS = ("attempt", "before-rejoin", "before-restore", "left", "removed")
 _LABEL = "|".join(KEPT_LABELS)
 _NAME = rf"member\.(?:{_LABEL})-[0-9A-Za-z-]+"
 TIME_SUFFIX = r"-[0-9]{8}-[0-9]{6}(?:-[0-9]+)?"
-"""How every release ends the name of a copy: date, time, and a process ID if that name is taken."""
+"""The end of a copy's name in every release: date, time, and a process ID if the name is taken."""
 _OWN_LABEL = _LABEL.replace("before-restore", "before-restore-(?P<restore>[0-9]+)")
 _OWN_NAME = re.compile(rf"member\.(?:{_OWN_LABEL}){TIME_SUFFIX}")
 
 
 def is_kept_name(text: str) -> bool:
-    """Whether a restore takes this as the name of kept data, which may be a person's copy."""
+    """Return whether a restore accepts the name as kept data, which may be a person's copy."""
     return bool(re.fullmatch(_NAME, text))
 
 
 def is_named_like_ours(name: str) -> bool:
-    """Whether the agent gives such a name to a copy."""
+    """Return whether the agent gives such a name to a copy."""
     return bool(_OWN_NAME.fullmatch(name))
 
 
@@ -30,6 +30,6 @@ def replaced_by_restore(name: str) -> int | None:
 
 
 def kept_name_in(path: str) -> str:
-    """The name of kept data in its path on a node, or in that of its `db` file; else empty."""
+    """Return the name of kept data, given its path or that of its `db` file; else ""."""
     match = re.fullmatch(rf"(?:/.*/)?({_NAME})(?:/|/snap/db)?", path)
     return match[1] if match else ""

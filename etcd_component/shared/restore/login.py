@@ -11,7 +11,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class EtcdLogin:
-    """Patroni demotes its primary as soon as its login fails, also in failsafe mode."""
+    """A user with its secret and roles, which restored data must accept at once.
+
+    Patroni demotes its primary as soon as its login fails, even in failsafe mode.
+    """
 
     name: str
     secret: Mapping[str, str] = field(repr=False)

@@ -1,8 +1,8 @@
 """The decision on what a restore does with each of Patroni's keys.
 
-Patroni takes its keys for the present. A replica that `leader` names promotes itself without an
+Patroni assumes that its keys are current. A replica that `leader` names promotes itself without an
 election, an old `config` ends a pause, and an old `sync` admits a replica that lacks commits. So
-none of them is taken from the source of a restore. See `patroni/ha.py`.
+none of the keys is taken from the source of a restore. See `patroni/ha.py`.
 """
 
 from __future__ import annotations
@@ -29,14 +29,18 @@ DECISIVE = ("config", "sync", "initialize")
 LASTING = (*DECISIVE, "status", "optime/leader", "history", "failsafe")
 """The keys that keep their current values. `leader` and `failover` would decide an election."""
 _IN_KEY = re.compile(f"/(?:{MEMBERS}|(?:{'|'.join(NAMES)})(?![ -~]))".encode())
-"""A name ends its key. In a page, a field's tag or a revision follows; neither is printable."""
+"""A pattern for Patroni's names, both in a key and in a raw page of the database.
+
+A name ends its key. In a page it is followed by a field's tag or a revision, neither of which is
+printable.
+"""
 _MORE_SETTINGS = {"ttl", "failsafe_mode", "maximum_lag_on_failover", "slots", "standby_cluster"}
-"""A `config` may have only these, which do not count as proof."""
+"""Further settings that may be all that a `config` has. They suggest a scope, but prove none."""
 
 
 @dataclass(frozen=True)
 class ScopeChange:
-    """What becomes of one scope, or one Citus group, in restored data. Names follow the prefix."""
+    """What a restore does to one scope or Citus group. Key names are relative to the prefix."""
 
     prefix: str
     deleted: tuple[str, ...]
@@ -48,16 +52,16 @@ class ScopeChange:
 
 
 def read(database: Path) -> dict[str, str]:
-    """The keys that are named like Patroni's. Values may hold passwords.
+    """Read the keys that are named like Patroni's. Raises Damaged, OSError.
 
-    Raises Damaged, OSError.
+    The values may hold passwords.
     """
     found = database_file.keys(database, _IN_KEY)
     return {text(key): text(value) for key, value in found.items()}
 
 
 def prefixes_in(database: Path) -> set[str]:
-    """The prefixes of the scopes in a file; none if it cannot be read."""
+    """Return the prefixes of the scopes in a database file; none if it cannot be read."""
     try:
         return {*proven(scopes(read(database)))}
     except (database_file.Damaged, OSError):
@@ -65,7 +69,7 @@ def prefixes_in(database: Path) -> set[str]:
 
 
 def scopes(values: Mapping[str, str]) -> dict[str, dict[str, str]]:
-    """The scopes, and what may be the remains of one. Only the `proven` ones may be touched."""
+    """Return the scopes, and what may be the remains of one. Only `proven` ones may be changed."""
     return {
         prefix: keys
         for prefix, keys in by_prefix(values).items()
@@ -76,9 +80,9 @@ def scopes(values: Mapping[str, str]) -> dict[str, dict[str, str]]:
 
 
 def proven(found: Scopes, in_source: Collection[str] = ()) -> Scopes:
-    """The scopes that their values prove, or that the source of the restore has proven.
+    """Return the scopes that their own values prove, or that the restore's source has proven.
 
-    Other programs have keys of the same names.
+    Proof is needed because other programs have keys of the same names.
     """
     return {
         prefix: keys for prefix, keys in found.items() if prefix in in_source or is_proven(keys)
@@ -86,7 +90,7 @@ def proven(found: Scopes, in_source: Collection[str] = ()) -> Scopes:
 
 
 def changes(restored: Mapping[str, str], current: Scopes) -> list[ScopeChange]:
-    """A change for each scope that is in the restored keys or in the current data."""
+    """Return a change for each scope that is in the restored keys or in the current data."""
     past = by_prefix(restored)
     return [
         _change(prefix, past.get(prefix, {}), current.get(prefix, {}))

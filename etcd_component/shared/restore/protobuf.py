@@ -13,7 +13,7 @@ _MAX_BITS = 64
 
 
 def leading_fields(message: bytes) -> dict[int, Any]:
-    """Numbers and byte strings by field number, as far as a message can be read.
+    """Return the numbers and byte strings by field number, as far as a message can be read.
 
     The message may be cut off or damaged; its last field is then incomplete.
     """
@@ -21,7 +21,7 @@ def leading_fields(message: bytes) -> dict[int, Any]:
 
 
 def iter_fields(message: bytes) -> Iterator[tuple[int, Any]]:
-    """The same in their order, with each value of a repeated field."""
+    """Yield each readable field's number and value in order, including repeated fields."""
     at = 0
     while at < len(message):
         tag, at = decode_varint(message, at)
@@ -36,7 +36,7 @@ def iter_fields(message: bytes) -> Iterator[tuple[int, Any]]:
 
 
 def decode(message: bytes) -> dict[int, Any]:
-    """All fields. Raises ValueError unless `encode` would give the same message back."""
+    """Decode all fields. Raises ValueError unless `encode` would give the same message back."""
     fields = leading_fields(message)
     if encode(fields) != message:
         raise ValueError("a record is incomplete, or has fields of an unknown kind")
@@ -44,7 +44,7 @@ def decode(message: bytes) -> dict[int, Any]:
 
 
 def encode(fields: dict[int, Any]) -> bytes:
-    """The message with these numbers and byte strings."""
+    """Encode numbers and byte strings, given by field number, as a message."""
     return b"".join(
         encode_varint(field * 8 + _BYTES) + encode_varint(len(value)) + value
         if isinstance(value, bytes)
@@ -54,7 +54,7 @@ def encode(fields: dict[int, Any]) -> bytes:
 
 
 def decode_varint(content: bytes, at: int) -> tuple[int, int]:
-    """The number at an offset, and the offset after it. It has ten bytes at most."""
+    """Return the varint at an offset, and the offset after it. At most ten bytes are read."""
     value = shift = 0
     while at < len(content) and shift < _MAX_BITS:
         byte = content[at]
@@ -67,6 +67,6 @@ def decode_varint(content: bytes, at: int) -> tuple[int, int]:
 
 
 def encode_varint(number: int) -> bytes:
-    """Seven bits in each byte, the lowest first."""
+    """Encode a number with seven bits in each byte, the lowest first."""
     rest, low = divmod(number, _MORE)
     return bytes([low | _MORE]) + encode_varint(rest) if rest else bytes([low])

@@ -13,15 +13,16 @@ _EPOCH = 1_735_689_600
 _PER_SECOND = 100_000
 """More writes than a cluster sustains."""
 _MARGIN = 1_000_000
-"""For what the former cluster writes until it stops."""
+"""The revisions that the former cluster may still write until it stops."""
 _BLIND_MARGIN = 1_000_000_000
 
 
 def first_revision(now: int, highest_seen: int) -> int:
-    """Revision and Raft index of restored data: above all that the cluster ever had.
+    """Return the revision and Raft index for restored data, above any that the cluster had.
 
-    The former members and the state may be gone, so it follows the clock (`now`, in seconds since
-    1970), which no cluster overtakes. `highest_seen` covers a clock that is or was wrong.
+    The former members and the state may be gone, so the number is derived from the clock (`now`, in
+    seconds since 1970), at a rate that no cluster overtakes. `highest_seen` covers a clock that is
+    or was wrong.
     """
     by_clock = (now - _EPOCH) * _PER_SECOND
     if highest_seen >= by_clock:
@@ -30,7 +31,10 @@ def first_revision(now: int, highest_seen: int) -> int:
 
 
 def over_quota(name: str, size: int, quota: int) -> MachineFinding | None:
-    """Problem and fix if a database of `size` bytes leaves no room to write. Quota 0 is unknown."""
+    """Return a finding if a database of `size` bytes leaves no room to write, else None.
+
+    A quota of 0 means unknown.
+    """
     if fits(size, quota):
         return None
     problem = Coded(

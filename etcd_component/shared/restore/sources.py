@@ -12,7 +12,7 @@ LATEST, OWN = "latest", "own"
 
 
 def unreadable(name: str, written: str, version: str) -> str:
-    """Why etcd of this version cannot read what another one has written; empty if it can."""
+    """Return why etcd `version` cannot read what release `written` wrote, or "" if it can."""
     if not written or not older(minor_of(version), minor_of(written)):
         return ""
     return codes.Coded(
@@ -38,10 +38,10 @@ class Entry:
     size: int = 0
     is_empty: bool = False
     keys: int | None = None
-    """None if it was never restored to verify it."""
+    """The number of keys; None if it was never restored for verification."""
     version: str = ""
     """The release of etcd that wrote it; empty if that is unknown."""
     recipients: Sequence[str] = ()
     """Public keys of age that it is encrypted for."""
     cluster_id: str = ""
-    """Of kept data."""
+    """The cluster ID, for kept data."""

@@ -17,11 +17,11 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence
 
 SAFE_PERCENT = 90
-"""NOSPACE is disarmed when no file uses more of its quota."""
+"""NOSPACE is disarmed once no member's file uses more than this share of its quota."""
 TIGHT_PERCENT = 80
 """From this share of the quota on, the thresholds of the rule no longer apply."""
 _WORTH_PERCENT = 5
-"""The share of the quota that a defragmentation must then reclaim."""
+"""The share of the quota that a defragmentation near the quota must be able to reclaim."""
 _ROLLOUT = 15 * MINUTE
 """Seconds after which a restart that is still pending belongs to an update that failed."""
 
@@ -39,7 +39,7 @@ class Rule:
 
 
 def rule_in(settings: str) -> str:
-    """The rule in a node's settings as JSON, without the login; empty if they cannot be read."""
+    """Return the rule in a node's settings as JSON, without the login; "" if unreadable."""
     try:
         return json.dumps(json.loads(settings)["rule"])
     except (ValueError, KeyError, TypeError):
@@ -56,10 +56,14 @@ class Attempt:
     size: int = 0
     """The size that it left; 0 if it did not finish."""
     futile: int = 0
-    """How many in a row have failed, or reclaimed little."""
+    """How many attempts in a row have failed, or reclaimed little."""
 
     def holds_back(self, now: float) -> bool:
-        """Whether the next one must wait: 4 minutes, then four times as long, up to a day."""
+        """Return whether the next attempt must wait because of futile ones.
+
+        The wait is 4 minutes after the first, and four times as long after each further one, up to
+        a day.
+        """
         return bool(self.futile) and 0 <= now - self.time < min(MINUTE * 4**self.futile, DAY)
 
 
@@ -82,28 +86,28 @@ class DefragSituation:
 
 
 def is_safe(member: ObservedMember) -> bool:
-    """Whether a file is safely below its quota."""
+    """Return whether a member's file is safely below its quota."""
     return not member.error and member.size * 100 <= member.quota * SAFE_PERCENT
 
 
 def is_tight(member: ObservedMember) -> bool:
-    """Whether a file is near its quota."""
+    """Return whether a member's file is near its quota."""
     return not member.error and member.size * 100 >= member.quota * TIGHT_PERCENT
 
 
 def is_full(member: ObservedMember) -> bool:
-    """Whether a defragmented file would be near its quota again, at once or after a few writes."""
+    """Return whether a defragmented file would be near its quota again, at once or soon."""
     limit = member.quota * (TIGHT_PERCENT - _WORTH_PERCENT)
     return not member.error and member.in_use * 100 >= limit
 
 
 def worthwhile(member: ObservedMember) -> int:
-    """The bytes that justify a defragmentation near the quota."""
+    """Return how many free bytes justify a defragmentation near the quota."""
     return max(member.quota * _WORTH_PERCENT // 100, MIB)
 
 
 def described_usage(member: ObservedMember) -> str:
-    """A member's file and its quota, for a message."""
+    """Describe a member's file size and its quota, for a message."""
     size, quota = described_size(member.size), described_size(member.quota)
     return f"{member.name} uses {size} of its quota of {quota}"
 
@@ -112,7 +116,10 @@ def described_usage(member: ObservedMember) -> str:
 
 
 def in_window(window: str, minute: int) -> bool:
-    """Whether a minute of the day is in a window, which excludes its end and may cross midnight."""
+    """Return whether a minute of the day is in a window.
+
+    The window excludes its end, and may cross midnight.
+    """
     if not window:
         return True
     begin, end = (int(text[:2]) * 60 + int(text[3:]) for text in window.split("-"))
@@ -120,22 +127,22 @@ def in_window(window: str, minute: int) -> bool:
 
 
 def is_fragmented(rule: Rule, member: ObservedMember) -> bool:
-    """Whether a file has passed both thresholds."""
+    """Return whether a file's free space has reached both thresholds of the rule."""
     share = member.free * 100 >= member.size * rule.min_free_percent
     return share and member.free >= rule.min_free_size
 
 
 def compacts(rule: Rule, own: ObservedMember) -> bool:
-    """Whether the timer drops the history first: only if a defragmentation alone is not enough."""
+    """Return whether the timer compacts first, because a defragmentation alone is not enough."""
     stays_tight = own.in_use * 100 >= own.quota * TIGHT_PERCENT
     return rule.compact and stays_tight and own.revision > own.compacted
 
 
 def is_due(rule: Rule, situation: DefragSituation) -> bool:
-    """Whether the timer defragments its member."""
+    """Return whether the timer should defragment its member."""
     own, last = situation.own, situation.last
     if situation.has_alarm and not is_safe(own):
-        # The window protects clients, whose writes fail now anyway.
+        # Ignore the window: it protects clients, whose writes fail under NOSPACE anyway.
         if compacts(rule, own) or own.compacted != last.compacted:
             return not last.holds_back(situation.now) or bool(last.size)
         has_changed = own.size >= last.size + MIB or own.free >= worthwhile(own)
@@ -148,7 +155,7 @@ def is_due(rule: Rule, situation: DefragSituation) -> bool:
 
 
 def is_futile(before: ObservedMember, size: int) -> bool:
-    """Whether a defragmentation that left `size` bytes has reclaimed much less than it should."""
+    """Return whether a defragmentation that left `size` bytes reclaimed much less than expected."""
     expected = max(before.free, worthwhile(before) if is_tight(before) else 0)
     return (before.size - size) * 2 < expected
 
@@ -156,7 +163,11 @@ def is_futile(before: ObservedMember, size: int) -> bool:
 def lets_followers_go_first(
     rule: Rule, situation: DefragSituation, members: Iterable[ObservedMember], waited: int
 ) -> bool:
-    """Whether a leader skips this run, after skipping `waited`: a follower may be unable to go."""
+    """Return whether a leader skips this run, so that its followers are defragmented first.
+
+    `waited` counts the runs that it has skipped. It skips at most two, because a follower may be
+    unable to take its turn.
+    """
     followers = _followers(members)
     is_patient = situation.own.is_leader and not situation.has_alarm and waited < 2  # noqa: PLR2004
     return is_patient and any(is_tight(each) or is_fragmented(rule, each) for each in followers)
@@ -170,16 +181,19 @@ class Update:
     """The signs of a `pulumi up`, as one node sees them. Ages are in seconds."""
 
     files_age: float
-    """Since a step last changed this member's files."""
+    """The time since a step last changed this member's files."""
     start_age: float
-    """Since the last start of any member."""
+    """The time since the last start of any member."""
     restart_is_pending: bool
     changes_quota: bool
     """Whether the members' quotas differ from each other, or from this node's files."""
 
 
 def is_updating(update: Update, quiet: float, *, has_alarm: bool) -> bool:
-    """Whether the timer must wait for an update. Under NOSPACE only a new quota is rolled out."""
+    """Return whether the timer must wait for an update.
+
+    Under NOSPACE it waits only for a change of the quota, because nothing else is rolled out then.
+    """
     if has_alarm and not update.changes_quota:
         return False
     is_pending = update.restart_is_pending and update.files_age < _ROLLOUT
@@ -187,7 +201,7 @@ def is_updating(update: Update, quiet: float, *, has_alarm: bool) -> bool:
 
 
 def busy(members: Iterable[ObservedMember]) -> str:
-    """What a defragmentation must wait for; empty if nothing."""
+    """Return what a defragmentation must wait for, or "" if nothing."""
     for member in members:
         if member.is_defragmenting:
             return Coded("defrag-in-progress", "{name} is being defragmented", name=member.name)
@@ -199,7 +213,7 @@ def busy(members: Iterable[ObservedMember]) -> str:
 
 
 def absent(members: Iterable[ObservedMember]) -> str:
-    """Which voter is not part of the quorum; empty if all are."""
+    """Describe the first voter that is not part of the quorum, or return "" if all are."""
     for voter in (member for member in members if member.is_voter):
         if voter.error:
             return Coded(
@@ -214,7 +228,7 @@ def absent(members: Iterable[ObservedMember]) -> str:
 
 
 def objection(members: Sequence[ObservedMember]) -> str:
-    """Why the voters that are away allow no defragmentation, with the remedy; empty if they do."""
+    """Return why absent voters forbid a defragmentation, with the remedy; "" if they allow it."""
     voters = [member for member in members if member.is_voter]
     troubles = operations.quorum_troubles(len(voters), sum(each.takes_part for each in voters))
     decision = table.in_trouble(operations.Operation.DEFRAG, troubles)
@@ -233,9 +247,10 @@ def objection(members: Sequence[ObservedMember]) -> str:
 def successor(
     members: Iterable[ObservedMember], candidates: Collection[int] = ()
 ) -> ObservedMember | None:
-    """The follower with the smallest file, which is the least likely to hand over again.
+    """Return the follower that should take over the leadership, or None.
 
-    Those with the IDs of the gate's `candidates` come first.
+    Followers among the gate's `candidates` (IDs) come first. The smallest file wins, because that
+    member is the least likely to have to transfer the leadership again.
     """
     followers = _followers(members)
     return min(followers, key=lambda each: (each.id not in candidates, each.size), default=None)
@@ -246,7 +261,7 @@ def _followers(members: Iterable[ObservedMember]) -> list[ObservedMember]:
 
 
 def next_member(members: Sequence[ObservedMember], done: Collection[int]) -> ObservedMember | None:
-    """Whom a sweep defragments next: followers, then learners, and the leader last."""
+    """Return the member to defragment next: followers, then learners, and the leader last."""
     return min(
         (member for member in members if member.id not in done),
         key=lambda each: (each.is_leader, not each.is_voter, each.name),
@@ -258,10 +273,10 @@ def next_member(members: Sequence[ObservedMember], done: Collection[int]) -> Obs
 
 
 def keeps_alarm(members: Sequence[ObservedMember]) -> str:
-    """Why NOSPACE must stay raised; empty if it may be disarmed.
+    """Return why NOSPACE must stay raised, or "" if it may be disarmed.
 
-    A member that is away raises it again if it returns with a full file, and is cured then. That
-    loses no data: etcd applies every entry, whatever its quota is.
+    A member that is away does not count. If it returns with a full file, it raises the alarm again
+    and is fixed then. That loses no data: etcd applies every entry, whatever its quota is.
     """
     return ", ".join(
         described_usage(member) for member in members if member.takes_part and not is_safe(member)
@@ -269,7 +284,7 @@ def keeps_alarm(members: Sequence[ObservedMember]) -> str:
 
 
 def missed_quota(own: ObservedMember, highest: int) -> str:
-    """The remedy for a full member that an update with a higher quota has not reached; or empty."""
+    """Return the remedy for a full member that has missed an update to a higher quota, or ""."""
     if not is_safe(replace(own, quota=highest)) or own.quota >= highest:
         return ""
     return Coded(
@@ -282,5 +297,5 @@ def missed_quota(own: ObservedMember, highest: int) -> str:
 
 
 def raises_quota(members: Iterable[ObservedMember], desired: int) -> bool:
-    """Whether a member that answers has yet to get this higher quota."""
+    """Return whether a member that answers has yet to get this higher quota."""
     return any(0 < member.quota < desired for member in members)

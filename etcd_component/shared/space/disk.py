@@ -10,9 +10,12 @@ from etcd_component.shared.io.write_errors import free_inodes
 from etcd_component.shared.values.sizes import MIB, described_size
 
 WAL_FILE = 64 * MIB
-"""etcd allocates each file of its log in advance, also at its start, and stops if it cannot."""
+"""The size of a WAL file.
+
+etcd allocates each file in advance, also at its start, and stops if it cannot.
+"""
 _WAL_FILES = 7
-"""The five that etcd keeps, the one that replaces the oldest, and the one allocated in advance."""
+"""The five files that etcd keeps, the one that replaces the oldest, and one allocated ahead."""
 _SPARE = 64 * MIB
 """What stays free on a disk without members."""
 _FEWEST = Keep(last=1, hourly=0, daily=0, weekly=0)
@@ -31,7 +34,7 @@ class Footprint:
 
     @property
     def growth(self) -> int:
-        """What it needs for a log of all its files, and to defragment a database at its quota."""
+        """The further space for all its WAL files, and to defragment a database at its quota."""
         log = max(_WAL_FILES * WAL_FILE - self.log, 2 * WAL_FILE)
         return log + max(2 * self.quota - self.database, self.database)
 
@@ -58,12 +61,12 @@ class LocalBackups:
 
     @property
     def planned(self) -> int:
-        """What they take when the retention is used up, while the next one is stored."""
+        """The space that they take at full retention, while the next backup is stored."""
         return copies(self.keep) * self.each + (0 if self.is_pruned else self.stored)
 
 
 def copies(keep: Keep) -> int:
-    """The most backups that a target holds: those of the rules, the verified ones, a new one."""
+    """Return the most backups that a target holds: the retained, the verified, and a new one."""
     # Every rule counts the newest backup.
     older = sum(max(count - 1, 0) for count in (keep.last, keep.hourly, keep.daily, keep.weekly))
     return 1 + older + VERIFIED_KEPT + 1
@@ -76,9 +79,9 @@ class Disk:
     mount: str
     size: int
     free: int
-    """For users without privileges, such as etcd."""
+    """The free space for users without privileges, such as etcd."""
     members: tuple[Footprint, ...] = ()
-    """Of all clusters with data on it."""
+    """The members of all clusters that have data on the disk."""
     uses: tuple[DiskUse, ...] = ()
     backups: LocalBackups | None = None
     data: str = ""
@@ -87,13 +90,14 @@ class Disk:
 
     @property
     def lack(self) -> str:
-        """What a disk is that takes no more files."""
+        """The words for the state of a disk that takes no more files."""
         return "out of inodes" if self.lacks_inodes else "full"
 
     def is_full(self, *, is_running: bool) -> bool:
-        """Whether the instance's data is here, and its etcd cannot begin the next file of its log.
+        """Return whether the instance's data is here, and its etcd cannot begin its next WAL file.
 
-        An etcd that stops may give back the file that it has allocated, and needs it again.
+        An etcd that has stopped may have released the file that it allocated in advance, so it
+        needs space for two files.
         """
         needed = WAL_FILE if is_running else 2 * WAL_FILE
         return bool(self.data) and (self.lacks_inodes or self.free < needed)
@@ -107,8 +111,9 @@ class Disk:
     def reserve(self) -> int:
         """The free space that backups leave to members and to other programs.
 
-        The default quota alone is as large as many disks. So that those get backups too, a quarter
-        of the space that is free or holds backups is never reserved, unless the floor needs it.
+        The default quota alone is as large as many disks, which would leave them no space for
+        backups. A quarter of the space that is free or holds backups is therefore never reserved,
+        unless the `floor` needs it.
         """
         shared = self.free + sum(use.size for use in self.uses if use.kind == BACKUPS)
         return max(floor(self.members), min(max(self._growth, self.size // 10), shared * 3 // 4))
@@ -132,17 +137,20 @@ class Disk:
 
 
 def spare(members: tuple[Footprint, ...]) -> int:
-    """What even a temporary file leaves free: the next two files of each member's log."""
+    """Return the space that even a temporary file must leave free: two WAL files per member."""
     return 2 * WAL_FILE * len(members) or _SPARE
 
 
 def floor(members: tuple[Footprint, ...]) -> int:
-    """What every file that stays leaves free: also the copy that a defragmentation makes."""
+    """Return the space that a permanent file must leave free.
+
+    That is `spare`, plus the copy of each database that a defragmentation makes.
+    """
     return spare(members) + sum(member.database for member in members)
 
 
 def fitting(keep: Keep, count: int) -> Keep | None:
-    """The retention, halved until it needs at most `count` copies; None if none does."""
+    """Return the retention, halved until it needs at most `count` copies; None if none does."""
     while copies(keep) > count:
         if keep == _FEWEST:
             return None
@@ -151,7 +159,7 @@ def fitting(keep: Keep, count: int) -> Keep | None:
 
 
 def free_space(disk: Disk, instance: str = "") -> Remedy:
-    """The remedy for a data disk that is full or nearly full."""
+    """Return the remedy for a data disk that is full or nearly full."""
     missing = -(-(disk.comfortable - disk.free) // MIB)
     steps = [free_inodes(disk.mount)] if disk.lacks_inodes else []
     if missing > 0 or not steps:
@@ -164,7 +172,7 @@ def free_space(disk: Disk, instance: str = "") -> Remedy:
 
 
 def make_room_for_backups(disk: Disk, instance: str = "") -> Remedy:
-    """The remedy for backups that do not fit. It names a retention only if that one does."""
+    """Return the remedy for backups that do not fit. It names a retention only if one fits."""
     if disk.lacks_inodes:
         return by_hand(Action.FREE_DISK, free_inodes(disk.mount), instance)
     backups = disk.backups
@@ -172,7 +180,7 @@ def make_room_for_backups(disk: Disk, instance: str = "") -> Remedy:
     if backups and backups.is_pruned and backups.each:
         count = disk.backup_room // backups.each
         if copies(backups.keep) > count:
-            # With room for the database to grow by a third, if any retention leaves that.
+            # Prefer a retention that leaves the database room to grow by a third.
             keep = fitting(backups.keep, count * 3 // 4) or fitting(
                 backups.keep, min(count, copies(_FEWEST))
             )

@@ -1,4 +1,4 @@
-"""Whether a database fits into a quota, however it comes to run with it. Sizes are in bytes.
+"""Whether a database fits into a quota, for every way of starting it with one. Sizes in bytes.
 
 One member over its quota raises NOSPACE, and the whole cluster refuses writes.
 """
@@ -11,19 +11,19 @@ from etcd_component.shared.values.sizes import MIB
 
 
 def fits(size: int, quota: int) -> bool:
-    """Whether a database leaves room to write. Quota 0 is unknown."""
+    """Return whether a database leaves room to write. A quota of 0 is unknown, and always fits."""
     return not quota or size + MIB <= quota
 
 
 def enough_for(size: int) -> Edit:
-    """The edit that leaves a database room to grow."""
+    """Return the edit of `etcd_quota` that leaves a database of `size` bytes room to grow."""
     return Edit("etcd_quota", f"{size * 5 // 4 // MIB + 2}MiB")
 
 
 def lowering_objection(name: str, size: int, present: int, desired: int) -> str:
-    """Why the database of `name` must not go from one quota to another; empty if it may.
+    """Return why the quota of `name` must not change to `desired`, or "" if it may.
 
-    A quota that is not lowered is never the cause: a full cluster must be able to replace a member.
+    Only a lower quota is refused, because a full cluster must be able to replace a member.
     """
     if desired >= present or fits(size, desired):
         return ""

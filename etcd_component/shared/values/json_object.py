@@ -7,7 +7,7 @@ from typing import Any
 
 
 def json_object(text: str | bytes) -> dict[str, Any]:
-    """The object in a text; empty if the text is anything else."""
+    """Parse a JSON object, or return an empty one if the text is anything else."""
     try:
         value = json.loads(text)
     except (ValueError, RecursionError):

@@ -7,7 +7,7 @@ import re
 
 
 def as_number(text: str) -> int:
-    """The number in a text; 0 if it is not a number."""
+    """Return the non-negative integer that a text spells, or 0 if it is anything else."""
     text = text.strip()
     return int(text) if text.isdigit() else 0
 
@@ -21,12 +21,12 @@ def from_base64(text: str) -> bytes:
 
 
 def captured(pattern: str, text: str) -> str:
-    """The group of a pattern's first match, where `^` and `$` mean lines; empty without one."""
+    """Return the first group of a pattern's first match, or "". `^` and `$` match at lines."""
     match = re.search(pattern, text, re.MULTILINE)
     return match[1] if match else ""
 
 
 def value_in(text: str, key: str) -> str:
-    """The value of a top-level YAML key with a scalar on the same line; empty if it is missing."""
+    """Return the scalar on the line of a top-level YAML key, or "" if the key is missing."""
     rest = f"\n{text}".partition(f"\n{key}:")[2]
     return re.sub("[\"']", "", rest.partition("\n")[0]).strip()

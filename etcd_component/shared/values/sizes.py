@@ -6,7 +6,7 @@ MIB = 1 << 20
 
 
 def described_size(count: int) -> str:
-    """A number of bytes in the largest fitting unit, such as `20 KiB`."""
+    """Format a number of bytes in the largest fitting unit, such as `20 KiB`."""
     amount = float(count)
     for unit in ("B", "KiB", "MiB"):
         if amount < 1024:  # noqa: PLR2004 - the factor between two units

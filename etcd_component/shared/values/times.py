@@ -14,14 +14,15 @@ MINUTE, HOUR, DAY = 60, 3600, 86400
 
 
 def is_ahead(date: float, now: float) -> bool:
-    """Whether a date is further in the future than the difference between two clocks explains."""
+    """Return whether a date is further in the future than clock skew explains."""
     return date > now + SKEW
 
 
 def agreed_time(own: float, leads: Iterable[float]) -> float:
     """Return the time by most clocks, given the seconds by which the others are ahead of ours.
 
-    Our `own` time stands unless a majority of all clocks is far from it in one direction.
+    The result is `own` unless a majority of all clocks is more than `SKEW` from it in one
+    direction.
     """
     ordered = sorted([0.0, *leads])
     low, high = ordered[(len(ordered) - 1) // 2], ordered[len(ordered) // 2]
@@ -29,13 +30,13 @@ def agreed_time(own: float, leads: Iterable[float]) -> float:
 
 
 def how_old(seconds: float, word: str = "old") -> str:
-    """An age as a predicate: `37 min old`, or `dated 3 d in the future` for a negative one."""
+    """Format an age as `37 min old`, or as `dated 3 d in the future` if it is negative."""
     age = described_age(seconds)
     return f"dated {age}" if int(seconds) < 0 else f"{age} {word}"
 
 
 def described_age(seconds: float) -> str:
-    """An age for a person, such as `37 min`, or `3 d in the future` for a negative one."""
+    """Format an age as `37 min`, or as `3 d in the future` if it is negative."""
     if int(seconds) < 0:
         return f"{described_age(-seconds)} in the future"
     for unit, length in (("d", DAY), ("h", HOUR), ("min", MINUTE)):
@@ -45,5 +46,5 @@ def described_age(seconds: float) -> str:
 
 
 def utc(taken: float) -> str:
-    """A time for a person."""
+    """Format seconds since 1970 as a date and time in UTC."""
     return time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(taken))

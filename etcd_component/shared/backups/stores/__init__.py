@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 ABANDONED = 86400
-"""Seconds after which incomplete files are no upload that is under way."""
+"""Seconds after which incomplete files count as abandoned, not as an upload in progress."""
 
 
 class StoreError(Exception):
@@ -37,10 +37,10 @@ class Store(Protocol):
 
     @property
     def where(self) -> str:
-        """For people: kind and place, without secrets."""
+        """The kind and location of the store for messages, without secrets."""
 
     def files(self) -> dict[str, int]:
-        """The names and sizes in bytes of all complete files. Raises StoreError."""
+        """Return the names and sizes in bytes of all complete files. Raises StoreError."""
 
     def put(self, name: str, source: Path) -> None:
         """Store a file, whole or not at all. Raises AlreadyThere, StoreError."""
@@ -52,18 +52,18 @@ class Store(Protocol):
         """Delete a file; one that is gone is fine. Raises Locked, DeleteDenied, StoreError."""
 
     def clean_up(self, is_own: Callable[[str], bool]) -> None:
-        """Remove what interrupted uploads left, if they are older than a day. Raises StoreError.
+        """Remove what interrupted uploads left more than a day ago. Raises StoreError.
 
-        Others may upload here too, so `is_own` is asked with the name that the file was to get.
+        Others may upload here too, so only uploads whose final name satisfies `is_own` are removed.
         """
 
 
 _KINDS = {"s3", "sftp"}
-"""Each is a module of this package."""
+"""The kinds of off-site store. Each is a module of this package."""
 
 
 def open_off_site(target: Mapping[str, Any]) -> Store:
-    """The store on another machine that a target describes; nothing is connected yet.
+    """Return the off-site store that a target describes, without connecting yet.
 
     `target` has `kind`, perhaps `prune`, and the arguments of that kind's `Store`. Raises
     StoreError for a `kind` that this program does not know.
@@ -78,13 +78,16 @@ def open_off_site(target: Mapping[str, Any]) -> Store:
 
 
 def is_pruned(target: Mapping[str, Any]) -> bool:
-    """Whether nodes delete old backups in a target."""
+    """Return whether nodes delete old backups in a target."""
     return bool(target.get("prune", True))
 
 
 @contextlib.contextmanager
 def failing(path: Path, problem: str = "cannot be written") -> Iterator[None]:
-    """Tells errors of this machine's disk from those of the network. Raises StoreError."""
+    """Turn an OSError into a StoreError that names the local `path`.
+
+    An error of this machine's disk is then not mistaken for a network error.
+    """
     try:
         yield
     except OSError as error:
@@ -93,7 +96,7 @@ def failing(path: Path, problem: str = "cannot be written") -> Iterator[None]:
 
 @contextlib.contextmanager
 def downloading(target: Path) -> Iterator[BinaryIO]:
-    """A new private file, which is removed if the download fails. Raises StoreError."""
+    """Yield a new private file, and remove it if the download fails. Raises StoreError."""
     with failing(target):
         descriptor = os.open(target, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW, 0o600)
     try:

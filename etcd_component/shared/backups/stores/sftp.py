@@ -1,7 +1,7 @@
-"""Backups on a machine that can be reached by SFTP, by means of OpenSSH's client.
+"""Backups on an SFTP server, by means of OpenSSH's client.
 
-The account needs no shell. All that is read of the client is the list of files and, for error
-messages, its last line: it is run in the C locale.
+The account needs no shell. The client runs in the C locale, because its list of files and its error
+messages are parsed.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 _PART = ".part"
 _HOST = "backups"
-"""How the server is called in the list of known hosts."""
+"""The server's alias in the list of known hosts."""
 _FILE = re.compile(r"-.* (?P<size>\d+) +[A-Z][a-z]{2} +\d+ +[\d:]+ (?P<name>[A-Za-z0-9.-]+)")
 """A line of `ls -ln`: a plain file with a plain name. Some versions show names of users."""
 _OPTIONS = {
@@ -63,18 +63,19 @@ class SftpStore:
 
     @property
     def where(self) -> str:
-        """For people."""
+        """The directory and the host, for messages."""
         return f"{self.directory} on {self.host}, by SFTP"
 
     def files(self) -> dict[str, int]:
-        """All complete files; none where there is no directory yet."""
+        """Return the names and sizes of all complete files; none if the directory is missing."""
         return {name: size for name, size in self._all().items() if not name.endswith(_PART)}
 
     def put(self, name: str, source: Path) -> None:
-        """By way of a temporary file, which is renamed when it is whole."""
+        """Upload to a temporary file, and rename that when it is complete."""
         if name in self._all():
             raise self._exists(name)
-        # The name says when, because the clocks of two machines may differ.
+        # The name holds the upload's time for `clean_up`. The file's own time would come from the
+        # server's clock, which may differ.
         part = f"{name}.{time.time():.0f}.{secrets.token_hex(4)}{_PART}"
         folders = (*reversed(Path(self.directory).parents), Path(self.directory))
         try:
@@ -94,14 +95,14 @@ class SftpStore:
             raise
 
     def get(self, name: str, target: Path) -> None:
-        """Nothing is left of a file that does not come whole."""
+        """Download a file, and remove the partial file if the download fails."""
         with stores.downloading(target):
             if name not in self._all():
                 raise StoreError(f"there is no {name} in {self.where}")
             self._run(f"cd {_quoted(self.directory)}", f"get -f {name} {_quoted(str(target))}")
 
     def remove(self, name: str) -> None:
-        """Delete it."""
+        """Delete a file if it exists."""
         if name in self._all():
             self._run(f"cd {_quoted(self.directory)}", f"rm {name}")
 
@@ -113,7 +114,10 @@ class SftpStore:
                 self.remove(name)
 
     def _all(self) -> dict[str, int]:
-        """Names and sizes in bytes, also of temporary files. Every operation begins with it."""
+        """Return the names and sizes in bytes of all files, including temporary ones.
+
+        Every operation calls this first, so a connection that has dropped is reopened here.
+        """
         enter = f"cd {_quoted(self.directory)}"
         if self._session.is_open:
             # The server may have closed an idle connection; then the next command logs in anew.
@@ -129,7 +133,10 @@ class SftpStore:
         return AlreadyThere(f"{name} exists already in {self.where}")
 
     def _run(self, *commands: str) -> list[str]:
-        """The lines that the client prints. It ends at a command that fails. Raises StoreError."""
+        """Run commands, logging in if needed, and return the client's output lines.
+
+        The client exits at the first command that fails. Raises StoreError.
+        """
         try:
             if not self._session.is_open:
                 self._log_in()
@@ -140,7 +147,10 @@ class SftpStore:
             raise StoreError(f"`sftp` cannot be started: {error}") from None
 
     def _log_in(self) -> None:
-        """The key is in a file only until then. Raises Ended, StoreError, OSError."""
+        """Open the session. Raises Ended, StoreError, OSError.
+
+        The private key is in a file only until the login has finished.
+        """
         if shutil.which("sftp") is None:
             raise StoreError(
                 "`sftp` is missing on this machine: install openssh-client (Debian, Ubuntu) or"
@@ -156,7 +166,7 @@ class SftpStore:
             self._session.open(["-F/dev/null", *flags, f"-P{self.port}", f"{self.user}@{host}"])
 
     def _failed(self, output: str) -> StoreError:
-        """The error for what the client prints on standard error."""
+        """Return the error that explains the output of a client that has failed."""
         login = f"{self.user}@{self.host}"
         meanings = {
             "Host key verification failed": f"the host key of {self.host} is not in host_key",
@@ -178,10 +188,10 @@ def _write(path: Path, text: str) -> None:
 
 
 def _quoted(path: str) -> str:
-    """For a command of `sftp`, which takes what is quoted literally."""
+    """Quote a path for an `sftp` command, which then takes it literally."""
     escaped = path.replace("\\", "\\\\").replace('"', '\\"')
     return f'"{escaped}"'
 
 
 open_store = SftpStore
-"""Its directory need not exist yet."""
+"""The store's constructor. The directory need not exist yet."""

@@ -31,7 +31,7 @@ class Ended(Exception):
 
 
 class SftpSession:
-    """Closed at first, after a failure, and when it is garbage collected."""
+    """A session that is closed at first, after a failure, and when it is garbage collected."""
 
     def __init__(self) -> None:
         self._process: subprocess.Popen[str] | None = None
@@ -56,7 +56,10 @@ class SftpSession:
         self.run(())
 
     def run(self, commands: Iterable[str]) -> list[str]:
-        """The lines that the commands print. One with `-` in front may fail. Raises Ended."""
+        """Run commands and return their output lines. Raises Ended.
+
+        A command with `-` in front may fail without ending the session.
+        """
         process = self._process
         assert process
         try:
@@ -72,7 +75,7 @@ class SftpSession:
 def _exchange(process: subprocess.Popen[str], commands: Iterable[str]) -> list[str]:
     assert process.stdin
     assert process.stdout
-    # If it has ended, its output says why.
+    # If the process has ended, the output that is read below says why.
     with contextlib.suppress(BrokenPipeError):
         process.stdin.write("\n".join((*commands, _LAST_COMMAND, "")))
         process.stdin.flush()

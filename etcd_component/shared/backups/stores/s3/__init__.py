@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 _ISO = "%Y-%m-%dT%H:%M:%S"
 _PIECE = 256 * 1024
 _UPLOAD = "x-amz-meta-upload"
-"""A header with a random text by which an upload knows its own object."""
+"""A header with a random token, by which an upload recognizes its own object."""
 
 
 @dataclass(frozen=True)
@@ -57,15 +57,15 @@ class S3Store:
 
     @property
     def where(self) -> str:
-        """For people."""
+        """The bucket, prefix and server, for messages."""
         return f"bucket {self.bucket.name}/{self.prefix} at {self.bucket.url}"
 
     def files(self) -> dict[str, int]:
-        """All complete files."""
+        """Return the names and sizes of all complete files."""
         return self._list(self.prefix)
 
     def put(self, name: str, source: Path) -> None:
-        """In one piece or in parts. The server checks what arrives."""
+        """Upload a file, whole or in parts. The server verifies the checksums."""
         key = f"{self.prefix}{name}"
         # Not every server knows `If-None-Match`.
         if name in self._list(key):
@@ -80,7 +80,8 @@ class S3Store:
         except Rejected as error:
             if error.answer.status not in {http.client.NOT_FOUND, http.client.PRECONDITION_FAILED}:
                 raise
-            # Also when an answer was lost, and the request repeated that had succeeded.
+            # This also happens if the upload succeeded, its answer was lost, and the request was
+            # repeated. The token tells whether the object is from this upload.
             headers = self._head(key)
             if headers is None:
                 raise
@@ -88,7 +89,7 @@ class S3Store:
                 raise AlreadyThere(f"{key} exists already in bucket {self.bucket.name}") from None
 
     def get(self, name: str, target: Path) -> None:
-        """Written as it comes. What is there of a file that does not come whole is removed."""
+        """Stream an object to `target`, and remove the partial file if the download fails."""
         request = S3Request("GET", "s3:GetObject", f"{self.prefix}{name}")
         try:
             with stores.downloading(target) as stream:
@@ -99,7 +100,7 @@ class S3Store:
             raise StoreError(f"there is no {request.key} in bucket {self.bucket.name}") from None
 
     def remove(self, name: str) -> None:
-        """Delete it. In a bucket with versions its data, too, if the access key may do that."""
+        """Delete an object. In a versioned bucket, delete its version if the key may do so."""
         key = f"{self.prefix}{name}"
         headers = self._head(key)
         if headers is None:
@@ -111,7 +112,7 @@ class S3Store:
         self._delete(key, {}, headers)
 
     def _delete(self, key: str, query: Mapping[str, str], headers: Message) -> None:
-        """`headers` are those of the object. Raises Locked, DeleteDenied, StoreError."""
+        """Delete an object whose metadata is `headers`. Raises Locked, DeleteDenied, StoreError."""
         try:
             self.bucket.request(S3Request("DELETE", "s3:DeleteObject", key, query))
         except Rejected as error:
@@ -140,7 +141,7 @@ class S3Store:
                 self._abort(key, _text(upload, "UploadId"))
 
     def _list(self, prefix: str) -> dict[str, int]:
-        """Names and sizes of the objects whose keys begin so, except in "folders" below."""
+        """Return the names and sizes of the objects with `prefix`, except in "folders" below."""
         query = {"list-type": "2", "prefix": prefix, "delimiter": "/"}
         following = {"continuation-token": "NextContinuationToken"}
         try:
@@ -161,7 +162,11 @@ class S3Store:
             ) from None
 
     def _pages(self, request: S3Request, following: Mapping[str, str]) -> Iterator[ET.Element]:
-        """All answers; `following` maps parameters of the next request to what an answer says."""
+        """Yield each page of a listing.
+
+        `following` maps each parameter of the next request to the element of the current page that
+        holds its value.
+        """
         query = dict(request.query)
         while True:
             page = self._document(replace(request, query=query))
@@ -186,7 +191,7 @@ class S3Store:
         return StoreError(f"{self.bucket.url} does not answer as S3: correct the URL")
 
     def _head(self, key: str) -> Message | None:
-        """What is known of an object; None where there is none."""
+        """Return the headers of an object, or None if it does not exist."""
         try:
             return self.bucket.request(S3Request("HEAD", "s3:GetObject", key)).headers
         except Rejected as error:
@@ -224,7 +229,7 @@ class S3Store:
                 return
 
     def _create(self, request: S3Request, seconds: float = 0) -> None:
-        """Send the request that makes an object, which must be new."""
+        """Send the request that creates an object, and forbid overwriting if the server can."""
         only_new = replace(request, headers={**request.headers, "If-None-Match": "*"})
         try:
             self.bucket.request(only_new, seconds=seconds)
@@ -234,9 +239,9 @@ class S3Store:
             self.bucket.request(request, seconds=seconds)
 
     def _begin(self, put: S3Request) -> str:
-        """The ID of a new upload in parts; empty if the access key may only upload whole files.
+        """Begin a multipart upload and return its ID, or "" if the access key is not allowed to.
 
-        In SeaweedFS, `s3:PutObject` does not cover uploads in parts.
+        In SeaweedFS, `s3:PutObject` does not cover multipart uploads.
         """
         try:
             answer = self._document(replace(put, method="POST", query={"uploads": ""}))
@@ -260,7 +265,7 @@ class S3Store:
             end = S3Request("POST", "s3:PutObject", key, {"uploadId": upload_id}, body=body)
             self._create(end, self.bucket.patience.assembly)
         except BaseException:
-            # What stays because the server is away is for `clean_up`.
+            # If the abort fails too, `clean_up` removes the upload later.
             with contextlib.suppress(StoreError):
                 self._abort(key, upload_id)
             raise
@@ -290,7 +295,11 @@ def _save(response: http.client.HTTPResponse, stream: BinaryIO, target: Path) ->
 
 
 def _is_abandoned(upload: ET.Element) -> bool:
-    """SeaweedFS does not say when an upload began; such a one may still be in progress."""
+    """Return whether a multipart upload began more than `ABANDONED` seconds ago.
+
+    SeaweedFS does not say when an upload began. Such an upload may still be in progress, so it is
+    kept.
+    """
     try:
         begun = calendar.timegm(time.strptime(_text(upload, "Initiated")[:19], _ISO))
     except ValueError:
@@ -322,14 +331,15 @@ def open_store(  # noqa: PLR0913 - the settings of a stack, by name
     storage_class: str = "",
     lock_days: int = 0,
 ) -> S3Store:
-    """The store in a bucket, which must exist.
+    """Return the store in an existing bucket. Raises StoreError.
 
     `url` is the server's, such as https://s3.eu-central-1.amazonaws.com or http://minio:9000.
-    `style` is `path` or `virtual`: where the bucket's name is in a URL. `ca_cert` is PEM, and
-    empty to trust the CAs that the machine trusts. With `lock_days` the bucket needs object lock.
-    `credentials` names their only source: `keys`, `instance_role` with `metadata_url`, or `process`
-    with `credential_process`. A role is used only `on_node`, and `awaits_role` gives a new one time
-    to become valid. Raises StoreError.
+    `style` is `path` or `virtual`: where the bucket's name is in a URL. `ca_cert` is PEM, and empty
+    to trust the CAs that the machine trusts. With `lock_days` the bucket needs object lock.
+
+    `credentials` names the only source of credentials: `keys`, `instance_role` with `metadata_url`,
+    or `process` with `credential_process`. A role is used only `on_node`. With `awaits_role`, the
+    first request waits for a new role to become valid.
     """
     parts = urlsplit(url)
     if parts.scheme not in {"http", "https"} or not parts.hostname or parts.query or parts.username:

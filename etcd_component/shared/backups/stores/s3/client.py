@@ -38,20 +38,20 @@ _LAST_LOOK = 1
 
 @dataclass(frozen=True)
 class Patience:
-    """How long a server may take, in seconds. Nothing is waited for without a limit."""
+    """The timeouts and retries of requests. Times are in seconds, and every wait has a limit."""
 
     connect: float = 10
-    """Until it accepts a connection."""
+    """The wait for a connection."""
     answer: float = 60
-    """Until it takes a piece of a request, sends a piece of an answer, or begins one."""
+    """The wait for the server to accept a chunk of a request, or to send one of an answer."""
     assembly: float = 900
-    """Until it has made one object of its parts."""
+    """The wait for the server to complete a multipart upload."""
     retries: int = 3
-    """How many times a request is repeated that failed and may succeed later."""
+    """How often a request is repeated after a transient failure."""
     pause: float = 2
-    """Before the first retry; then each time twice as long."""
+    """The pause before the first retry. It doubles with each further retry."""
     new_role: float = 60
-    """Until a role that was just created or attached is valid."""
+    """The wait for a role that was just created or attached to become valid."""
 
 
 @dataclass(frozen=True)
@@ -65,11 +65,11 @@ class Body:
     md5: str
     """In base64."""
     pieces: Callable[[], Iterable[bytes]]
-    """Gives the content, each time anew."""
+    """A function that yields the content from its start at each call."""
 
     @classmethod
     def of(cls, pieces: Callable[[], Iterable[bytes]]) -> Body:
-        """Reads the content once. Raises OSError."""
+        """Build a body, reading the content once for its length and digests. Raises OSError."""
         length, sha256, md5 = 0, hashlib.sha256(), hashlib.md5(usedforsecurity=False)
         for piece in pieces():
             length += len(piece)
@@ -79,7 +79,7 @@ class Body:
 
     @classmethod
     def of_file(cls, path: Path, offset: int, length: int) -> Body:
-        """Up to `length` bytes of a file from `offset` on. Raises OSError."""
+        """Build a body from up to `length` bytes of a file at `offset`. Raises OSError."""
 
         def pieces() -> Iterable[bytes]:
             left = length
@@ -101,7 +101,7 @@ class S3Request:
 
     method: str
     permission: str
-    """What the access key must be allowed, such as `s3:GetObject`; for error messages."""
+    """The permission that the request needs, such as `s3:GetObject`; for error messages."""
     key: str = ""
     query: Mapping[str, str] = field(default_factory=dict)
     headers: Mapping[str, str] = field(default_factory=dict)
@@ -113,7 +113,7 @@ class Bucket(Addressee):
     """A bucket, as one key or role sees it. Proxies of the environment are not used."""
 
     is_in_host: bool = False
-    """Whether the name is in front of the host, not of the path."""
+    """Whether the bucket's name is part of the host name instead of the path."""
     ca_cert: str = ""
     """PEM; empty to trust the CAs that the machine trusts."""
     patience: Patience = Patience()
@@ -125,9 +125,9 @@ class Bucket(Addressee):
         receive: Callable[[http.client.HTTPResponse], bytes] = whole,
         seconds: float = 0,
     ) -> S3Answer:
-        """Send a request until it succeeds or cannot; `receive` takes the body of a success.
+        """Send a request, and retry after transient failures. Raises Rejected, StoreError.
 
-        `seconds` replaces the patience for an answer. Raises Rejected, StoreError.
+        `receive` reads the body of a successful answer. `seconds` overrides `patience.answer`.
         """
         send = functools.partial(self._once, request, receive, seconds or self.patience.answer)
         pause = self.patience.pause
@@ -158,11 +158,11 @@ class Bucket(Addressee):
         seconds: float,
         credentials: S3Credentials,
     ) -> S3Answer:
-        """Raises Rejected, ApiError, ProxyError."""
+        """Sign and send a request once. Raises Rejected, ApiError, ProxyError."""
         host, path = self._address(request.key)
         forwarder = self.proxy if urlsplit(self.url).scheme == "http" else None
         if forwarder:
-            # A proxy writes the signed header Host anew, without the default port.
+            # A proxy rewrites the Host header without the default port, and that header is signed.
             host = host.removesuffix(":80")
         query = encoded_query(request.query)
         headers = {"Host": host, **request.headers}
@@ -194,13 +194,14 @@ class Bucket(Addressee):
             # An error page may repeat the request.
             content = content.replace(credentials.session_token.encode(), b"...")
         answer = S3Answer(response.status, response.headers, content)
-        # Parts are assembled behind a status that was sent before.
+        # S3 sends the status before it assembles a multipart upload, so the body of a 200 may still
+        # report an error.
         if not is_success or b"<Error>" in content.lstrip()[:200]:
             raise Rejected(answer, self, request.permission)
         return answer
 
     def _address(self, key: str) -> tuple[str, str]:
-        """The host with its port, and the encoded path."""
+        """Return the host with its port, and the encoded path."""
         parts = urlsplit(self.url)
         if self.is_in_host:
             return f"{self.name}.{parts.netloc}", quote(f"{parts.path}/{key}")
@@ -238,7 +239,10 @@ class Bucket(Addressee):
 def _once_valid(
     send: Callable[[S3Credentials], S3Answer], source: TemporaryCredentials, patience: Patience
 ) -> S3Answer:
-    """Send a request. The first one that gets an answer waits for a new role to become valid."""
+    """Send a request, and retry it while a new role may not be valid yet.
+
+    Only the first request that gets an answer waits in this way.
+    """
     deadline = time.monotonic() + (patience.new_role if source.may_be_new else 0)
     while True:
         try:
@@ -259,7 +263,7 @@ def _once_valid(
 
 
 def _renewing(send: Callable[[S3Credentials], S3Answer], source: TemporaryCredentials) -> S3Answer:
-    """Send a request, and once more if it is refused and the source has other credentials."""
+    """Send a request. If it is refused, fetch credentials again, and repeat it if they differ."""
     used = source.current()
     try:
         return send(used)

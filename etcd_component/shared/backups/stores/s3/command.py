@@ -32,10 +32,10 @@ _SANDBOX = (
 
 
 def fetch(command: str, *, on_node: bool = True, seconds: float = 30) -> S3Credentials:
-    """Run the command for at most `seconds`. Raises StoreError.
+    """Run the command for at most `seconds`, and return its credentials. Raises StoreError.
 
-    On a node it gets the same environment whether a timer or a person starts it. Elsewhere it
-    gets that of the user.
+    On a node, the command gets the same environment whether a timer or a person starts it.
+    Elsewhere it gets the user's environment.
     """
     argv = shlex.split(command)
     try:
@@ -63,7 +63,10 @@ def fetch(command: str, *, on_node: bool = True, seconds: float = 30) -> S3Crede
 def _output(
     argv: Sequence[str], seconds: float, env: Mapping[str, str] | None, cwd: str | None
 ) -> bytes:
-    """Unlike `process.run`, it limits the output, and passes no locks to the user's program."""
+    """Run the command and return its standard output.
+
+    Unlike `process.run`, this limits the output, and passes no locks to the user's program.
+    """
     deadline, output = time.monotonic() + seconds, b""
     with subprocess.Popen(
         argv,

@@ -1,4 +1,4 @@
-"""What a server of S3 refuses, in words for the person who can change it.
+"""The errors of an S3 server, explained for the person who can fix them.
 
 The codes are those of https://docs.aws.amazon.com/AmazonS3/latest/API/ErrorResponses.html and of
 MinIO, Ceph, SeaweedFS and versitygw.
@@ -46,7 +46,7 @@ class Rejected(StoreError):
     """The server answers with an error."""
 
     def __init__(self, answer: S3Answer, to: Addressee, permission: str) -> None:
-        """`permission` is what the request needs, such as `s3:PutObject`."""
+        """Explain the answer. `permission` is what the request needs, such as `s3:PutObject`."""
         super().__init__(_explanation(answer, to, permission))
         self.answer = answer
 
@@ -71,10 +71,10 @@ class Rejected(StoreError):
 
 @dataclass(frozen=True)
 class Addressee:
-    """Server, bucket and access key of a request: what error messages name."""
+    """The server, bucket and credentials of a request, which error messages name."""
 
     url: str
-    """Of the server, without the bucket."""
+    """The URL of the server, without the bucket."""
     name: str
     region: str
     credentials: S3Credentials | TemporaryCredentials
@@ -82,7 +82,7 @@ class Addressee:
 
 @dataclass(frozen=True)
 class S3Answer:
-    """An answer of the server. Its properties are those of an error."""
+    """An answer of the server. Its properties parse an error document."""
 
     status: int
     headers: Message
@@ -90,7 +90,7 @@ class S3Answer:
 
     @property
     def code(self) -> str:
-        """S3's name for the error; empty where the answer has no body, as that to a HEAD."""
+        """S3's name for the error; empty if the answer has no body, as after a HEAD."""
         return self._element("Code")
 
     @property
@@ -105,7 +105,7 @@ class S3Answer:
         return self.headers.get("x-amz-bucket-region") or self._element("Region") or expected
 
     def _element(self, name: str) -> str:
-        """Of a flat document; a proxy may answer with something else than XML."""
+        """Return the text of an element. No XML parser is used: a proxy may send other text."""
         text = captured(rf"<{name}>([^<]*)</{name}>", self.body.decode(errors="replace"))
         return html.unescape(text).strip()
 
@@ -141,7 +141,7 @@ def _explanation(answer: S3Answer, to: Addressee, permission: str) -> str:
 
 
 def _about_credentials(to: Addressee, code: str) -> tuple[str, dict[str, str]]:
-    """Who has signed the request, and the explanations of invalid credentials by code."""
+    """Return who signed the request, and the explanations of invalid credentials by code."""
     if isinstance(to.credentials, TemporaryCredentials):
         holder = to.credentials.holder
         text = (
@@ -150,7 +150,7 @@ def _about_credentials(to: Addressee, code: str) -> tuple[str, dict[str, str]]:
         )
         return holder, dict.fromkeys(_INVALID, text)
     key = to.credentials.access_key
-    # AWS's temporary keys begin so.
+    # AWS's temporary keys begin with ASIA.
     fix = _NO_TEMPORARY_KEY if key[:4] == "ASIA" else "correct it"
     return f"access key {key}", {
         **dict.fromkeys(_UNKNOWN_KEY, f"{to.url} does not know access key {key}: {fix}"),
@@ -160,13 +160,17 @@ def _about_credentials(to: Addressee, code: str) -> tuple[str, dict[str, str]]:
 
 
 def _lacks_lock(message: str, permission: str) -> bool:
-    """SeaweedFS does not say what is invalid."""
+    """Return whether an InvalidRequest means that the bucket has no object lock.
+
+    SeaweedFS does not say what is invalid, so a bare InvalidRequest counts if the request asked for
+    a lock.
+    """
     words = message.replace(" ", "").lower()
     return "objectlock" in words or (words == "invalidrequest" and RETENTION in permission)
 
 
 def _wrong_region(region: str, to: Addressee) -> str:
-    """Empty if neither the region nor the URL contradicts the bucket's region."""
+    """Return how to reach the bucket's region, or "" if both the region and the URL match it."""
     amazon = s3_endpoint.parse(to.url)
     used, fixes = to.region, [] if to.region == region else [f"region {region}"]
     if amazon and (served := amazon.region or "us-east-1") != region:

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 _TOKEN_HEADER = "X-aws-ec2-metadata-token"  # noqa: S105
 _ROLES = "/latest/meta-data/iam/security-credentials/"
 _SECONDS = 5
-"""For the connection, and for each read."""
+"""The timeout for the connection, and for each read."""
 _FIX = "enable IMDSv2 on this machine, or correct metadata_url"
 _HOP_LIMIT = (
     "a hop limit of 1 drops the answer on its way into a container or through a router, so raise"
@@ -34,9 +34,10 @@ _HOP_LIMIT = (
 
 
 def fetch(url: str) -> S3Credentials:
-    """Ask the metadata service at `url`, with a new session. Raises NoRole, Unavailable.
+    """Fetch credentials from the metadata service at `url`. Raises NoRole, Unavailable.
 
-    Any failure may pass, because the service can end a session or cut an answer off.
+    Each call opens a new session. Every failure counts as transient, because the service can end a
+    session or cut an answer off.
     """
     try:
         token = _request(url, "PUT", "/latest/api/token", {f"{_TOKEN_HEADER}-ttl-seconds": "60"})

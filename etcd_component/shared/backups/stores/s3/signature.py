@@ -31,7 +31,7 @@ class S3Credentials:
 
 
 def encoded_query(query: Mapping[str, str]) -> str:
-    """A query as it is requested and signed: sorted, each name with `=`."""
+    """Return the query string that is sent and signed: sorted, and each name with `=`."""
     return urlencode(sorted(query.items()), quote_via=quote)
 
 
@@ -43,10 +43,10 @@ def signed(
     sha256: str,
     now: float,
 ) -> dict[str, str]:
-    """The headers of a request with its signature.
+    """Return the headers of a request, with its signature added.
 
     `request` is the method, the encoded path and the encoded query. `headers` must have `Host`, and
-    all of them are signed. `sha256` is that of the body in hexadecimal. `now` is in seconds since
+    all of them are signed. `sha256` is the body's digest in hexadecimal. `now` is in seconds since
     1970.
     """
     moment = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(now))

@@ -19,9 +19,12 @@ if TYPE_CHECKING:
 LARGEST = 64 << 10
 """Bytes of the largest document with credentials."""
 _MARGIN = 240
-"""Seconds before their expiry at which credentials are renewed. AWS has new ones 300 before."""
+"""Seconds before their expiry at which credentials are renewed.
+
+AWS offers new credentials 300 seconds before the old ones expire.
+"""
 _SHORTEST_USE = 30
-"""Seconds between two renewals of credentials that the server accepts."""
+"""The minimum seconds between two renewals, as long as the server accepts the credentials."""
 _ISO_8601 = re.compile(
     r"(\d{4})-?(\d\d)-?(\d\d)[T ](\d\d):?(\d\d)(?::?(\d\d))?(?:[.,]\d+)?"
     r" ?(?:([+-])(\d\d)(?::?(\d\d))?)? ?(?:Z|UTC|GMT)?"
@@ -41,18 +44,19 @@ class TemporaryCredentials:
     """The credentials of one source."""
 
     holder: str
-    """Who has them, for messages."""
+    """The name of the source, for messages."""
     fetch: Callable[[], S3Credentials]
     """Raises StoreError."""
     may_be_new: bool = False
-    """Whether they are those of a role that may not have reached all of AWS yet."""
+    """Whether the credentials belong to a role that may not have propagated through AWS yet."""
     _held: S3Credentials | None = None
     _renewal: float = 0
 
     def current(self) -> S3Credentials:
-        """The credentials for the next request. Raises StoreError.
+        """Return the credentials for the next request, renewed if due. Raises StoreError.
 
-        Only the server decides that they have expired, because this machine's clock may be wrong.
+        If a renewal fails, the old credentials stay in use. Only the server decides that they have
+        expired, because this machine's clock may be wrong.
         """
         if self._held is None or time.monotonic() >= self._renewal:
             try:
@@ -65,12 +69,12 @@ class TemporaryCredentials:
         return self._held
 
     def discard(self) -> None:
-        """Fetch others for the next request."""
+        """Forget the credentials, so that the next request fetches them again."""
         self._held = None
 
 
 def document_in(content: bytes) -> dict[str, Any]:
-    """The JSON object that a source has sent. Raises ValueError, which repeats none of it."""
+    """Parse the JSON object from a source. Raises ValueError, which quotes none of the content."""
     if len(content) > LARGEST:
         raise ValueError(f"it has more than {LARGEST >> 10} KiB")
     try:
@@ -83,7 +87,10 @@ def document_in(content: bytes) -> dict[str, Any]:
 
 
 def credentials_in(document: Mapping[str, Any], token: str) -> S3Credentials:
-    """`token` is the name of the session token. Raises ValueError, which repeats no value."""
+    """Extract the credentials from a document. Raises ValueError, which quotes no value.
+
+    `token` is the key of the session token.
+    """
     return S3Credentials(
         _word(document, "AccessKeyId"),
         _word(document, "SecretAccessKey"),
@@ -100,9 +107,10 @@ def _word(document: Mapping[str, Any], name: str) -> str:
 
 
 def _expiry(value: object) -> float:
-    """In seconds since 1970. `fromisoformat` reads neither `Z` nor nanoseconds before Python 3.11.
+    """Return the expiry in seconds since 1970, or infinity if it is missing or unreadable.
 
-    Credentials whose time is missing or unreadable are used until the server refuses them.
+    Credentials without an expiry are used until the server refuses them. `fromisoformat` is not
+    used, because it reads neither `Z` nor nanoseconds before Python 3.11.
     """
     if not (match := _ISO_8601.fullmatch(str(value).strip().upper())):
         return math.inf
