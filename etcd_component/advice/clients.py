@@ -17,6 +17,7 @@ from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text
 
 ALL, GENERIC = "all", "generic"
+"""Who takes a step: every client, or the clients of one kind."""
 PATRONI, VIP_MANAGER, KUBERNETES = "patroni", "vip-manager", "kubernetes"
 """Who takes a step: every client, or those of one kind."""
 
@@ -29,10 +30,10 @@ _NAMES = {
 }
 
 FIXED_PATRONI = "4.1.3 or newer (4.0.9 in the series 4.0, 3.3.10 in 3.3)"
-"""The releases to advise. Refusals have lower bounds, in `shared.patroni.compatibility`."""
+"""The releases to advise. Refusals use the lower bounds in `shared.patroni.compatibility`."""
 
 BEFORE_UPGRADE = f"first update any Patroni that logs in to {FIXED_PATRONI}"
-"""For advice to upgrade from an etcd that requires no login for these calls."""
+"""The advice before an upgrade to an etcd that requires a login for members and leases."""
 
 RESTART_MEMBERS = Text(
     "raise {etcd_snapshot_count} by one and run {pulumi:up}, which restarts one member after"
@@ -46,16 +47,19 @@ OPEN_WATCHES = Text(
     " restart. Only if they must end now, as after a leak, make a second edit: {restart}",
     restart=RESTART_MEMBERS,
 )
-"""etcd checks a certificate only when it connects, and a watch only when it is created."""
+"""The advice after a revocation of access, which does not end open connections.
+
+etcd checks a certificate only when a client connects, and a watch only when it is created.
+"""
 AFTER_LEAK = (
     "if an old password has leaked, also end the watches that are open; see"
     " `etcd-cluster help access/end-open-connections-and-watches`"
 )
-"""A new password is routine, so it gets this in the place of `OPEN_WATCHES`."""
+"""The shorter advice that replaces `OPEN_WATCHES` for a password change, which is routine."""
 
 
 def unmanaged_advice(*, serves_pigsty: bool) -> Remedy:
-    """What to do about users and roles that are not declared. Clients may depend on them."""
+    """Return the remedy for undeclared users and roles, on which clients may depend."""
     if serves_pigsty:
         return by_hand(
             Action.DECIDE,
@@ -74,9 +78,12 @@ class ClientStep(NamedTuple):
     who: str
     what: str
     pauses: bool = False
-    """Whether it advises a pause, which is needless during one, and fails without writes."""
+    """Whether the step advises pausing Patroni.
+
+    That is needless if Patroni is paused already, and fails if etcd takes no writes.
+    """
     is_by_hand: bool = False
-    """A client with `hosts` does not need it."""
+    """Whether the step is needed only for a client without `hosts`."""
 
     def __str__(self) -> str:
         return Text("{who}: {what}.", who=_NAMES[self.who], what=self.what)
@@ -90,7 +97,7 @@ class Need(NamedTuple):
     before: tuple[ClientStep, ...] = ()
     afterwards: tuple[ClientStep, ...] = ()
     interrupts: bool = False
-    """Whether clients fail with this very update unless somebody takes the steps."""
+    """Whether this update makes clients fail unless the steps are taken."""
     changes_files: bool = False
     """Whether the files that are written for a client differ afterwards."""
 
@@ -126,7 +133,11 @@ _SECOND_CLIENT = _by_hand(
 
 
 def _distribute(what: str) -> tuple[ClientStep, ...]:
-    """Patroni reads certificates for each connection, vip-manager only when it starts."""
+    """Return the steps that give clients new files.
+
+    Only vip-manager gets a restart: it reads certificates at its start, whereas Patroni reads them
+    for each connection.
+    """
     return _by_hand(ALL, f"give them {what}"), _RESTART_VIP_MANAGER
 
 
@@ -418,12 +429,15 @@ TAKE_ACCESS_AWAY = frozenset({
     *(AUTHENTICATION, REVOCATION, LOCKOUT, ENDED_CERTIFICATES, OTHER_LOGIN),
     *(PASSWORD, ROOT_PASSWORD, LOST_PERMISSIONS, REMOVED_USER, PRUNING),
 })  # fmt: skip
-"""The rows that `LOST_ACCESS` follows."""
+"""The rows to which `LOST_ACCESS` also applies."""
 MAY_DEMOTE = TAKE_ACCESS_AWAY | {
     *(STRICTER_LOGINS, ADOPTION, ALL_ENDPOINTS),
     *(NEW_SIGNER, REMOVED_CA, REMOVED_NAMES, NARROWER_TLS),
 }
-"""`plan.patroni` judges these rows by Patroni's keys. Their steps for Patroni are the fallback."""
+"""The rows for which `plan.patroni` gives advice based on Patroni's keys.
+
+Their own steps for Patroni are the fallback.
+"""
 
 USE_PATRONICTL = frozenset({AUTHENTICATION, ALL_ENDPOINTS, RESTORE, PASSWORD})
 """The steps of these rows need the path of Patroni's configuration."""

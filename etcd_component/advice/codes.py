@@ -28,7 +28,7 @@ class Coded(Text):
 
 
 def coded_parts(text: object) -> list[Coded]:
-    """Return the parts of a message that have a code, the outermost and first one first."""
+    """Return the parts of a message that have a code, outer parts before nested ones."""
     if not isinstance(text, Text):
         return []
     nested = [part for value in text.values.values() for part in coded_parts(value)]

@@ -1,7 +1,7 @@
-"""Commands for a database server that hold wherever its Patroni keeps its files.
+"""Commands for a database server that work wherever its Patroni keeps its files.
 
-Debian and Autobase give Patroni one file, Pigsty a link, and others a directory. Files beside
-those may be unused, so a check starts from the path in Patroni's unit, and from no name of ours.
+Debian and Autobase give Patroni one file, Pigsty a link, and others a directory. Files beside those
+may be unused, so a check starts from the path in Patroni's unit, and never from a fixed file name.
 """
 
 from __future__ import annotations
@@ -23,17 +23,23 @@ IF_CUT_OFF = (
     "If Patroni is cut off, restart it once it has its new files, on the last primary first"
 )
 WITH_CONFIGURATION = "give patronictl `-c` with the configuration in `systemctl cat patroni`"
-"""A message with a single command has this in the place of `PREPARE`."""
+"""The replacement for `PREPARE` in a message with a single command."""
 EACH_GROUP = "in each scope and Citus group"
 """A pause and the dynamic configuration belong to one group, by default that of the server."""
 
 TRY_LOGIN = "timeout 30 runuser -u postgres patronictl list"
-"""A command that fails for a wrong password or a key that only root reads, as no reload does."""
+"""A command that fails for a wrong password, or for a key that only root can read.
+
+A reload of Patroni reports neither.
+"""
 BEFORE_RESTART = (
     "With its unit's FILE, `timeout 30 runuser -u postgres -- patronictl -c FILE list` must first"
     " print its table"
 )
-"""Patroni exits if it starts with a wrong file. `PatroniCommands` has this for a known path."""
+"""The check before a restart, because Patroni exits if it starts with a wrong file.
+
+`PatroniCommands` has the same check for a known path.
+"""
 SHOW_ADDRESS = "ip -o address show to VIRTUAL_IP"
 AFTER_LEADER = (
     f"only once `patronictl list` shows the Leader; then `{SHOW_ADDRESS}` must print a line on the"
@@ -41,7 +47,7 @@ AFTER_LEADER = (
 )
 """When to restart vip-manager, which misses a leader key that is created while it starts."""
 ASK_STATUS = Text("{etcd-cluster:status} must find no problem on the servers of Patroni's client")
-"""For a client with `hosts`, this replaces all commands that read or try its files."""
+"""For a client with `hosts`, the replacement for all commands that read or try its files."""
 LOG = (
     "`journalctl -u patroni -n 50`, and any patroni.log in its `log.dir`, such as /pg/log/patroni"
     " or /var/log/patroni"
@@ -88,7 +94,7 @@ class PatroniCommands(NamedTuple):
 
     @property
     def checked_restart(self) -> str:
-        """The same steps after the trial, because Patroni exits if it starts with a wrong file."""
+        """`restart_in_pause` after `trial`, because Patroni exits at a start with a wrong file."""
         return f"only if `{self.trial}` prints its table there, {self.restart_in_pause}"
 
     @property

@@ -1,4 +1,4 @@
-"""A note or warning as a value, so that ordering it and finding repeats need not read its words."""
+"""A note or warning as a value, so that it can be ordered and deduplicated without parsing."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 MEMBER_DOWN = "member-down"
-"""The code of every warning whose cause is that its subjects, which are members, do not answer."""
+"""The code of every warning whose cause is that the members in its `subjects` are down."""
 
 
 class Rank(IntEnum):
@@ -41,9 +41,10 @@ class Message:
     separator: str = "; "
     """The text before the remedy."""
     afterwards: str | None = None
-    """The replacement once the update has succeeded, which the program itself never learns.
+    """The text that replaces the message once the update has succeeded.
 
-    Empty if the success settles the message; None if the whole message still applies.
+    It is given in advance, because the program itself never learns of the success. Empty if the
+    success settles the message; None if the whole message still applies.
     """
     is_summary: bool = False
     """Whether the message says what the update will do or has done."""
@@ -88,9 +89,9 @@ class ShownMessages:
         return bool(self._texts)
 
     def __contains__(self, new: Message) -> bool:
-        """Return whether the message was shown, or its code for all of its subjects.
+        """Return whether the same text was shown, or the same code for all of its subjects.
 
-        A cause that has become more urgent is no repeat.
+        A cause that has become more urgent is not a repeat.
         """
         ranks = (self._causes.get((new.code, subject), 0) for subject in new.subjects)
         return min(ranks, default=0) >= new.rank or str(new) in self._texts

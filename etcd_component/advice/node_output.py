@@ -18,7 +18,10 @@ _OTHER_STACK = "the stack that created it"
 
 
 def with_commands(output: str) -> str:
-    """Return the same words, with each quoted command as a part that gets the reader's stack."""
+    """Return the same text, with each quoted command turned into a part.
+
+    Such a part is later spelled with the reader's stack.
+    """
     return join("\n", map(_read, output.split("\n"))) if _COMMAND.search(output) else output
 
 

@@ -17,11 +17,11 @@ class EditKind(Enum):
     """An edit whose value the message does not name."""
 
     SET = "set"
-    """To a value that the words around it describe, or that the reader chooses."""
+    """Set it to a value that the surrounding words describe, or that the reader chooses."""
     RAISE = "raise"
     DELETE = "delete"
     REVERT = "revert"
-    """Back to its value in the last update."""
+    """Set it back to its value in the last update."""
 
 
 @dataclass(frozen=True)
@@ -36,7 +36,7 @@ class Edit(Part):
     is_parameter = True
 
     def render(self, terms: Terms, _spell: Spelling = str) -> str:
-        """The parameter in the reader's words."""
+        """Return the parameter in the reader's terms."""
         return terms.setting(
             self.parameter, None if isinstance(self.value, EditKind) else self.value
         )
@@ -68,7 +68,7 @@ class Action(Enum):
     MAKE_ROOM = "make-room"
     """Compact, defragment and disarm with etcdctl, where the agent cannot."""
     USE_FORMER_TOOL = "use-former-tool"
-    """Bring a member back that was handed back."""
+    """Use the former tool to start a member that was handed back to it."""
     SET_CLOCK = "set-clock"
     UNDO_EDIT = "undo-edit"
     """Put the declaration back to that of the last update."""
@@ -95,7 +95,7 @@ class Manual(Part):
     instance: str = ""
 
     def render(self, terms: Terms, spell: Spelling = str) -> str:
-        """Its words in the reader's terms."""
+        """Return the step's words in the reader's terms."""
         return flatten(self.words, terms, spell)
 
 
@@ -112,7 +112,7 @@ class Remedy(Text):
     """
 
     is_partial = False
-    """Whether the problem may outlast the steps, as when they only clear the way for its cure."""
+    """Whether the problem may outlast the steps, as when they only prepare its fix."""
 
     def __add__(self, other: str) -> Remedy:
         remedy = Remedy("{first}{rest}", first=self, rest=other)
@@ -134,7 +134,7 @@ class Remedy(Text):
         )
 
     def otherwise(self, *alternatives: str) -> Remedy:
-        """The same steps, with the words of alternatives after its own."""
+        """Return a remedy with the same steps, and the words of alternatives after its own."""
         words = join("; ", filter(None, (self, *alternatives)))
         remedy = Remedy("{words}", words=aside(words), first=self)
         remedy.is_partial = self.is_partial
@@ -153,24 +153,24 @@ class Remedy(Text):
         return remedy
 
     def as_partial(self) -> Remedy:
-        """The same words and steps, without the promise that they end the problem."""
+        """Return a copy that does not promise that its steps end the problem."""
         remedy = Remedy(self.template, **self.values)
         remedy.is_partial = True
         return remedy
 
 
 def by_hand(action: Action, words: str, instance: str = "") -> Remedy:
-    """A remedy of one manual step."""
+    """Return a remedy of one manual step."""
     return Remedy("{step}", step=Manual(action, words, instance))
 
 
 def mention(line: str) -> Text:
-    """Return a command that is no step of a remedy. In a template, write `{pulumi:up}` instead."""
+    """Return a command that is not a step of a remedy. In a template, write `{pulumi:up}`."""
     return aside(Remedy("{command}", command=Command(line)))
 
 
 def steps(message: str) -> tuple[Step, ...]:
-    """The steps of the remedies within a message."""
+    """Return the steps of the remedies within a message."""
     return tuple(part for part in parts(message) if isinstance(part, (Edit, Command, Manual)))
 
 
@@ -178,8 +178,8 @@ UP = Command("pulumi up")
 DEFRAG = Command("etcd-cluster defrag")
 DESTROY = Command("etcd-cluster destroy")
 UNDO = Manual(Action.UNDO_EDIT, "undo this edit")
-"""The plan replaces this step of the table with one that names the edit."""
+"""The table's generic step. The plan replaces it with one that names the edit."""
 
 NO_REMEDY = Remedy("")
 REPEAT_LATER = Remedy("{undo}, run {up}, and then repeat it", undo=UNDO, up=UP)
-"""For an edit that must wait until an unfinished update has ended."""
+"""The remedy for an edit that must wait until an unfinished update has ended."""

@@ -25,15 +25,15 @@ class Terms(Enum):
     ARGUMENTS = "arguments"
 
     def word(self, word: str) -> str:
-        """The reader's word for a part of an inventory. Raises KeyError for any other word."""
+        """Return the reader's word for a part of an inventory. Raises KeyError for other words."""
         in_arguments = _WORDS[word]
         return word if self is Terms.INVENTORY else in_arguments
 
     def setting(self, parameter: str, value: object = None) -> str:
-        """A parameter as the reader writes it: `etcd_lost: true`, or `lost=True` in backticks.
+        """Return a parameter as the reader writes it: `etcd_lost: true`, or `lost=True`.
 
-        Without the backticks, "restore etcd_data" would read "restore data". What follows a dot is
-        a key within the parameter, and stays as it is.
+        An argument is put in backticks, or "restore etcd_data" would read "restore data". What
+        follows a dot is a key within the parameter, and stays as it is.
         """
         if self is Terms.INVENTORY:
             return parameter if value is None else f"{parameter}: {_as_yaml(value)}"
@@ -45,7 +45,7 @@ class Terms(Enum):
 
 
 def argument_name(declared: str) -> str:
-    """The argument for a parameter or setting, such as `lost`, `ssh_host` or `ssh.user`."""
+    """Return the argument for a parameter or setting, such as `lost`, `ssh_host` or `ssh.user`."""
     name = re.sub(r"[A-Z]", lambda letter: f"_{letter[0].lower()}", declared)
     name = re.sub(r"^ssh_", "ssh.", name) if name != declared else name
     return re.sub(r"^ansible_(ssh_)?", "ssh_", name).replace("become", "sudo").removeprefix("etcd_")

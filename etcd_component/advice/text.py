@@ -20,13 +20,13 @@ _FIELD_IN_BACKTICKS = r"`(\{(\w+)(?:[^`{}]|\{\w+\})*\})`"
 
 
 class Part(ABC):
-    """A value of a text that puts itself into the reader's words."""
+    """A value in a text that renders itself in the reader's terms."""
 
     is_parameter = False
 
     @abstractmethod
     def render(self, terms: Terms, spell: Spelling = str, /) -> str:
-        """Its words."""
+        """Return the part's words in `terms`, with commands spelled by `spell`."""
 
 
 class Text(str):
@@ -72,29 +72,32 @@ class Text(str):
 
 
 def parameter(name: str, value: object = None) -> Text:
-    """A parameter or setting whose name is in a variable, or whose value is not a plain word."""
+    """Return a parameter or setting as a text, for cases that a template cannot express.
+
+    Use it if the name is in a variable, or the value is not a plain word.
+    """
     return Text("{term}", term=_Parameter(name, value))
 
 
 def either(inventory: str, arguments: str) -> Text:
-    """Words that differ between the two vocabularies by more than their terms."""
+    """Return a text whose wording differs between the vocabularies by more than its terms."""
     return Text("{term}", term=_Either(inventory, arguments))
 
 
 def aside(words: str) -> Text:
-    """Words whose steps do not count for the text around them, such as an alternative."""
+    """Return a text whose steps do not count for the text around it, such as an alternative."""
     return Text("{term}", term=_Aside(words))
 
 
 def in_both(change: Callable[[str], str], text: str) -> str:
-    """A message after a change of its characters, such as a cut, made in both vocabularies."""
+    """Apply a change of characters, such as a cut, to a message in both vocabularies."""
     if not isinstance(text, Text):
         return change(text)
     return Text("{term}", term=_Changed(change, text))
 
 
 def capitalised(text: str) -> str:
-    """A message at the beginning of a sentence. It keeps its parts."""
+    """Return a message with its first letter in upper case. The message keeps its parts."""
     return Text("{words}", words=in_both(_capitalise, text), of=text)
 
 
@@ -104,7 +107,7 @@ def _capitalise(words: str) -> str:
 
 
 def join(separator: str, texts: Iterable[str]) -> Text:
-    """Like `separator.join(texts)`, but the texts keep their parts."""
+    """Join texts like `separator.join(texts)`, but keep their parts."""
     values = {f"part{number}": text for number, text in enumerate(texts)}
     return Text("{separator}".join(f"{{{name}}}" for name in values), separator=separator, **values)
 
@@ -135,7 +138,7 @@ def flatten(text: str, terms: Terms, spell: Spelling = str) -> str:
         return str.__str__(text)
 
     def without_backticks(field: re.Match[str]) -> str:
-        # An argument brings its own.
+        # An argument is rendered with backticks of its own.
         is_term = field[2] not in text.values or _is_parameter(text.values[field[2]])
         return field[1] if is_term and terms is Terms.ARGUMENTS else field[0]
 
@@ -144,12 +147,12 @@ def flatten(text: str, terms: Terms, spell: Spelling = str) -> str:
 
 
 def in_argument_terms(text: str) -> str:
-    """A message for a program with arguments."""
+    """Return a message in the terms of a program with arguments."""
     return render(text, Terms.ARGUMENTS)
 
 
 def parts(text: str) -> Iterator[Part]:
-    """The parts of a message in the order of its values, those of nested texts included."""
+    """Yield the parts of a message in the order of its values, including those of nested texts."""
     for value in text.values.values() if isinstance(text, Text) else ():
         if isinstance(value, Text):
             yield from parts(value)
@@ -160,7 +163,7 @@ def parts(text: str) -> Iterator[Part]:
 
 
 def _with_parts(value: object) -> object:
-    """The text that an error or another object reads as, if it has one; else the value itself."""
+    """Return `str(value)` if that is a `Text`, as it may be for an error; else the value."""
     words = str(value)
     return words if isinstance(words, Text) else value
 

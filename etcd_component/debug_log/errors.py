@@ -1,4 +1,4 @@
-"""Log lines for errors that the code continues after. An error's text may quote a secret."""
+"""Log lines for errors that the code ignores. They omit the text, which may quote a secret."""
 
 import contextlib
 import logging
@@ -9,7 +9,10 @@ from typing import Final
 
 _LOG = logging.getLogger(__name__)
 _ORDINARY: Final = (FileNotFoundError, ProcessLookupError, BlockingIOError)
-"""A file or a process is absent, or a pipe is not ready. Code that goes on has expected that."""
+"""Errors that are not logged: a file or a process is absent, or a pipe is not ready.
+
+Code that continues after one of these has expected it.
+"""
 
 
 def log_ignored(host: str = "") -> None:
@@ -31,7 +34,7 @@ class ignoring(contextlib.suppress):  # noqa: N801 - used like a function, as it
     """A `contextlib.suppress` that logs the error."""
 
     def __init__(self, *kinds: type[BaseException], host: str = "") -> None:
-        """`host` is the machine that the calls in the block are for."""
+        """Suppress errors of `kinds`. `host` is the machine that the block's calls are for."""
         super().__init__(*kinds)
         self._host = host
 
@@ -50,5 +53,5 @@ class ignoring(contextlib.suppress):  # noqa: N801 - used like a function, as it
 class expecting(contextlib.suppress):  # noqa: N801 - used like a function, as its base is
     """A `contextlib.suppress` for an error that is an ordinary answer, such as "no number".
 
-    It is not logged, because a reader who looks for a fault would take it for one.
+    The error is not logged, because a reader of the log would mistake it for a fault.
     """

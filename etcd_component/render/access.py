@@ -9,7 +9,7 @@ from etcd_component.shared.restore.login import EtcdLogin
 
 
 def options(roles: Iterable[Role], users: Iterable[User]) -> list[Sequence[str]]:
-    """Each flag of `declare` with its values. They hold no password."""
+    """Return each flag of the command `declare` with its values, which hold no password."""
     flags: list[Sequence[str]] = []
     for role in roles:
         flags.append(("--role", role.name))
@@ -26,7 +26,7 @@ def options(roles: Iterable[Role], users: Iterable[User]) -> list[Sequence[str]]
 def logins(
     roles: Iterable[Role], users: Iterable[User], passwords: Mapping[str, str]
 ) -> list[EtcdLogin]:
-    """The users that have a password, for `restore-prepare`."""
+    """Return the logins of the users that have a password, for `restore-prepare`."""
     granted = {
         role.name: [each.as_json() for each in permissions.desired(map(_range, role.permissions))]
         for role in roles
@@ -50,6 +50,6 @@ def _range(permission: Permission) -> permissions.RangePermission:
 
 
 def permission_words(permission: Permission) -> Sequence[str]:
-    """A permission as option values of the agent, readable in a preview."""
+    """Return a permission as option values of the agent, which are readable in a preview."""
     end = [] if permission.range_end is None else [permission.range_end]
     return (permission.access, permission.scope, permission.key, *end)

@@ -12,7 +12,7 @@ from etcd_component.shared.io.proxy import Proxy
 from etcd_component.shared.protocol.backup_settings import SCHEMA
 
 _TICKS = 12
-"""How often a node looks whether a backup is due, per interval."""
+"""How often per backup interval a node checks whether a backup is due."""
 
 
 def is_due(cluster: Cluster, instance: Instance) -> bool:
@@ -32,9 +32,9 @@ def step_input(cluster: Cluster, instance: Instance) -> ServiceInput:
 def settings(
     cluster: Cluster, backup: Backup, instance: Instance, owner: str, password: str
 ) -> str:
-    """The settings of an instance as JSON; the reader is `shared.protocol.backup_settings`.
+    """Return an instance's settings as JSON, which `shared.protocol.backup_settings` reads.
 
-    `owner` is the stack's ID, `password` that of the user who takes backups.
+    `owner` is the stack's ID, and `password` that of the user who takes backups.
     """
     voters = [voter.name for voter in cluster.voters]
     document = {
@@ -55,7 +55,7 @@ def settings(
 
 
 def keep(backup: Backup) -> dict[str, int]:
-    """How many backups are kept, by the fields of the agent's `Keep`."""
+    """Return how many backups are kept, by the fields of the agent's `Keep`."""
     return {
         "last": backup.keep_last,
         "hourly": backup.keep_hourly,
@@ -65,12 +65,12 @@ def keep(backup: Backup) -> dict[str, int]:
 
 
 def stack_id(cluster: Cluster, owner: str) -> str:
-    """What the names of the cluster's backups end with. `owner` is the stack's ID."""
+    """Return the ID that ends the names of the cluster's backups. `owner` is the stack's ID."""
     return cluster.settings.backup_stack or stack_of(owner)
 
 
 def stores(backup: Backup, settings: Settings | None = None) -> dict[str, dict[str, Any]]:
-    """The arguments of the agent's `open_store`, by target, with keys and the settings' proxy."""
+    """Return the arguments of `open_store` by target, including the keys and the proxy."""
     return {
         target.name: {
             "kind": target.kind,
@@ -83,7 +83,7 @@ def stores(backup: Backup, settings: Settings | None = None) -> dict[str, dict[s
 
 
 def _proxy(target: BackupTarget, settings: Settings | None) -> dict[str, str]:
-    """The arguments for the proxy; none for a target that is reached directly."""
+    """Return the arguments for the proxy; none for a target that is reached directly."""
     if target.kind != "s3" or not (settings and settings.proxy):
         return {}
     url = target.options["url"]
@@ -95,7 +95,10 @@ def _proxy(target: BackupTarget, settings: Settings | None) -> dict[str, str]:
 
 
 def guarded(cluster: Cluster) -> str:
-    """The settings that are hard to undo, as one word: a backup is taken before they change."""
+    """Return the settings that are hard to undo, as one word.
+
+    A backup is taken before they change.
+    """
     settings = cluster.settings
     trusted = "+".join(map(settings.label_of, settings.authorities))
     return f"version={settings.version},ca={trusted},signer={settings.label_of(settings.signer)}"

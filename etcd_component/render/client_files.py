@@ -24,7 +24,7 @@ class ClientBundle:
     user: str
     kind: Kind
     keys: str
-    """The key prefix that it may access; for vip-manager, a single key. Empty without one."""
+    """The key prefix that the client may access, or empty; for vip-manager, a single key."""
     endpoints: tuple[str, ...]
     """The voters as `host:port`."""
     password: str = field(repr=False)
@@ -40,7 +40,7 @@ class ClientBundle:
     def for_client(
         cls, client: Client, cluster: Cluster, password: str, ca: str, cert: str, key: str
     ) -> Self:
-        """The bundle of a declared client."""
+        """Build the bundle of a declared client."""
         return cls(
             cluster=cluster.name,
             user=client.user.name,
@@ -66,7 +66,7 @@ class ClientBundle:
 
 
 def config_files(bundle: ClientBundle, directory: str | None = None) -> list[tuple[str, str]]:
-    """Names and texts of the configuration files for this client.
+    """Return the name and the text of each configuration file for a client.
 
     `directory` is where its certificates will be on its machine.
     """
@@ -144,7 +144,7 @@ def _k3s(bundle: ClientBundle, directory: str) -> str:
 
 
 def _api_server(bundle: ClientBundle, directory: str) -> str:
-    """One argument a line, without quotes."""
+    """Return the API server's arguments, one on each line and without quotes."""
     settings = {"servers": ",".join(_urls(bundle)), **_kubernetes_paths(directory)}
     return _joined(f"--etcd-{key}={text}" for key, text in settings.items())
 
@@ -155,7 +155,7 @@ def _kubernetes_paths(directory: str) -> dict[str, str]:
 
 
 def etcdctl_variables(urls: str, directory: str, user: str, password: str) -> dict[str, str]:
-    """The variables for a login whose certificates are in `directory`."""
+    """Return etcdctl's variables for a login whose certificates are in `directory`."""
     return {
         "ETCDCTL_ENDPOINTS": urls,
         "ETCDCTL_CACERT": f"{directory}/{CA}",
@@ -166,7 +166,7 @@ def etcdctl_variables(urls: str, directory: str, user: str, password: str) -> di
 
 
 def shell_lines(variables: Mapping[str, str]) -> str:
-    """Lines for a POSIX shell that export etcdctl's variables.
+    """Return the lines for a POSIX shell that export etcdctl's variables.
 
     They also exempt the endpoints from $HTTPS_PROXY, which etcdctl would use.
     """
@@ -184,7 +184,7 @@ def _urls(bundle: ClientBundle) -> list[str]:
 
 
 def _yaml(text: str) -> str:
-    """A string in double quotes, because YAML versions parse unquoted ones differently."""
+    """Return a YAML string in double quotes. YAML versions parse unquoted ones differently."""
     return yaml.safe_dump(text, default_style='"', allow_unicode=True, width=2**30).rstrip("\n")
 
 

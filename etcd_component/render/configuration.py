@@ -89,8 +89,8 @@ def _transport(cluster: Cluster) -> dict[str, Any]:
             "client-cert-auth": True,
             **({"allowed-hostname": [cluster.name]} if cluster.settings.named_peers else {}),
         },
-        # Documented as a flag only. But etcd ignores flags if there is a configuration file, and
-        # accepts the names of its Go structs there.
+        # etcd documents the CRL only as a flag, and ignores flags if there is a configuration file.
+        # In that file it accepts the names of its Go structs.
         "ClientTLSInfo": {"CRLFile": f"{pki}/revoked.crl"},
         "PeerTLSInfo": {"CRLFile": f"{pki}/revoked.crl"},
     }

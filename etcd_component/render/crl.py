@@ -8,7 +8,7 @@ from collections.abc import Iterable
 
 
 def signed(ca_cert: str, ca_key: str, serials: Iterable[int]) -> bytes:
-    """A CRL in DER with these serials, signed by the CA (PEM) and valid as long as the CA."""
+    """Return a CRL in DER with these serials, signed by the CA (PEM) and valid as long as it."""
     # This import takes 0.1 s, which the preview of a new cluster can do without.
     from cryptography import x509
     from cryptography.hazmat.primitives import hashes, serialization

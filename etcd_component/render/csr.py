@@ -1,7 +1,7 @@
-"""Certificate signing requests, made here and not by a resource.
+"""Certificate signing requests, made here and not by a Pulumi resource.
 
-A resource for each would be in Pulumi's state with its key, and be one more step for which the
-engine writes that state twice. Nothing in a request can be set: it follows from the instance.
+A resource for each request would store its key in the state, and add a step for which the engine
+writes the state twice. Nothing in a request is configurable: it follows from the instance.
 """
 
 import ipaddress
@@ -17,12 +17,12 @@ def request(
     ip_addresses: Sequence[str] = (),
     unit: str = "",
 ) -> str:
-    """A request as PEM, signed by the EC private key `key` (PEM).
+    """Return a signing request as PEM, signed by the EC private key `key` (PEM).
 
     The same arguments give the same text, so an update that changes nothing issues no certificate.
     The subject omits a `common_name` or an organizational `unit` that is empty.
     """
-    # As in `crl`: a tenth of a second, and not in the preview of a new cluster.
+    # This import takes 0.1 s, which the preview of a new cluster can do without.
     from cryptography import x509
     from cryptography.hazmat.primitives import hashes, serialization
     from cryptography.hazmat.primitives.asymmetric import ec

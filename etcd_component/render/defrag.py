@@ -23,7 +23,7 @@ def step_input(cluster: Cluster, _instance: Instance) -> ServiceInput:
 
 
 def needs_restarts(client_kinds: Iterable[str]) -> bool:
-    """Whether members are restarted for a defragmentation, for the sake of these clients.
+    """Return whether these clients require that members are defragmented by a restart.
 
     An API server keeps sending requests to a paused member, but avoids one that has stopped.
     """
@@ -31,7 +31,7 @@ def needs_restarts(client_kinds: Iterable[str]) -> bool:
 
 
 def settings(defrag: Defrag, password: str, client_kinds: Iterable[str] = ()) -> str:
-    """The settings as JSON; the reader is `shared.protocol.defrag_settings`."""
+    """Return the settings as JSON, which `shared.protocol.defrag_settings` reads."""
     rule = Rule(**{field.name: getattr(defrag, field.name) for field in fields(Rule)})
     login = {"name": defrag.user.name, "password": password}
     way = {"by_restart": True} if needs_restarts(client_kinds) else {}

@@ -14,7 +14,10 @@ def request(
     former_names: tuple[str, ...] = (),
     tries_login: bool = True,
 ) -> DeliveryRequest:
-    """Return the request. `name` is the client's, if the bundle has an interim user."""
+    """Return the request for a client's server.
+
+    `name` is the client's name. Pass it if the bundle has an interim user.
+    """
     pems = {KEY: bundle.key, CERTIFICATE: bundle.cert, CA: bundle.ca}
     return DeliveryRequest(
         mode=mode,

@@ -16,7 +16,7 @@ SCHEMA = 1
 
 
 def cluster_document(cluster: Cluster) -> dict[str, Any]:
-    """Permissions by role, roles by user, kinds by client, timers, zones and the proxy."""
+    """Return the desired roles, users, clients, timers, zones and proxy, as stored in the state."""
     defrag, zones = cluster.settings.defrag, Zones.of(cluster)
     proxy = {"url": cluster.settings.proxy, "exempt": list(cluster.settings.no_proxy)}
     accepted = list(cluster.settings.accept_demotion)

@@ -37,7 +37,7 @@ def step_input(cluster: Cluster, instance: Instance) -> ServiceInput:
 
 
 def units(cluster: Cluster, instance: Instance) -> dict[str, str]:
-    """The units of an instance by name; none if nothing collects its node metrics."""
+    """Return an instance's units by name; none if nothing collects its node metrics."""
     if not is_due(cluster, instance):
         return {}
     texts = [_collector(instance), _timer(instance)]

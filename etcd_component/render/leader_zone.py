@@ -1,4 +1,4 @@
-"""The nodes that learn which voters to prefer. `resources.steps.leader_zone` has their steps."""
+"""Which nodes get the list of preferred leaders. `resources.steps.leader_zone` has their steps."""
 
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.zones import Zones

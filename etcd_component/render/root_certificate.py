@@ -1,25 +1,25 @@
-"""A certificate for root, which only the etcd trusts that it is made for."""
+"""A self-signed certificate for root, trusted only by the etcd that it is made for."""
 
 import datetime as dt
 import hashlib
 import ipaddress
 
 _DAY = dt.timedelta(days=1)
-"""Clocks differ, and a restore may wait for an upload."""
+"""The validity in both directions: clocks differ, and a restore may wait for an upload."""
 
 
 def issue(secret: str, seconds: int) -> dict[str, str]:
-    """A `certificate` and its `key` as PEM, for the server on the loopback and its client.
+    """Return a `certificate` and its `key` as PEM, for a server on the loopback and its client.
 
-    Both derive from `secret`, which must not be guessable, and the time in seconds since 1970.
+    Both derive from `secret`, which must not be guessable, and from the time in seconds since 1970.
     """
-    # As in `csr`.
+    # This import takes 0.1 s, which the preview of a new cluster can do without.
     from cryptography import x509
     from cryptography.hazmat.primitives import hashes, serialization
     from cryptography.hazmat.primitives.asymmetric import ec
 
     digest = hashlib.sha256(f"root {seconds} {secret}".encode()).digest()
-    # 31 bytes are below the order of the curve.
+    # Any number of 31 bytes is below the order of the curve.
     key = ec.derive_private_key(int.from_bytes(digest[:31], "big") + 1, ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "root")])
     now = dt.datetime.fromtimestamp(seconds, dt.UTC)

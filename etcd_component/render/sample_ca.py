@@ -10,7 +10,7 @@ from etcd_component.shared.pki.certificates import LOGIN_UNIT
 
 
 def generate(*, for_logins: bool = False) -> tuple[str, str]:
-    """A new self-signed certificate and its key, PEM."""
+    """Return a new self-signed certificate and its key, as PEM."""
     key, now = ec.generate_private_key(ec.SECP256R1()), datetime.now(UTC)
     subject = [x509.NameAttribute(x509.NameOID.COMMON_NAME, "placeholder")]
     if for_logins:

@@ -21,7 +21,7 @@ class ServiceInput:
     """The standard input and the further flags of a service's command."""
 
     stdin: Callable[..., str] | None = None
-    """Returns the text, given the values of `needs`. The text is a secret if it has any."""
+    """A function from the values of `needs` to the text. The text is secret if it has needs."""
     needs: tuple[StepValue | User, ...] = ()
-    """A user stands for its password, which `Moment.FILES` is too early for."""
+    """The values for `stdin`. A user stands for its password, unknown at `Moment.FILES`."""
     flags: tuple[str, ...] = ()

@@ -15,8 +15,10 @@ NO_PROXIES = (
     "UnsetEnvironment=HTTP_PROXY HTTPS_PROXY ALL_PROXY NO_PROXY"
     " http_proxy https_proxy all_proxy no_proxy\n"
 )
-"""Unsets a proxy that a machine sets for all services: etcd would use it for its peers, and the
-monitor for its targets."""
+"""The line that unsets a proxy which a machine sets for all services.
+
+etcd would use that proxy for its peers, and the monitor for its targets.
+"""
 
 SANDBOX = """\
 UMask=0077
@@ -51,16 +53,19 @@ SystemCallErrorNumber=EPERM
 """Restrictions of a unit's process. It can only write to the unit's `ReadWritePaths`."""
 
 PORTABLE_SANDBOX = SANDBOX.replace("PrivateUsers=yes\n", "")
-"""The same without a user namespace, which some machines forbid; etcd's unit adapts by itself."""
+"""`SANDBOX` without a user namespace, which some machines forbid.
+
+etcd's own unit adapts to such machines by itself.
+"""
 
 
 def unit(cluster: Cluster, instance: Instance) -> str:
-    """The systemd unit of an instance.
+    """Return the systemd unit of an instance.
 
-    It restarts without a limit, because a member may have to wait long for its peers, but not after
-    a clean exit, which means that it was removed from its cluster. There is no start timeout,
-    because etcd is only ready once there is a quorum. Journal entries have the labels of the
-    metrics.
+    The unit restarts without a limit, because a member may have to wait long for its peers. It does
+    not restart after a clean exit, which means that the member was removed from its cluster. There
+    is no start timeout, because etcd is only ready once there is a quorum. Journal entries have the
+    labels of the metrics.
     """
     name = cluster.unit.removesuffix(".service")
     node = paths.Paths(cluster.name)
@@ -98,8 +103,9 @@ WantedBy=multi-user.target
 
 
 def fingerprint(*texts: str) -> str:
-    """A short hash of everything that needs a restart to take effect; previews show it.
+    """Return a short hash of everything that needs a restart to take effect; previews show it.
 
-    For a member: its configuration, its unit, the CAs, and the public key of signed tokens if any.
+    For a member that is its configuration, its unit, the CAs, and the public key of signed tokens
+    if any.
     """
     return hashlib.sha256("".join(texts).encode()).hexdigest()[:12]

@@ -18,7 +18,7 @@ _DUMPER.add_implicit_resolver(
 
 
 def dump(value: Any, *, allow_unicode: bool = False) -> str:
-    """A value as YAML, in its own order and without folded lines."""
+    """Return a value as YAML, with keys in their own order and without folded lines."""
     text: str = yaml.dump(
         value, Dumper=_DUMPER, sort_keys=False, width=10_000, allow_unicode=allow_unicode
     )
@@ -26,5 +26,5 @@ def dump(value: Any, *, allow_unicode: bool = False) -> str:
 
 
 def load(text: str) -> Any:
-    """The value of a text that this program has written."""
+    """Parse YAML that this program has written."""
     return yaml.load(text, Loader=_LOADER)  # noqa: S506 - a safe loader
