@@ -17,9 +17,9 @@ from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text
 
 ALL, GENERIC = "all", "generic"
-"""Who takes a step: every client, or the clients of one kind."""
+"""Values of `ClientStep.who`: every client, and the clients of no particular kind."""
 PATRONI, VIP_MANAGER, KUBERNETES = "patroni", "vip-manager", "kubernetes"
-"""Who takes a step: every client, or those of one kind."""
+"""Values of `ClientStep.who` for the clients of one kind."""
 
 _NAMES = {
     ALL: "Clients",
@@ -30,7 +30,10 @@ _NAMES = {
 }
 
 FIXED_PATRONI = "4.1.3 or newer (4.0.9 in the series 4.0, 3.3.10 in 3.3)"
-"""The releases to advise. Refusals use the lower bounds in `shared.patroni.compatibility`."""
+"""The releases of Patroni that messages advise.
+
+Refusals use the lower bounds in `shared.patroni.compatibility` instead.
+"""
 
 BEFORE_UPGRADE = f"first update any Patroni that logs in to {FIXED_PATRONI}"
 """The advice before an upgrade to an etcd that requires a login for members and leases."""
@@ -39,8 +42,11 @@ RESTART_MEMBERS = Text(
     "raise {etcd_snapshot_count} by one and run {pulumi:up}, which restarts one member after"
     " another"
 )
-"""A harmless edit that closes all connections. It needs an update of its own, because an update
-changes users and roles after its restarts."""
+"""The advice to close all connections, by a harmless edit that causes a rolling restart.
+
+The edit needs an update of its own: an update restarts members first, and only then changes users
+and roles.
+"""
 
 OPEN_WATCHES = Text(
     "connections and watches that are open go on, and deliver new values, until the members"
@@ -434,9 +440,10 @@ MAY_DEMOTE = TAKE_ACCESS_AWAY | {
     *(STRICTER_LOGINS, ADOPTION, ALL_ENDPOINTS),
     *(NEW_SIGNER, REMOVED_CA, REMOVED_NAMES, NARROWER_TLS),
 }
-"""The rows for which `plan.patroni` gives advice based on Patroni's keys.
+"""The rows whose edit may make Patroni demote its primary.
 
-Their own steps for Patroni are the fallback.
+`plan.patroni` gives advice for them that is based on Patroni's keys. The rows' own steps for
+Patroni are the fallback.
 """
 
 USE_PATRONICTL = frozenset({AUTHENTICATION, ALL_ENDPOINTS, RESTORE, PASSWORD})

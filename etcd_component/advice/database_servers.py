@@ -25,12 +25,16 @@ IF_CUT_OFF = (
 WITH_CONFIGURATION = "give patronictl `-c` with the configuration in `systemctl cat patroni`"
 """The replacement for `PREPARE` in a message with a single command."""
 EACH_GROUP = "in each scope and Citus group"
-"""A pause and the dynamic configuration belong to one group, by default that of the server."""
+"""Words for a patronictl command that must be repeated for each group.
+
+A pause or a change of the dynamic configuration affects only one group, by default that of the
+server.
+"""
 
 TRY_LOGIN = "timeout 30 runuser -u postgres patronictl list"
-"""A command that fails for a wrong password, or for a key that only root can read.
+"""A command that fails for a wrong password, or for a key file that only root can read.
 
-A reload of Patroni reports neither.
+A reload of Patroni would report neither fault.
 """
 BEFORE_RESTART = (
     "With its unit's FILE, `timeout 30 runuser -u postgres -- patronictl -c FILE list` must first"
@@ -57,7 +61,10 @@ INSTALL = (
     " Patroni's configuration unless a link does that (other paths of certificates need a restart"
     " of Patroni in a pause)"
 )
-"""The advice after a command with `--at`. Patroni keeps those paths over a reload."""
+"""The advice after a command with `--at` has written a client's files.
+
+New certificate paths need a restart, because Patroni keeps the old paths over a reload.
+"""
 
 # Patroni merges the files of a directory in byte order, and the last value of a key wins.
 # A section in flow style, or an alias, may override any value unseen, so it yields no output.

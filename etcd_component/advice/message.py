@@ -36,21 +36,25 @@ class Message:
     remedy: str = ""
     code: str = ""
     subjects: tuple[str, ...] = ()
-    """What the code applies to. Set this only if the code and a subject identify one cause."""
+    """What the message is about, such as the names of members.
+
+    Messages with the same code and subjects count as repeats, so set this only if those identify
+    one cause.
+    """
     rank: Rank = Rank.WARNING
     separator: str = "; "
     """The text before the remedy."""
     afterwards: str | None = None
     """The text that replaces the message once the update has succeeded.
 
-    It is given in advance, because the program itself never learns of the success. Empty if the
-    success settles the message; None if the whole message still applies.
+    It is given in advance, because the Pulumi program never learns whether its update succeeded.
+    Empty if the message is obsolete after a success; None if the whole message still applies.
     """
     is_summary: bool = False
     """Whether the message says what the update will do or has done."""
 
     def __str__(self) -> str:
-        """Return the whole text, which keeps its parts."""
+        """Return the whole message as a `Text`, which can still be rendered for each reader."""
         problem = join("\n  ", (self.headline, *self.details))
         return join(self.separator, filter(None, (problem, self.remedy)))
 

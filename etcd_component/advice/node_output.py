@@ -18,9 +18,9 @@ _OTHER_STACK = "the stack that created it"
 
 
 def with_commands(output: str) -> str:
-    """Return the same text, with each quoted command turned into a part.
+    """Return the same text, with each quoted command marked as a command.
 
-    Such a part is later spelled with the reader's stack.
+    A marked command is later adapted to the reader, who may have to name a stack.
     """
     return join("\n", map(_read, output.split("\n"))) if _COMMAND.search(output) else output
 

@@ -26,7 +26,7 @@ class EditKind(Enum):
 
 @dataclass(frozen=True)
 class Edit(Part):
-    """A change of one parameter. It reads as the parameter, with its value if that is known."""
+    """A change of one parameter. It prints as the parameter, with its value if that is known."""
 
     parameter: str
     value: object
@@ -112,7 +112,7 @@ class Remedy(Text):
     """
 
     is_partial = False
-    """Whether the problem may outlast the steps, as when they only prepare its fix."""
+    """Whether the problem may remain after the steps, as when they only prepare its fix."""
 
     def __add__(self, other: str) -> Remedy:
         remedy = Remedy("{first}{rest}", first=self, rest=other)
@@ -178,7 +178,7 @@ UP = Command("pulumi up")
 DEFRAG = Command("etcd-cluster defrag")
 DESTROY = Command("etcd-cluster destroy")
 UNDO = Manual(Action.UNDO_EDIT, "undo this edit")
-"""The table's generic step. The plan replaces it with one that names the edit."""
+"""A generic step for the table of operations. The plan replaces it with one that names the edit."""
 
 NO_REMEDY = Remedy("")
 REPEAT_LATER = Remedy("{undo}, run {up}, and then repeat it", undo=UNDO, up=UP)

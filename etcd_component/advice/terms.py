@@ -32,8 +32,9 @@ class Terms(Enum):
     def setting(self, parameter: str, value: object = None) -> str:
         """Return a parameter as the reader writes it: `etcd_lost: true`, or `lost=True`.
 
-        An argument is put in backticks, or "restore etcd_data" would read "restore data". What
-        follows a dot is a key within the parameter, and stays as it is.
+        An argument is put in backticks, because its bare name would read as an ordinary word:
+        "restore etcd_data" would become "restore data". What follows a dot is a key within the
+        parameter, and stays as it is.
         """
         if self is Terms.INVENTORY:
             return parameter if value is None else f"{parameter}: {_as_yaml(value)}"

@@ -1,4 +1,9 @@
-"""A message that remembers its parts, so that each reader gets their terms and commands."""
+"""Messages that can be reworded for each reader.
+
+A reader declares a cluster either in an inventory or by a program's arguments, and may have to add
+a stack to each command. A `Text` therefore remembers its *parts*: the parameters, commands and
+steps that it was built from.
+"""
 
 from __future__ import annotations
 
@@ -85,12 +90,12 @@ def either(inventory: str, arguments: str) -> Text:
 
 
 def aside(words: str) -> Text:
-    """Return a text whose steps do not count for the text around it, such as an alternative."""
+    """Return a text whose steps are not steps of the enclosing remedy, as for an alternative."""
     return Text("{term}", term=_Aside(words))
 
 
 def in_both(change: Callable[[str], str], text: str) -> str:
-    """Apply a change of characters, such as a cut, to a message in both vocabularies."""
+    """Apply a string function, such as truncation, to a message in both vocabularies."""
     if not isinstance(text, Text):
         return change(text)
     return Text("{term}", term=_Changed(change, text))
@@ -113,7 +118,7 @@ def join(separator: str, texts: Iterable[str]) -> Text:
 
 
 def render(text: str, terms: Terms) -> str:
-    """Return a message in the reader's terms. Only its commands remain parts, for `spelled`."""
+    """Return a message in the reader's terms. `spelled` can still adapt its commands later."""
     commands = []
 
     def collect(line: str) -> str:
@@ -235,7 +240,7 @@ class _Fields:
 
 
 class _CommandField:
-    """A command in a template, whose arguments stand in the place of the format."""
+    """A command in a template. Its arguments are the format spec, as in `{pulumi:up}`."""
 
     def __init__(self, program: str, spell: Spelling) -> None:
         self._program, self._spell = program, spell
@@ -246,7 +251,7 @@ class _CommandField:
 
 
 class _ParameterField:
-    """A parameter in a template, whose value stands in the place of the format."""
+    """A parameter in a template. Its value is the format spec, as in `{etcd_lost:true}`."""
 
     def __init__(self, name: str, terms: Terms) -> None:
         self._name, self._terms = name, terms

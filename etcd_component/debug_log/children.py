@@ -57,7 +57,7 @@ def _label(argv: _Argv) -> str:
     flags = (
         f"--stack {value}" if name == "stack" and value else f"--{name}"
         for name, value in PulumiCommandLine.parse(words, {}).flags
-        if len(name) > 1  # Single letters may be the value of an unknown flag.
+        if len(name) > 1  # A single letter may come from an unknown flag's value.
     )
     return " ".join([*filter(str.isalpha, command), *flags])
 

@@ -18,7 +18,10 @@ FILE_VARIABLE: Final = "ETCD_CLUSTER_LOG"
 RELAY_VARIABLE: Final = "ETCD_LOG_RELAY"
 """The temporary file from which `etcd-cluster -v` prints the program's lines."""
 STEPS_VARIABLE: Final = "ETCD_LOG_HAS_STEPS"
-"""Set if `etcd-cluster` logs the lines of steps from Pulumi's events, so the program must not."""
+"""Set if `etcd-cluster` logs the steps' output itself, from Pulumi's events.
+
+The Pulumi program then does not log that output again.
+"""
 
 Writer = Callable[[str], None]
 
@@ -48,7 +51,8 @@ def write_to(writers: Sequence[Writer]) -> None:
         handler.writers = writers
         _LOGGER.addHandler(handler)
         _LOGGER.setLevel(logging.DEBUG)
-        # A program's root handler prints on standard error, which Pulumi stores as diagnostics.
+        # Do not propagate: a program's root handler prints on standard error, which Pulumi stores
+        # as diagnostics.
         _LOGGER.propagate = False
     elif handler:
         _LOGGER.removeHandler(handler)

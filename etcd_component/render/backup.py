@@ -12,11 +12,14 @@ from etcd_component.shared.io.proxy import Proxy
 from etcd_component.shared.protocol.backup_settings import SCHEMA
 
 _TICKS = 12
-"""How often per backup interval a node checks whether a backup is due."""
+"""How often per backup interval a node checks whether a backup is due.
+
+The time between two checks is limited to between 1 and 10 minutes.
+"""
 
 
 def is_due(cluster: Cluster, instance: Instance) -> bool:
-    """Return whether the instance takes backups. Learners give no snapshots."""
+    """Return whether the instance takes backups. A learner cannot, as it serves no snapshots."""
     return bool(cluster.settings.backup) and not instance.learner
 
 

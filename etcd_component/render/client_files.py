@@ -174,7 +174,7 @@ def shell_lines(variables: Mapping[str, str]) -> str:
     hosts = ",".join(urlsplit(url).hostname or "" for url in urls)
     exports = [f"export {name}={shlex.quote(value)}" for name, value in variables.items()]
     if "ETCDCTL_USER" not in variables:
-        # Another login that the shell still has would win over the certificate.
+        # Unset any user that the shell still has, because etcd would prefer it to the certificate.
         exports.append("unset ETCDCTL_USER ETCDCTL_PASSWORD")
     return _joined([*exports, f'export NO_PROXY="${{NO_PROXY:-${{no_proxy:-}}}},{hosts}"'])
 

@@ -9,7 +9,7 @@ from etcd_component.render import yaml_text
 from etcd_component.shared.machine.paths import Paths
 
 TOKEN_LIFE = "1h"  # noqa: S105 - a duration
-"""Validity of a signed token, from its issue. A change of any user or role also revokes it."""
+"""How long a signed token is valid. A change of any user or role also revokes it."""
 
 
 def etcd_config(cluster: Cluster, instance: Instance) -> str:
@@ -42,7 +42,7 @@ def _settings(settings: Settings) -> dict[str, Any]:
     """Return the keys for the settings. Keep their order: any change restarts the members."""
     return {
         **entries(settings, "heartbeat_interval", "election_timeout", "quota_bytes"),
-        # Off by default in etcd; the database would grow until it reaches the quota.
+        # etcd does not compact by default, so the database would grow until it reaches the quota.
         "auto-compaction-mode": "periodic",
         **entries(settings, "compaction_retention", "snapshot_count", "metrics"),
         "logger": "zap",
@@ -76,8 +76,9 @@ def _transport(cluster: Cluster) -> dict[str, Any]:
         "trusted-ca-file": f"{pki}/ca.crt",
     }
     return {
-        # With a trusted CA, etcd requires client certificates anyway. The flag also lets a common
-        # name log in without a password, and the gateway then rejects certificates that have one.
+        # A trusted CA already makes etcd require client certificates, so `client-cert-auth` is set
+        # only for logins by certificate. With that flag a common name logs in without a password,
+        # and the gateway rejects certificates that have one.
         "client-transport-security": {
             **files,
             "client-cert-auth": cluster.settings.allows_cert_logins,

@@ -11,7 +11,10 @@ from etcd_component.shared.space.defrag import Rule
 
 
 def is_due(cluster: Cluster, _instance: Instance) -> bool:
-    """Return whether the nodes have the timer. Learners do too: their files have a quota."""
+    """Return whether the nodes have the timer.
+
+    Learners do, as their files can reach the quota too.
+    """
     return bool(cluster.settings.defrag)
 
 
@@ -25,7 +28,8 @@ def step_input(cluster: Cluster, _instance: Instance) -> ServiceInput:
 def needs_restarts(client_kinds: Iterable[str]) -> bool:
     """Return whether these clients require that members are defragmented by a restart.
 
-    An API server keeps sending requests to a paused member, but avoids one that has stopped.
+    A Kubernetes API server keeps sending requests to a member that a defragmentation has paused,
+    but avoids a member that has stopped.
     """
     return "kubernetes" in client_kinds
 

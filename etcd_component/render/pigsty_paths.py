@@ -10,7 +10,10 @@ def is_due(cluster: Cluster, _instance: Instance) -> bool:
 
 
 def step_input(cluster: Cluster, _instance: Instance) -> ServiceInput:
-    """Return root's login once its password has changed, so that each change reaches etcd.pass."""
+    """Return the step's input, which has root's login once root's password has changed.
+
+    The step then writes each new password to Pigsty's file etcd.pass.
+    """
     if cluster.settings.root_password_generation == 1:
         return ServiceInput()
     return ServiceInput(str, (StepValue.ROOT_LOGINS,), ("--with-password",))

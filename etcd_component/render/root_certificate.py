@@ -1,11 +1,17 @@
-"""A self-signed certificate for root, trusted only by the etcd that it is made for."""
+"""A self-signed certificate with which a restore logs in as root.
+
+Only the etcd that the restore starts for that purpose trusts the certificate.
+"""
 
 import datetime as dt
 import hashlib
 import ipaddress
 
 _DAY = dt.timedelta(days=1)
-"""The validity in both directions: clocks differ, and a restore may wait for an upload."""
+"""How long the certificate is valid before and after its issue.
+
+Clocks may differ, and a restore may have to wait for an upload.
+"""
 
 
 def issue(secret: str, seconds: int) -> dict[str, str]:

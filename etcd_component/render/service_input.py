@@ -21,7 +21,13 @@ class ServiceInput:
     """The standard input and the further flags of a service's command."""
 
     stdin: Callable[..., str] | None = None
-    """A function from the values of `needs` to the text. The text is secret if it has needs."""
+    """A function that builds the standard input from the values of `needs`.
+
+    The result is a secret unless `needs` is empty.
+    """
     needs: tuple[StepValue | User, ...] = ()
-    """The values for `stdin`. A user stands for its password, unknown at `Moment.FILES`."""
+    """The values to pass to `stdin`.
+
+    A user stands for that user's password, which a step at `Moment.FILES` cannot have yet.
+    """
     flags: tuple[str, ...] = ()

@@ -1,4 +1,4 @@
-"""The services that are due on an instance, by the module of each in this folder."""
+"""The optional services that an instance is to have. Each has a module in this folder."""
 
 import importlib
 from typing import Protocol, cast
@@ -15,7 +15,10 @@ class Renderer(Protocol):
         """Return whether the instance is to have the service."""
 
     def step_input(self, cluster: Cluster, instance: Instance, /) -> ServiceInput:
-        """Return what its step gets, if it is due. A service without a `moment` has none."""
+        """Return the input of the service's step.
+
+        A service without a `moment` lacks this function.
+        """
 
 
 def renderer(service: NodeService) -> Renderer:
@@ -30,5 +33,5 @@ def due(cluster: Cluster, instance: Instance) -> list[NodeService]:
 
 
 def preflight_flags(cluster: Cluster, instance: Instance) -> list[tuple[str, str]]:
-    """Return the flags with which a preflight checks that the names of their units are free."""
+    """Return the flags that make a preflight check that the services' unit names are free."""
     return [("--service", each.name) for each in due(cluster, instance) if each.units]

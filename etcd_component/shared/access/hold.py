@@ -35,10 +35,14 @@ class Hold:
     """The logins and certificates that stay valid until their successors are in use."""
 
     users: tuple[str, ...] = ()
-    """The users' names in etcd. Each keeps its password and its interim users."""
+    """The names of the held users in etcd. Each keeps its password and its interim users."""
     roles: tuple[str, ...] = ()
     serials: tuple[str, ...] = ()
-    """Serial numbers in hex. They stay out of the revocation list, unless it has them already."""
+    """The serial numbers of the held certificates, in hex.
+
+    A held certificate is not added to the revocation list, but one that is already revoked stays
+    so.
+    """
 
     @classmethod
     def from_json(cls, values: Mapping[str, Iterable[str]]) -> Hold:

@@ -70,7 +70,10 @@ def desired(grants: Iterable[RangePermission]) -> list[RangePermission]:
 
 
 def covers(rights: Iterable[RangePermission], access: str, first: bytes, end: bytes) -> bool:
-    """Return whether the permissions leave no gap in a range. etcd joins adjacent ranges."""
+    """Return whether the permissions give `access` to all keys from `first` up to `end`.
+
+    Several adjacent permissions may cover the range together, as they do in etcd.
+    """
     for key, key_end in sorted(each.span for each in rights if access in each.access):
         if key <= first:
             first = end if key_end == NO_END else max(first, key_end or key + b"\0")

@@ -151,7 +151,8 @@ def obstacles(found: Found) -> list[MachineFinding]:
             why=found.unreadable,
         )
         return [MachineFinding(problem, adoption_ways.plain_settings())]
-    # Without TLS or in an old release, the API is not asked or answers differently.
+    # Skip the checks that need the API if the release or TLS is an obstacle: the API was then not
+    # queried, or answers differently.
     basic = [*_release(found), *(list(_transport(found)) or _authorities(found))]
     return [*basic, *_layout(found), *_further_urls(found), *(() if basic else _cluster(found))]
 
@@ -183,12 +184,14 @@ def _transport(found: Found) -> Iterator[MachineFinding]:
     for kind, port in (("client", found.client), ("peer", found.peer)):
         plain = [url for url in port.listens if not _has_tls(url)]
         if len(plain) == len(port.listens):
-            # Members that restart with TLS lose the quorum: the member list keeps its http URLs.
+            # TLS cannot be turned on in place. The member list keeps its http URLs, so members that
+            # restart with TLS would lose the quorum.
             yield MachineFinding(
                 Coded("adopt-port-without-tls", "the {kind} port has no TLS", kind=kind), MOVE
             )
         elif plain:
-            # Patroni connects to the advertised URLs, whichever it was given.
+            # Patroni switches to the advertised URLs, whichever URL it was configured with. A plain
+            # listener can therefore be closed only if all advertised URLs have TLS.
             can_close = kind == "client" and all(map(_has_tls, port.urls))
             yield MachineFinding(
                 Coded(
@@ -199,7 +202,8 @@ def _transport(found: Found) -> Iterator[MachineFinding]:
                 adoption_ways.close_listener() if can_close else MOVE,
             )
         elif not (port.ca_pem and port.cert_pem):
-            # The gateway connects with the member's certificate, so that CA must accept it.
+            # etcd's gRPC gateway connects to the client port with the member's own certificate. The
+            # peers' CA can be trusted there only if it accepts that certificate.
             peer = found.peer
             can_trust = peer.issuers and peer.is_for_clients and port.cert_pem == peer.cert_pem
             yield MachineFinding(
@@ -220,7 +224,8 @@ def _has_tls(url: str) -> bool:
 def _authorities(found: Found) -> Iterator[MachineFinding]:
     client_cas, peer_cas = map(certificates_in, (found.client.ca_pem, found.peer.ca_pem))
     if {*client_cas} != {*peer_cas}:
-        # With both CAs in both files, any client could act as a member.
+        # The two CAs cannot be merged: if both ports trusted both, any client could act as a
+        # member.
         yield MachineFinding(
             Coded(
                 "adopt-separate-cas",
@@ -270,7 +275,8 @@ def _layout(found: Found) -> Iterator[MachineFinding]:
 
 def _further_urls(found: Found) -> Iterator[MachineFinding]:
     if http := found.settings.get("listen-client-http-urls"):
-        # Its users cannot move first: the client port serves no HTTP while this is set.
+        # The clients of that URL cannot switch to the client port before the adoption, because that
+        # port serves no HTTP while this flag is set.
         yield MachineFinding(
             Coded("adopt-http-listener", "{url} serves only HTTP, and would be closed", url=http),
             MOVE,
@@ -302,7 +308,8 @@ def _cluster(found: Found) -> Iterator[MachineFinding]:
     # password may be lost, so the adoption itself resets the password and frees space; see
     # `_quota`.
     alarm = {Trouble.NOSPACE_HISTORY} if found.is_full and not found.installed else ()
-    # No stack has root's login yet, which the table treats like a lost state.
+    # Before the adoption no stack has root's login. The table of operations treats that like a lost
+    # state.
     decision = table.in_trouble(Operation.ADOPTION, {Trouble.LOST_STATE, *alarm})
     if decision.is_refused:
         yield MachineFinding(
@@ -344,7 +351,8 @@ def _cluster(found: Found) -> Iterator[MachineFinding]:
             MOVE if is_too_old else adoption_ways.finish_upgrade(found.version),
         )
     if found.is_on("enable-v2") and minors.like(minor_of(found.version)).has_api_v2:
-        # Turning it off is not enough: 3.6 panics at the v2 entries that stay in the WAL.
+        # Turning enable-v2 off is not enough: etcd 3.6 panics at the v2 entries that stay in the
+        # WAL.
         yield MachineFinding(
             Coded("adopt-api-v2", "the API v2 is on (enable-v2), and with it etcd has no /readyz"),
             MOVE,

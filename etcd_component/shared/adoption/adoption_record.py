@@ -13,7 +13,7 @@ class NodeAdoption:
     """The member that is adopted, the adoption's progress, and what is needed to undo it."""
 
     cluster_id: str
-    """Hexadecimal."""
+    """The ID of the adopted cluster, in hex."""
     stage: str = CLAIMED
     """How far the adoption has got on this node.
 
@@ -32,7 +32,7 @@ class NodeAdoption:
     origin: str = "other"
     """`pigsty`, `other`, or `ours` for a member that etcd-node installed for another stack."""
     unit: str = ""
-    """The former unit."""
+    """The former unit: the systemd unit that ran the member before the adoption."""
     was_enabled: bool = True
     user: str = ""
     """The user of the former etcd."""

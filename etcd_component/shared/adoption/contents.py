@@ -8,7 +8,7 @@ from etcd_component.etcd_api.members import Member
 from etcd_component.shared.patroni.scope import Scope
 
 KEY = "stores"
-"""A key that the printed document always has."""
+"""A key that the printed JSON document always has."""
 DATA_PARENTS = ("/data", "/var/lib")
 """The directories in which a data directory is proposed for a new cluster."""
 
@@ -20,7 +20,10 @@ class Query:
     root_passwords: tuple[str, ...] = field(default=(), repr=False)
     """The passwords that are tried in order, and only if etcd asks for a login."""
     cluster: str = ""
-    """The cluster of etcd-node to read; empty for all etcds that etcd-node did not install."""
+    """The name of the cluster to read, which etcd-node has installed.
+
+    If empty, all etcds that etcd-node did not install are read.
+    """
 
 
 @dataclass(frozen=True)
@@ -32,10 +35,14 @@ class ClusterKeys:
     """0 if unknown."""
     members: tuple[Member, ...] = ()
     address: str = ""
-    """The machine's own IP address that the member advertises; empty if it advertises another."""
+    """The IP address of this machine that the member advertises.
+
+    Empty if the member advertises only loopback, or an address that no interface of the machine
+    has.
+    """
     scopes: tuple[Scope, ...] = ()
     others: dict[str, int] = field(default_factory=dict)
-    """The number of keys outside the scopes, for each API that the member serves."""
+    """The number of keys outside Patroni's scopes, for each API that the member serves."""
     error: str = ""
     """Why `scopes` may be incomplete; empty if all keys were read."""
     needs_login: bool = False

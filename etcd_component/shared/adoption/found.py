@@ -39,7 +39,7 @@ class InspectionRequest:
     passwords: dict[str, str] = field(default_factory=dict, repr=False)
     """The passwords of other users, by name."""
     cluster_id: int = 0
-    """The only cluster that gets these passwords; 0 for any."""
+    """The ID of the only cluster on which these passwords may be tried; 0 for any."""
     reveal: bool = False
     """Whether to return root's password."""
 
@@ -64,12 +64,16 @@ class Port:
     revoked: tuple[str, ...] = ()
     """Serial numbers in lower-case hex, without leading zeros."""
     issuers: tuple[str, ...] = ()
-    """The certificates in `ca_pem` whose name is that of the port's certificate's issuer."""
+    """The CA certificates in `ca_pem` whose subject is the issuer of `cert_pem`."""
 
 
 @dataclass(frozen=True)
 class Access:
-    """Authentication, users and roles. Listing them needs a login if authentication is on."""
+    """Whether authentication is on, and the users and roles.
+
+    With authentication on, the users and roles are listed through root's login. Without that login,
+    they are read from the database file if etcd-node installed the member.
+    """
 
     enabled: bool | None = None
     """Whether authentication is on; None if the member did not say."""
@@ -87,7 +91,11 @@ class Access:
     wrong_passwords: tuple[str, ...] = field(default=(), repr=False)
     """The users whose given password etcd refused."""
     has_backup_login: bool = False
-    """Whether a timer's etcd user can set root's password. Tried only if that is unknown."""
+    """Whether the login of a backup or defragmentation timer works with root's rights.
+
+    Such a login can set a new password for root. It is tried only if root's own login has not
+    worked.
+    """
     problem: str = ""
     """Why the gRPC gateway, which the agent needs, did not answer; empty if it did."""
 
@@ -227,12 +235,15 @@ class Wanted:
     ca_pem: str | None = None
     """`etcd_ca_cert`; empty if that is not set."""
     signer_pem: str | None = None
-    """The CA that signs its new certificate; empty for a generated one."""
+    """The CA that will sign the member's new certificate; empty if that CA is generated."""
     revoked: tuple[str, ...] | None = None
     auth: bool | None = None
     """`etcd_auth`."""
     users: dict[str, bool] | None = None
-    """Whether each declared user has a given password. If None, root's login is not checked."""
+    """For each declared user, whether its password is given and not generated.
+
+    If None, neither the users nor root's login are checked.
+    """
     removes_unmanaged: bool = False
     user_roles: dict[str, tuple[str, ...]] = field(default_factory=dict)
     """The roles of each declared user."""
@@ -243,8 +254,8 @@ class Wanted:
 
 
 def oldest_version(members: Iterable[Found]) -> str:
-    """Return the oldest release among the members, with which the cluster is adopted.
+    """Return the oldest release that any of the members runs.
 
-    The other members can always go back to that release.
+    An adoption starts from that release, because every other member can go back to it.
     """
     return min((found.version for found in members), key=numbers)

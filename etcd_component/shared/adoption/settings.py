@@ -34,7 +34,8 @@ NESTED_FLAGS = frozenset(flag for section in _NESTED.values() for flag in sectio
 _SECRET = re.compile("pass|secret|^discovery")
 """Names of settings that are omitted because they may hold a secret.
 
-An environment file may also have variables that are not etcd's, and discovery has a login.
+An environment file may have passwords of other programs, and the `discovery` settings may contain a
+login.
 """
 
 

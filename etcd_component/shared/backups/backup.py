@@ -60,7 +60,7 @@ def is_overdue(newest: float, now: float, every: float) -> bool:
 
 
 def is_unverified(newest: float, now: float, verify_every: float) -> bool:
-    """Return whether no backup was verified for too long; never if `verify_every` is 0.
+    """Return whether the last verification is too long ago; False if `verify_every` is 0.
 
     See `is_overdue` for `newest`.
     """

@@ -25,7 +25,7 @@ LOST = {
 }
 """Directories on the stack's machines in which backups would be lost, each with the reason.
 
-This also applies to backups that are sent there by SFTP.
+Backups that arrive there by SFTP would be lost too.
 """
 UNUSABLE = {
     **dict.fromkeys(_TEMPORARY, "which the backup service sees as a temporary copy (PrivateTmp)"),
@@ -42,7 +42,7 @@ def of_instance(cluster: str, name: str, data: str) -> dict[str, str]:
 
 
 def of_data(owner: str, data: str) -> dict[str, str]:
-    """Return a data directory with the reason against it, or nothing if `data` is empty."""
+    """Map a data directory to the reason why it cannot hold backups; {} if `data` is empty."""
     return {data: f"the data directory of {owner}, which is deleted with it"} if data else {}
 
 

@@ -23,9 +23,9 @@ if TYPE_CHECKING:
 
 SNAPSHOT, ENCRYPTED, MANIFEST = ".db", ".db.age", ".json"
 VERIFIED = ".verified.json"
-"""A note that the stored file itself was restored."""
+"""The suffix of the note that a test restore of the stored file has succeeded."""
 TESTED = ".tested.json"
-"""A note that the snapshot was restored before it was encrypted."""
+"""The suffix of the note that a test restore succeeded before the snapshot's encryption."""
 _FORMAT = "%Y%m%dT%H%M%SZ"
 NAME = re.compile(
     r"(?P<cluster>[a-z0-9.-]+)-(?P<taken>\d{8}T\d{6}Z)-r(?P<revision>\d+)-(?P<stack>[0-9a-f]{8})"
@@ -72,15 +72,15 @@ class StoredBackup:
     name: BackupName
     is_encrypted: bool = False
     is_verified: bool = False
-    """Whether the stored file was restored successfully."""
+    """Whether a test restore of the stored file has succeeded."""
     is_tested: bool = False
-    """Whether it was restored successfully before it was encrypted."""
+    """Whether a test restore of the snapshot succeeded before it was encrypted."""
     size: int = 0
     """Bytes of its snapshot in the store."""
 
     @property
     def is_restorable(self) -> bool:
-        """Whether it was restored successfully in either way."""
+        """Whether a test restore has succeeded, before or after the backup was stored."""
         return self.is_verified or self.is_tested
 
     @property

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 def counted(count: int) -> str:
-    """Return a sentence that `count` backups are dated in the future, and what follows."""
+    """Return the sentence that `count` backups are dated in the future, with the effect."""
     subject = "1 backup is" if count == 1 else f"{count} backups are"
     return f"{subject} dated in the future, and neither counted as recent nor pruned"
 

@@ -60,7 +60,10 @@ class Manifest:
     members: tuple[str, ...] = ()
     """The names of the cluster's members at that time."""
     before_restore: bool = False
-    """Whether a restore was about to replace this data; `latest` never means such a backup."""
+    """Whether the backup was taken just before a restore replaced the data.
+
+    A restore from `latest` skips such a backup.
+    """
 
     @property
     def text(self) -> str:

@@ -206,7 +206,7 @@ class Target:
 
         Only that release knows which files belong to the backup.
         """
-        # /tmp may be on the full disk that is being pruned.
+        # Download into memory, because /tmp may be on the full disk that is being pruned.
         with scratch.directory("etcd-prune-") as work:
             try:
                 Manifest.parse(files.read_text(self._get(manifest, Path(work, "manifest"))))

@@ -32,9 +32,9 @@ class Cause:
     is_note: bool = False
     """Whether etcd works despite the cause. A note fails no preflight and explains no failure."""
     is_one_sided: bool = False
-    """Whether the cause is a guess about another machine.
+    """Whether the cause is only a guess about another machine, made from one end of a link.
 
-    The status omits such a cause, because it inspects that machine itself.
+    The status omits such a cause, because it inspects the other machine too.
     """
 
     @property

@@ -19,16 +19,17 @@ CLOCK_SKEW = FindingType(
 )
 
 _TOLERATED = 5
-"""Seconds; the preflight refuses a clock that is further behind."""
+"""The seconds by which clocks may differ. The preflight refuses a clock further behind."""
 _OF_THE_READER = Clock()
-"""The clock of the machine that took the readings, which has no offset from itself."""
+"""The clock of the machine that collects the readings. Its offset is 0 by definition."""
 
 
 def skewed(nodes: Mapping[str, Readings]) -> Iterator[Cause]:
     """Yield a cause for each node whose clock is skewed.
 
-    A clock is skewed if it differs from most other nodes' clocks, or from one that agrees with the
-    reader's clock. A clock that agrees with the reader's is never reported.
+    The reference is the clock of the machine that collects the readings. A node that agrees with
+    the reference is never reported. Any other node is reported if it differs from most other nodes,
+    or from a node that agrees with the reference.
     """
     clocks = {
         name: seen.clock for name, seen in nodes.items() if seen.clock.read and seen.clock.asked

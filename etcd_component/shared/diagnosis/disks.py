@@ -58,9 +58,15 @@ DISK_QUOTA = FindingType(
 
 
 SLOW_FLUSH = 0.1
-"""Seconds: etcd's default heartbeat interval, and ten times the latency that it asks of a disk."""
+"""The seconds from which a flush counts as slow.
+
+That is etcd's default heartbeat interval, and ten times the latency that etcd asks of a disk.
+"""
 _HARMFUL_FLUSH = 0.5
-"""Seconds. Two such flushes outlast the default election timeout."""
+"""The seconds from which a slow flush is a problem instead of a note.
+
+Two such flushes use up the default election timeout.
+"""
 _LEAST_EVIDENCE = 1.0
 """Seconds that etcd must have waited in all, so that one hiccup is not a finding."""
 _SLOW_TRIAL_MS = 10.0
@@ -91,7 +97,7 @@ def broken(name: str, seen: Readings) -> Iterator[Cause]:
 def full(name: str, seen: Readings) -> Iterator[Cause]:
     """Yield a cause for each disk without the space or the inodes for etcd's next log file."""
     if seen.data_disk.error:
-        return  # Its free space is unknown.
+        return  # The free space of a disk with errors is unknown.
     state = seen.process.state
     is_running = state in {"active", ""}
     for disk in seen.disks:

@@ -27,23 +27,29 @@ class Section(Enum):
 
 
 class Trait(Flag):
-    """A trait tells the filters and the preview what a finding means."""
+    """Properties of a type of finding, by which the status and the preview filter findings."""
 
     NONE = 0
     OUTAGE = auto()
     """The finding says that a member does not serve, or why."""
     SYMPTOM = auto()
-    """A fault of a machine or the network can cause it. Its advice then refers to that cause."""
+    """The finding may be the effect of a fault of a machine or the network.
+
+    If such a cause is found, the finding's advice refers to that cause.
+    """
     DATA_LOSS = auto()
     """The member has no usable data, so an unfinished update would fail there again."""
     MAY_ADVISE_RESTORE = auto()
-    """Without a quorum its advice may be a restore, so missing disks must be mounted first."""
+    """Without a quorum, the finding may advise a restore.
+
+    Missing disks must be mounted before that.
+    """
     DISK_FAILURE = auto()
     """The member cannot write to its data disk."""
     INDEPENDENT_OF_DISK = auto()
     """A failed or missing disk does not hide the finding, though it advises a repair or rejoin."""
     FIXED_BY_RESTART = auto()
-    """Its repair restarts a running member, so the rules for a restart apply."""
+    """The finding's repair restarts a running member, so the rules for a restart apply."""
     PRINTED_ONCE = auto()
     """Members with the same message share one line of the text output."""
     NOT_IN_PREVIEW = auto()
@@ -70,11 +76,14 @@ class Condition(Flag):
     MISSING_MOUNT = auto()
     """A disk of the member is not mounted."""
     LOST_WRITES = auto()
-    """The member has writes that the others lost, or such a member makes it crash."""
+    """The member has writes that the others lost, or crashes because another member does."""
     RESTORE = auto()
     """A restore has not finished."""
     HAND_BACK = auto()
-    """A member was handed back to the former tool, which also removes the users of the timers."""
+    """A member was handed back to the former tool.
+
+    A hand-back also removes the timers' etcd users.
+    """
     UPDATE = auto()
     """An update has not finished, so its last steps have not run."""
     CHANGING_FILES = auto()
@@ -92,12 +101,12 @@ class Urgency(IntEnum):
 
     SPLIT_BRAIN = auto()
     SILENT_MAJORITY = auto()
-    """Too few voters' machines answer, so no fix on those can restore the quorum."""
+    """Too few voters' machines answer. No fix on the remaining machines can restore the quorum."""
     CAUSE = auto()
     ALARM = auto()
     SILENT_MACHINE = auto()
     CANNOT_RESTART = auto()
-    """An unfinished update may be waiting for the restart of that member."""
+    """A member could not start again. An unfinished update may be waiting to restart it."""
     UNFINISHED = auto()
     OUTAGE = auto()
     OBSTACLE = auto()
@@ -115,7 +124,10 @@ class FindingType:
     """`status --json` prints it, so it must never change."""
     section: Section
     meaning: str
-    """`make docs` writes this Markdown into the table of `section`."""
+    """The description for the manual, in Markdown.
+
+    `make docs` writes it into the table of `section`.
+    """
     traits: Trait = Trait.NONE
     hidden_by: Condition = Condition.NONE
     needs: tuple[str, ...] = ()

@@ -14,7 +14,7 @@ FORBIDDEN = "forbidden"
 DROPPED = "dropped"
 REJECTED = "rejected"
 REFUSED = "refused"
-"""The connection was reset: nothing listens there, or a firewall pretends so."""
+"""The connection was reset: nothing listens there, or a firewall answers with a reset."""
 OPEN = "open"
 """The port accepts connections, and no more is known: etcd may be starting, busy or frozen."""
 TLS_FAILED = "tls-failed"
@@ -77,11 +77,17 @@ class Network:
     serving: tuple[int, ...] = ()
     """The ports on which the node's etcd listens, unless it has only just started."""
     is_listed: bool = False
-    """Whether the links come from etcd's member list. Otherwise their ports may not be in use."""
+    """Whether the probed ports come from etcd's member list.
+
+    Otherwise nothing may listen on them yet.
+    """
     is_isolated: bool = False
     """Whether the node reaches no other peer port, and its etcd has no leader."""
     lacks_address: bool = False
     """Whether the node is isolated, and no interface has the address that its etcd binds to."""
     connected: tuple[str, ...] = ()
-    """If a link is blocked, the members to which its etcd still has an older connection."""
+    """The members to which the node's etcd still has an established connection.
+
+    Set only if a link is blocked.
+    """
     is_preflight: bool = False

@@ -39,7 +39,7 @@ class Flushes:
     seconds: float = 0
     """The total duration of the flushes."""
     blocked: float = 0
-    """For how many seconds etcd was seen in one system call on its log."""
+    """For how many seconds etcd was seen blocked in a single system call on its WAL."""
 
 
 @dataclass(frozen=True)
@@ -63,7 +63,11 @@ class EtcdProcess:
 
 @dataclass(frozen=True)
 class EtcdExit:
-    """How etcd last exited in this boot; empty if it has run since it was started on request."""
+    """How etcd last exited since the machine booted.
+
+    It describes an etcd that is down, or that systemd has restarted by itself. Otherwise all fields
+    are empty.
+    """
 
     kind: str = ""
     detail: str = ""
@@ -72,7 +76,7 @@ class EtcdExit:
     """Seconds since the exit."""
     hit_start_limit: bool = False
     is_overcome: bool = False
-    """Whether a later process is ready, or has run for a while."""
+    """Whether etcd has recovered: its new process is ready, or has run for a while."""
     last_words: str = ""
     """etcd's last fatal error; empty if `is_overcome`."""
     unit: str = ""

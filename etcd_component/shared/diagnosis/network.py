@@ -49,7 +49,8 @@ def causes_in(networks: Mapping[str, Network]) -> Iterator[Cause]:
             elif proven:
                 yield causes.cut_off(name, proven)
             else:
-                # A member that does not run has another reason to fail.
+                # Links that are not from the member list give only a note: a member that does not
+                # run has another reason to fail.
                 yield replace(causes.cut_off_or_alone(name, cut), is_note=not network.is_listed)
     yield from _grouped(faults)
 
@@ -96,7 +97,7 @@ def _kind(link: Link, own: Network, other: Network | None) -> _Kind | None:
     """
     is_expected = other or own.is_preflight or link.name in own.connected
     if link.outcome == links.UNRESOLVED and not is_expected:
-        return causes.silent  # A cloud deletes the name with the machine.
+        return causes.silent  # The machine may be gone with its DNS name.
     # Lost large packets prove nothing on a refused link: without a listener no segment size is
     # agreed, so TCP may never send such packets.
     if (link.outcome != links.REFUSED or own.is_preflight) and (kind := _of_itself(link)):
@@ -130,7 +131,8 @@ def _failure(link: Link, own: Network, other: Network | None) -> _Kind | None:
         has_clients = own.is_listed and link.is_peer_port and links.OPEN in both_ports
         listens = link.port in other.serving if other else has_clients
         return causes.closed_port if listens else None
-    # etcd looks up the names in a caller's certificate, so it rejects peers while it has no DNS.
+    # etcd resolves the names in a caller's certificate, so it rejects peers while it has no DNS. A
+    # TLS failure at such a member is only a symptom.
     lacks_dns = other and any(each.outcome == links.NO_NAME_SERVER for each in other.links)
     if link.outcome == links.TLS_FAILED and not lacks_dns:
         return causes.tls_failure if other is None or link.port in other.serving else None
@@ -153,8 +155,8 @@ def _cut_of(
 def _place(kind: _Kind, fault: Fault, alike: Sequence[Fault]) -> str:
     """Return the member on whose machine to look for a fault.
 
-    For a fault of the path between two members, that is the end which most faults of this kind
-    share.
+    If the path between two members is at fault, choose the member that occurs in most faults of
+    this kind.
     """
     if kind in (*_OF_NAMES, causes.outgoing_rule, causes.silent):
         return fault.source

@@ -51,7 +51,7 @@ _RESERVED_FILES = 150
 etcd accepts no further client when only these are left (`server/embed/etcd.go`).
 """
 _RECENT = 3600
-"""Seconds for which a kill is worth a note after etcd has come back."""
+"""For how many seconds after a kill the status still notes it, although etcd runs again."""
 
 
 def suspended(name: str, seen: Readings) -> Iterator[Cause]:

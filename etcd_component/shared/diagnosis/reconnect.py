@@ -19,10 +19,12 @@ if TYPE_CHECKING:
 def objection(name: str, found: Sequence[Link], voters: int, *, is_recovery: bool) -> str:
     """Return why the member must not restart, or "" if it could reconnect afterwards.
 
-    `found` holds its links to the peer ports of the healthy voters. Any blocked link prevents a
-    restart, but a recovery only needs to reach a quorum of the `voters`. A refused connection also
-    counts only if no quorum is reached, because a voter announces a new peer port before it listens
-    there. TLS failures do not count, because the restart may be what loads the right CA.
+    `found` holds its links to the peer ports of the healthy voters.
+
+    - A blocked link prevents the restart. A recovery only needs to reach a quorum of the `voters`.
+    - A refused connection counts only if no quorum is reached, because a voter announces a new peer
+      port before it listens there.
+    - A TLS failure does not count, because the restart may load the right CA.
     """
     # Lost large packets prove nothing on a refused link: without a listener no segment size is
     # agreed, so TCP may never send such packets.

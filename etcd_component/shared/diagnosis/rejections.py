@@ -15,7 +15,7 @@ REVOKED = "the client's certificate is revoked"
 NO_CERTIFICATE = "the client has no certificate"
 NO_VERSION = "they have no TLS version in common"
 NO_SUITE = "they have no cipher suite in common"
-"""A rollout distinguishes these four details of a handshake from all others."""
+"""Four values of `Rejection.detail` for a handshake, which callers treat specially."""
 
 RECENT_SECONDS = 120
 """The period that a node's facts cover. Patroni retries in each cycle, by default every 10 s."""
@@ -25,7 +25,7 @@ RECENT_SECONDS = 120
 class Rejection:
     """A member's rejection of a client, once or repeatedly.
 
-    The client controls parts of the texts.
+    Do not trust the texts: the client chooses parts of them, such as its user name.
     """
 
     kind: str

@@ -12,11 +12,17 @@ class CauseScope(Enum):
 
     ANY = "any"
     NETWORK = "network"
-    """Another member does not answer, which no fault of this disk or process can cause."""
+    """Only the network counts: another member does not answer, which no local fault explains."""
     START = "start"
-    """etcd is not ready. The network does not count if etcd fails with an error of its own."""
+    """etcd does not become ready.
+
+    All causes count, except the network if etcd logs a local error.
+    """
     UNKNOWN = "unknown"
-    """The step may have failed for another reason, such as a download that hangs."""
+    """All causes count, but only as guesses: the step may have failed for another reason.
+
+    An example is a download that hangs.
+    """
 
 
 class Symptom(Refusal):

@@ -28,7 +28,7 @@ OWN = r"^# Written by etcd-(node|monitor)"
 """A line that every unit and wrapper of etcd-node and etcd-monitor contains."""
 
 _FLUSHED_AT = 1024 * 1024
-"""Bytes between two flushes; a disk writes them in a few milliseconds."""
+"""The bytes that `SteadyWriter` writes between two flushes. That takes a few milliseconds."""
 _NO_FSYNC = {errno.EINVAL, errno.ENOTSUP, errno.ENOSYS, errno.EROFS}
 """The errors of file systems that cannot flush a directory, such as SMB and mounted buckets."""
 PRIVATE = 0o700
@@ -345,7 +345,8 @@ def discard_temporary(parent: Path, prefix: str) -> None:
 def matching(directory: Path, pattern: str) -> list[Path]:
     """Return the entries whose whole name matches a regex; none if the directory is missing.
 
-    Use it to find what to delete: a glob also matches the names that people give their copies.
+    Use it instead of a glob to find what to delete. A glob could also match a copy that an
+    administrator has made.
     """
     return sorted(path for path in directory.glob("*") if re.fullmatch(pattern, path.name))
 

@@ -18,9 +18,9 @@ if TYPE_CHECKING:
 WARNING = "warning: "
 """The prefix by which the program and `etcd-cluster` find the line of a warning."""
 ANNOTATION = 'result v1: {"warning": '
-"""The prefix of the line that classifies the next warning.
+"""The prefix of the line that says whether the next warning is urgent, and who is down.
 
-It looks like a result, so older releases hide the line too.
+The line starts like a step's result, so older releases hide it too.
 """
 PROGRESS = " ..."
 """The suffix of a line that matters only while its step runs, or if the step fails."""
@@ -68,7 +68,7 @@ class _State:
 
 
 def use_annotations(*, enabled: bool) -> None:
-    """Set whether further warnings have annotations, which only a program can use."""
+    """Set whether further warnings are preceded by an `ANNOTATION`, which only a program reads."""
     _State.is_annotating = enabled
 
 
@@ -119,9 +119,12 @@ def _with_rendered_texts(value: object) -> object:
 def warn(text: str, *, is_urgent: bool = False, down: tuple[str, ...] = ()) -> None:
     """Print a warning as one line of standard output, however much else was printed.
 
-    The run continues. An update repeats the warning at its end, so it must stand alone. It is
-    urgent if clients fail, or PostgreSQL may lose its primary, unless the reader acts. With `down`,
-    an update omits it if another warning has said that these members do not answer.
+    The run continues. An update repeats the warning at its end, so the text must be clear without
+    the lines around it.
+
+    Set `is_urgent` if the reader must act to keep clients from failing or PostgreSQL from losing
+    its primary. `down` names the members whose outage causes the warning. An update omits the
+    warning if another one has already reported those members as down.
     """
     _State.last = WARNING + _one_line(text)
     if len(_State.warnings) >= _LINES:
@@ -136,7 +139,7 @@ def warn(text: str, *, is_urgent: bool = False, down: tuple[str, ...] = ()) -> N
 
 
 def note_event(line: str) -> None:
-    """Print a line of the protocol for the summary of an update, unless a person runs this."""
+    """Print a machine-readable event for the update's summary, if annotations are on."""
     if _State.is_annotating:
         print(line, flush=True)
 
@@ -191,12 +194,12 @@ def explained(error: Exception) -> str:
 
 
 def doing(text: str) -> None:
-    """Set the current step, which is named if the run is interrupted or times out."""
+    """Record what the run is doing, for the message after an interruption or a timeout."""
     _State.doing = text
 
 
 def being_done() -> str:
-    """Return the current step, as set by `doing`."""
+    """Return what the run is doing, as recorded by `doing`."""
     return _State.doing
 
 

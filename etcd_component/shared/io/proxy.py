@@ -105,7 +105,10 @@ class Proxy:
             raise self._refusal(response.status, server)
 
     def _refusal(self, status: int, server: str) -> ProxyError:
-        """Return the error without the proxy's words, which may repeat the request's headers."""
+        """Return the error for a proxy's refusal.
+
+        The proxy's own text is left out, because it may quote the request's headers with the login.
+        """
         # Tinyproxy answers a wrong password with 401.
         if status in {http.client.PROXY_AUTHENTICATION_REQUIRED, http.client.UNAUTHORIZED}:
             problem = "rejects the login" if self.login else "requires a login"

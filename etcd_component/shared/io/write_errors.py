@@ -1,4 +1,4 @@
-"""Why a file cannot be written. A lack of inodes has the same error as a lack of space."""
+"""Advice for a file that cannot be written. ENOSPC may mean a lack of space or of inodes."""
 
 from __future__ import annotations
 

@@ -36,10 +36,10 @@ class Dependent:
     on: str
     """The name of etcd's unit."""
     affected: tuple[str, ...]
-    """The unit and all that stop with it, except targets."""
+    """The dependent unit and all units that stop with it, except systemd targets."""
     runs: bool
     edit: str
-    """What to change in which files, so that the dependency ends."""
+    """The instruction for removing the dependency: what to change in which files."""
 
     @property
     def needs_the_unit(self) -> bool:

@@ -42,7 +42,10 @@ class Announcement(NamedTuple):
 
 @dataclass(frozen=True)
 class NodeService:
-    """An optional service. Releases record `name` and `command`, so neither may ever change."""
+    """An optional service.
+
+    Nodes and states record `name` and `command`, so neither may ever change.
+    """
 
     name: str
     """The end of its step's name, and its name in facts and in `--prune`."""
@@ -59,7 +62,10 @@ class NodeService:
     words: str
     """The service's name in a finding."""
     announcement: Announcement | None
-    """The preview's sentences; None if the preview has its own for this service, or is silent."""
+    """What a preview says about a change of the service.
+
+    None if the preview has its own wording for this service, or does not mention it.
+    """
     removed: str
     """The last line of `--remove`, with the fields `cluster` and `name`."""
     kept: str
@@ -68,9 +74,12 @@ class NodeService:
     The service then stays for the former stack. Empty for a service that is never kept.
     """
     units: tuple[str, ...] = ()
-    """The suffixes of the units that it may have. A name proves no ownership: see `module`."""
+    """The suffixes of the systemd units that the service may have.
+
+    A unit with such a name may belong to another program, so `module` checks who wrote it.
+    """
     without: str = ""
-    """How to turn the service off, if a foreign unit has the name of one of `units`."""
+    """The advice to turn the service off, for when another program's unit has one of its names."""
     options: str = "RemovableOptions"
     """The class of the command's options in `agent.runtime.options`."""
     limit: int = 120
@@ -171,4 +180,7 @@ SERVICES: tuple[NodeService, ...] = (
     LEADER_ZONE,
     PIGSTY_PATHS,
 )
-"""Command lines list services in this order, so another order would run their steps again."""
+"""All services. Do not reorder them.
+
+Command lines list services in this order, and Pulumi runs a step again if its command line changes.
+"""

@@ -11,7 +11,11 @@ from etcd_component.shared.io.output import refuse
 
 CONFIGURATIONS = Path("/etc/etcd")
 FORMER_ETC_OWNER = Path("/etc/.etcd-node-former-owner")
-"""The former owner of /etc/etcd, while no adoption's record in that directory can hold it."""
+"""A note of who owned /etc/etcd before an adoption.
+
+The adoption's record stores that too, but the record is inside /etc/etcd, and may exist only while
+root owns that directory. This file covers the time before and after.
+"""
 SOFTWARE = Path("/opt/etcd")
 VERSIONS = SOFTWARE / "versions"
 UNITS = Path("/etc/systemd/system")
@@ -36,7 +40,7 @@ class _Kept:
 
 
 class _OfMember(_Kept):
-    """A kept file about the current member, which does not apply to another one.
+    """A file about the current member, which becomes invalid when that member is replaced.
 
     Most are markers, which only `runtime.node_state` reads and only `runtime.markers` writes.
     """
@@ -44,7 +48,7 @@ class _OfMember(_Kept):
 
 @dataclass(frozen=True)
 class _UntilBoot:
-    """A file below /run, which the next boot removes, with this suffix."""
+    """A file below /run, which the next boot removes. `end` is the suffix of its name."""
 
     end: str
 
@@ -99,7 +103,7 @@ class Paths:
     backup_settings = _Kept("backup.json")
     """The schedule and the targets of backups, with passwords and keys."""
     defrag_settings = _Kept("defrag.json")
-    """The rule of defragmentations, with a password."""
+    """The rule for defragmentations, and the password of the timer's user."""
     adoption = _Kept("adoption.json")
     """The record of the member's adoption; see `shared.adoption.adoption_record`."""
     former = _Kept("former")
@@ -108,11 +112,15 @@ class Paths:
     """The unit of an adopted member, which replaces the former one at the switch."""
 
     first_owner = _OfMember("owner")
-    """A file on a machine converted from release 0.1, which keeps that release from reusing it."""
+    """The owner file of release 0.1.
+
+    After a conversion it holds a text that release 0.1 takes for another stack's ID, so that
+    release leaves the machine alone.
+    """
     guard = _OfMember("guard")
     """Exists while the stack uses the instance; says whether the safeguard is on."""
     membership = _OfMember("membership.yaml")
-    """The keys about joining: how to join or bootstrap, or that the member has joined."""
+    """etcd's settings for joining or bootstrapping, or a note that the member has joined."""
     known_peers = _OfMember("peers")
     """The other members when this one was last ready, as lines `name=peer-url`."""
     left = _OfMember("left")
@@ -136,19 +144,23 @@ class Paths:
     members_seen = _OfMember("members-seen")
     """The member list when etcd last ran, and the members that restores left behind."""
     left_behind = _OfMember("left-behind")
-    """The members that the stack remembers as left behind, as lines `name=peer-url`."""
+    """The members that the stack says a restore left behind, as lines `name=peer-url`."""
     former_stack = _OfMember("former-stack")
     """Claim and counters of the stack that the member is being adopted from."""
     superseded = _OfMember("superseded")
     """The IDs of the stacks that the member was adopted from."""
     any_peer_name = _OfMember("any-peer-name")
-    """Exists from an adoption until the rollout: other members may have former certificates."""
+    """While this file exists, etcd does not check the names in its peers' certificates.
+
+    It exists from an adoption until the rollout, because other members may still have their former
+    certificates.
+    """
     hidden = _OfMember("hidden")
-    """Exists while a learner hides its client URL from Patroni, although its settings do not."""
+    """Makes a learner hide its client URL from Patroni, even if its settings do not."""
     former_peer_url = _OfMember("former-peer-url")
     """The previous peer URL, while a change of the peer port is in progress."""
     new_endpoint = _OfMember("new-endpoint")
-    """Written when the client URL changes, and again, with content, once the member serves it."""
+    """Created empty when the client URL changes, and filled once the member serves the new URL."""
     moved_from = _OfMember("moved-from")
     """The former address, until the cluster knows the member at its new one."""
     moved_peers = _OfMember("moved-peers")
@@ -158,7 +170,7 @@ class Paths:
     hold = _OfMember("hold.json")
     """The logins and certificates that stay valid until a client's credential rotation ends."""
     preferred_leaders = _OfMember("preferred-leaders")
-    """The ID of the stack, then the names of the voters in the leader's zone; one a line."""
+    """The ID of the stack, then the voters in `etcd_leader_zone`, one on each line."""
     settings = _OfMember("settings.yaml")
     """The configuration as installed, without the keys about joining."""
     configuration = _OfMember("etcd.yaml")
@@ -185,13 +197,13 @@ class Paths:
     bootstrapping = _UntilBoot("founding")
     """The process ID of the run that may bootstrap the cluster."""
     revealed = _UntilBoot("revealed")
-    """Suspends `hidden`, because the learner has caught up and is about to be promoted."""
+    """While this file exists, `hidden` has no effect: the learner is about to be promoted."""
     leader_seen = _UntilBoot("leader")
     """The leader when this member last checked, for the snapshot before an upgrade."""
     metrics = _UntilBoot("prom")
     """The node metrics, as last saved by the exporter."""
     clock_seen = _UntilBoot("clock")
-    """Releases up to 0.5 cached the state of the clock here. It is only deleted."""
+    """A cache of the clock's state from releases up to 0.5. The agent only deletes it."""
 
     @property
     def snapshots(self) -> Path:

@@ -1,12 +1,15 @@
 """The Pythons that can run the agent."""
 
 MINORS = ".15 .14 .13 .12 .11 .10 .9"
-"""The suffixes that are tried after `python3`, which stays 3.6 on RHEL 8 beside a newer one."""
+"""The suffixes to try, as in `python3.12`, if plain `python3` is unusable.
+
+On RHEL 8, `python3` stays 3.6 even when a newer Python is installed.
+"""
 
 TRIAL = "import sys,_ssl;sys.exit(sys.version_info<(3,9))"
 """A program that fails in an unusable Python.
 
-It imports `_ssl`, because a Python that was built by hand may outlive its OpenSSL.
+It imports `_ssl`, which fails in a hand-built Python whose OpenSSL library has since been removed.
 """
 
 INSTALL_PYTHON = (

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 SERVICE_USER = "etcd"
 ALONE = "--job-mode=ignore-requirements"
-"""Keeps systemd from passing a stop or a restart on to the units that depend on this one.
+"""The option of systemctl that stops or restarts etcd without the units that depend on it.
 
-Only a unit with `BindsTo=` still follows a stop, though not a restart.
+A unit with `BindsTo=` still stops when etcd is stopped, but not when etcd is restarted.
 """

@@ -28,7 +28,7 @@ class DataHistory:
     revision: int | None = None
     compacted: int | None = None
     checksum: int | None = None
-    """The checksum of all changes from `compacted` up to the revision of the member under test."""
+    """The checksum of all changes from `compacted` up to the suspected member's revision."""
 
 
 def overwritten(
@@ -36,9 +36,10 @@ def overwritten(
 ) -> int:
     """Return the index of a committed entry that a later leader lacked, or 0 if there is none.
 
-    Each log is a list of terms with their first indexes. In Raft a later term begins after all
-    committed entries, so a later term of `theirs` that begins at or before `committed` has
-    overwritten one. This test needs no quorum, and it does not matter when each log was read.
+    `committed` and `own` describe the suspected member, and `theirs` another member. Each log is a
+    list of terms with their first indexes. In Raft, a later term begins after all committed
+    entries. So if a later term of `theirs` begins at or before `committed`, it has overwritten a
+    committed entry. This test needs no quorum, and it does not matter when each log was read.
     """
     last_term = max((term for term, first in own if first <= committed), default=0)
     later = (first for term, first in theirs if term > last_term > 0 and first <= committed)

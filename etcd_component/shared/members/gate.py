@@ -53,7 +53,7 @@ class View:
     has_full_disk: bool = False
     """Whether the member's etcd would find no free space for its log at a start."""
     preferred: tuple[str, ...] = ()
-    """The names of the voters in the leader's zone."""
+    """The names of the voters in `etcd_leader_zone`, which are preferred as the next leader."""
 
     @property
     def members(self) -> list[ObservedMember]:
@@ -99,23 +99,26 @@ class Pass:
     unhealthy_learners: tuple[str, ...] = ()
     """The problems of other learners."""
     absent_voters: tuple[str, ...] = ()
-    """The problems of the unhealthy voters that a recovery goes on without."""
+    """The problems of unhealthy voters, if the restart may go on without them as a recovery."""
     healthy_voters: tuple[Member, ...] = field(default=(), compare=False)
     """The other voters that have no problem."""
     candidates: tuple[Member, ...] = field(default=(), compare=False)
-    """The other healthy voters in the leader's zone, or in all zones if there are none."""
+    """The other healthy voters in `etcd_leader_zone`, or in all zones if that zone has none."""
 
 
 @dataclass(frozen=True)
 class LacksVoter(Refuse):
-    """A refusal because a voter is away, which waiting may end. `reason` is that voter's fault."""
+    """A refusal because another voter is down or unhealthy, so that waiting may help.
+
+    `reason` is that voter's fault.
+    """
 
     decision: table.Decision
 
 
 @dataclass(frozen=True)
 class LacksSpace(Refuse):
-    """A refusal for a full database or disk, which waiting does not end.
+    """A refusal because the database or the disk is full, so that waiting does not help.
 
     `reason` includes the remedy.
     """

@@ -23,8 +23,9 @@ if TYPE_CHECKING:
 def updates(members: Sequence[Member], moved: Iterable[Peer]) -> list[Member]:
     """Return the `member update` requests, in order, that give `moved` members their new URLs.
 
-    etcd refuses a URL that another member has, so members that exchange addresses first get a URL
-    that cannot be resolved. Their relays find them by name.
+    etcd refuses a URL that another member has, so members that exchange addresses first get a
+    placeholder URL that cannot be resolved. Their peers still reach them through the agent's relay,
+    which finds the new URL by the member's name.
     """
     urls = {peer.name: peer.url for peer in moved}
     outdated = [each for each in members if urls.get(each.name, each.peer_url) != each.peer_url]

@@ -17,7 +17,7 @@ DATA = "data"
 DATABASE = "database"
 """Only the file `db` is incomplete on the disk. A defragmentation writes it again."""
 INSTALLATION = "installation"
-"""A repair installs what is missing."""
+"""A part of the installation is missing. A repair installs it again."""
 MACHINE = "machine"
 """The administrator has to change something on the node."""
 
@@ -50,7 +50,10 @@ def save_snapshot(name: str) -> Command:
 
 
 def back_up(name: str, *, has_backups: bool) -> Remedy:
-    """Return the remedy that saves the data which only the process has. It needs no update."""
+    """Return the remedy that saves the data which only the running process still has.
+
+    The remedy works without a `pulumi up`.
+    """
     command, where = Command("etcd-cluster backup"), ""
     if not has_backups:
         command, where = save_snapshot(name), " on its node"

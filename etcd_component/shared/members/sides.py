@@ -156,11 +156,11 @@ def running(sides: Iterable[Side]) -> list[Side]:
 
 
 def side_to_join(own: Side, sides: Iterable[Side]) -> Side | None:
-    """Return the side that a rejoin takes a member of `own` to, or None if that is unclear.
+    """Return the side that a member of `own` should rejoin, or None if that is unclear.
 
-    There must be exactly one other running side, with more running members than `own`; the
-    administrator may have to stop a side first. Two sides thus never give way to each other, and a
-    rejoin on the wrong host does not cost the majority its quorum.
+    There must be exactly one other running side, and it must have more running members than `own`.
+    The administrator may have to stop a side first. This rule keeps two sides from each joining the
+    other, and keeps a rejoin on the wrong host from costing the majority its quorum.
     """
     others = [side for side in running(sides) if side != own]
     is_clear = len(others) == 1 and len(others[0].running) > len(own.running)

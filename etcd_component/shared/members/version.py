@@ -36,7 +36,7 @@ class Survey:
     members: tuple[ObservedMember, ...] = ()
     error: str = ""
     alarms: tuple[Alarm, ...] = ()
-    """The raised alarms, if the health checks left them out."""
+    """The raised alarms, for callers whose health checks do not report them."""
 
     @property
     def answering(self) -> list[ObservedMember]:
@@ -45,7 +45,7 @@ class Survey:
 
     @property
     def broken_learners(self) -> list[str]:
-        """Learners that do not answer: they do not count for the quorum."""
+        """`NAME at ADDRESS` for each learner that does not report its version."""
         return silent([member for member in self.members if not member.is_voter])
 
     @property
@@ -147,8 +147,9 @@ def skip_objection(begin: str, desired: str) -> MachineFinding | None:
 def survey_fault(survey: Survey, version: str = "") -> str:
     """Return why the members cannot change their version (to `version`, if given), or "".
 
-    A change begins only if all voters answer. Once it is half done, the health gate decides about a
-    voter that is away: the cluster keeps its version until that voter has changed too.
+    A change begins only if all voters answer. Once the change is half done, a voter that does not
+    answer is no fault here, and the health gate decides instead. That is safe, because the cluster
+    keeps its version until that voter has changed too.
     """
     if survey.error:
         return survey.error

@@ -26,7 +26,7 @@ class ObservedMember:
     is_voter: bool = True
     """Whether it counts for the quorum."""
     listed: Member | None = None
-    """Its entry in the member list; None if that is unknown or lacks it."""
+    """Its entry in the member list; None if the list is unknown or has no such entry."""
 
     # The connection.
     address: str = ""
@@ -71,7 +71,7 @@ class ObservedMember:
 
     # From `/metrics`.
     is_learner: bool = False
-    """Whether it reports itself as a learner. Without a member list, only this is known."""
+    """Whether it reports itself as a learner. Use this if the member list is unavailable."""
     in_use: int = 0
     """The size in use. It may be too high after a compaction: etcd updates it with later writes."""
     quota: int = 0
@@ -125,7 +125,8 @@ class ObservedMember:
         def value(name: str) -> int:
             return int(metric_in(text, name) or 0)
 
-        # A request may wait for the database before it counts as in flight.
+        # etcd's gauge stays 0 while a defragmentation waits for the database, so also count open
+        # Defragment requests.
         defragments = bool(value("etcd_disk_defrag_inflight")) or is_serving(text, "Defragment")
         sends_to_peer = total_in(text, "etcd_network_snapshot_send_inflights_total") > 0
         return replace(

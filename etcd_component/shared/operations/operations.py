@@ -31,9 +31,12 @@ class Operation(Enum):
     DESTROY = "destroy"
 
     PATCH_RELEASE = "patch-release"
-    """Another release of the same minor version. Half done, it is a rolling restart."""
+    """A change to another release of the same minor version.
+
+    If interrupted, it counts as RESTART.
+    """
     CERT_LOGINS = "cert-logins"
-    """Allows logins by certificate. Half done, it is a rolling restart too."""
+    """The update turns on logins by certificate. If interrupted, it counts as RESTART."""
     RAISE_QUOTA = "raise-quota"
     REMOVE_LOST = "remove-lost"
     REPAIR = "repair"
@@ -45,7 +48,7 @@ class Operation(Enum):
     CLAIM = "claim"
     """The first step of an instance on its machine, with the preflight."""
     PORT_CHANGE = "port-change"
-    """Another peer port."""
+    """A change of the peer port."""
     REMOVE_ACCESS = "remove-access"
     ACCESS_CHANGE = "access-change"
     """The update changes any user, role or password."""
@@ -55,7 +58,7 @@ class Operation(Enum):
     """The update renews or replaces a CA that has expired."""
     END_CERT_LOGINS = "end-cert-logins"
     ORDINARY_CA = "ordinary-ca"
-    """Members that allow logins by certificate are to trust a CA that was not made for them."""
+    """Members that allow logins by certificate get a CA that was not made for such logins."""
     DEFRAG_BY_RESTART = "defrag-by-restart"
     MIGRATION = "migration"
     """The first update after the state of release 0.1 was converted."""
@@ -117,7 +120,7 @@ DETAILS = (
 """Parts of an update or a command that have rules of their own. The status never names them."""
 
 RECOVERIES = (Operation.RAISE_QUOTA, Operation.REMOVE_LOST)
-"""The edits that bring back writes or a spare voter."""
+"""The edits that make a cluster accept writes again, or tolerate a voter's failure again."""
 
 _ONLY_ASKED = (
     *RECOVERIES,
@@ -147,7 +150,7 @@ class Trouble(Enum):
     NOSPACE_HISTORY = "nospace-history"
     """The alarm NOSPACE is raised.
 
-    History is assumed to be the cause until the data is measured.
+    Old revisions are assumed to fill the quota until a defragmentation shows otherwise.
     """
     NOSPACE_LIVE = "nospace-live"
     """NOSPACE is raised, and a defragmentation has found that the live data fills the quota."""

@@ -24,7 +24,7 @@ class Outcome(Enum):
 
 
 class OperationStage(Enum):
-    """How far the operation that is in the way has to be for a row to apply."""
+    """When a row applies: how far the conflicting operation in its `when` must have got."""
 
     PRESENT = "it is half done, or it is a trouble"
     IRREVERSIBLE = "it is half done, and cannot be taken back"
@@ -41,7 +41,10 @@ class TableRow:
     """The name that refusals print. Write it out in full, so that a search finds it."""
     when: tuple[Operation | Trouble, ...]
     asked: tuple[Operation, ...]
-    """RESTART stands for all operations in `ROLLING`, which a node cannot tell apart."""
+    """The requested operations that the row decides on.
+
+    RESTART stands for all operations in `ROLLING`, because a node cannot tell them apart.
+    """
     outcome: Outcome = Outcome.FINISH_FIRST
     reason: str = ""
     """The situation in words, to follow "while". For BEGINNING, `table` supplies the words."""
@@ -49,13 +52,16 @@ class TableRow:
     """Alternative remedies. A decision names those that the table admits."""
     stages: tuple[OperationStage, ...] = (OperationStage.PRESENT,)
     unless: tuple[Operation, ...] = ()
-    """Operations that lift this row if the same update has them, because they fix the trouble."""
+    """Operations that fix the trouble. The row does not apply to an update that includes one."""
     not_advised: tuple[Operation, ...] = ()
-    """Operations that fail even without this row. The row only keeps them out of remedies."""
+    """Operations that would fail by themselves in this situation.
+
+    They are listed only so that no remedy advises them.
+    """
     clause: str = ""
     """What follows "cannot ..." in a refusal, if that is not "while" and the reason."""
     note: str = ""
-    """The end of the remedy for BEGINNING."""
+    """Words to append to the remedy that `table` builds for the stage BEGINNING."""
 
     @property
     def operations(self) -> tuple[Operation, ...]:

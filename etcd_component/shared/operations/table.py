@@ -66,7 +66,7 @@ class Decision:
         return self.outcome in {Outcome.FINISH_FIRST, Outcome.REFUSE}
 
     def named(self, message: _Message) -> _Message:
-        """Append the rule's name, which is also the code, to a refusal or to its last part."""
+        """Append `[rule: NAME]` to a refusal or to its last part. The name is also the code."""
         return message + codes.Coded(self.rule, " [rule: {rule}]", rule=self.rule)
 
     def finding(self, denial: str) -> MachineFinding:

@@ -1,8 +1,8 @@
-"""The rows that `table` reads: which operations wait for which, and for which recovery.
+"""The rows that `table` reads: which operations must wait for another one, or for a recovery.
 
 The first row that applies decides, and an operation that no row names goes on.
-docs/reference/half-done.md is generated from these rows, and tests/unit/table requires that each
-cell has an effect.
+docs/reference/half-done.md is generated from these rows. tests/unit/table requires that each
+operation which a row refuses is really refused somewhere.
 """
 
 from __future__ import annotations
@@ -86,8 +86,8 @@ _NEED_PEERS = (Op.CREATE, Op.RESTART, Op.GROW, Op.REJOIN, Op.REPAIR, Op.CONTINUE
 _HALF_DONE_OR_BEGINNING = (OperationStage.PRESENT, OperationStage.BEGINNING)
 
 _TROUBLES = (
-    # These operations write to every member's disk. The recovery of one member, or of one after
-    # another, does not.
+    # These operations write to every member's disk, so one full disk blocks them. Recovering
+    # members one at a time does not need the other disks, and stays allowed.
     TableRow(
         "data-disk-full",
         (Trouble.DISK_FULL,),
@@ -113,7 +113,8 @@ _TROUBLES = (
         "the members belong to a stack whose state is lost",
         (_ADOPT,),
     ),
-    # The backup before a change of the version runs before the members get a new CA.
+    # A change of the version begins with a backup. That backup would run before the members get the
+    # new CA, and so fail.
     TableRow(
         "version-with-expired-ca",
         (Trouble.EXPIRED_CA,),
@@ -197,7 +198,8 @@ _TROUBLES = (
         unless=(Op.CREATE, Op.RESTORE, Op.MOVE, Op.REMOVE_LOST, Op.REJOIN, Op.RAISE_QUOTA),
         not_advised=(Op.GROW,),
     ),
-    # This package's own fixes for NOSPACE need root's login from the state.
+    # This package's own fixes for NOSPACE need root's login from the state, so the remedy uses
+    # etcdctl.
     TableRow(
         "nospace-without-state",
         (Trouble.LOST_STATE, Trouble.NOSPACE_HISTORY),
@@ -206,7 +208,7 @@ _TROUBLES = (
         "the alarm NOSPACE is raised in another tool's cluster, which no state has yet",
         (_MAKE_ROOM_FIRST,),
     ),
-    # This package's own fixes also need the agent on every node.
+    # This package's own fixes also need the agent on every node, and a hand-back removes the agent.
     TableRow(
         "nospace-during-hand-back",
         (Op.HAND_BACK, Trouble.NOSPACE_HISTORY),
@@ -314,7 +316,8 @@ _UNDER_WAY = (
             ),
         ),
     ),
-    # Deletions come last in an update, and log in with the password that the state has.
+    # A member is removed at the end of an update, with the root password that the state recorded
+    # earlier. A new password would make that login fail.
     TableRow(
         "password-during-removal",
         (Op.SHRINK,),
@@ -332,7 +335,8 @@ _UNDER_WAY = (
         "the password change has not finished",
         (remedy.REPEAT_LATER,),
     ),
-    # A member may still trust a CA whose certificates all have names.
+    # During the rotation a member may still trust a CA that puts a common name into every
+    # certificate. Each of those certificates would then be a login.
     TableRow(
         "logins-during-ca-rotation",
         (Op.CA_ROTATION,),
@@ -350,7 +354,8 @@ _UNDER_WAY = (
         "the restore has not finished",
         (_FINISH,),
     ),
-    # The restart would take a step of the unfinished operation.
+    # The restart for the defragmentation would also apply the pending change of the unfinished
+    # operation.
     TableRow(
         "defrag-during-move",
         (Op.MOVE,),
@@ -378,7 +383,8 @@ _UNDER_WAY = (
         (_FINISH_WITH_ROOM,),
         clause="before it is adopted",
     ),
-    # The former unit has no relay to reach the others with.
+    # During a move, a member reaches its peers through the agent's relay. The former unit does not
+    # run that relay.
     TableRow(
         "hand-back-during-move",
         (Op.MOVE,),
@@ -389,8 +395,8 @@ _UNDER_WAY = (
     ),
     TableRow("undo-upgrade", (Op.UPGRADE,), (Op.DOWNGRADE,), Outcome.TAKE_BACK),
     TableRow("undo-downgrade", (Op.DOWNGRADE,), (Op.UPGRADE,), Outcome.TAKE_BACK),
-    # A new member must have the minor version of all voters.
-    # All members of a restored cluster join it with the declared one.
+    # A new member must run the same minor version as all voters. A restore is exempt, because all
+    # members join the restored cluster with the declared version.
     TableRow(
         "join-during-upgrade",
         (Op.UPGRADE,),
@@ -411,7 +417,8 @@ _UNDER_WAY = (
         stages=_HALF_DONE_OR_BEGINNING,
         unless=(Op.RESTORE,),
     ),
-    # The version does not change while the cluster has a learner.
+    # A joining member is a learner at first, and the minor version must not change while the
+    # cluster has a learner.
     TableRow(
         "version-during-join",
         (Op.GROW,),
@@ -457,7 +464,8 @@ _UNDER_WAY = (
         clause="in an update that takes back an unfinished destroy, which has deleted the steps"
         " that remove them",
     ),
-    # The converted state has only placeholders for the deletions.
+    # Pulumi deletes with the scripts in its state, and a state that was converted from release 0.1
+    # has none yet.
     TableRow(
         "removal-during-migration",
         (Op.MIGRATION,),
@@ -575,7 +583,8 @@ _IN_ONE_UPDATE = (
             ),
         ),
     ),
-    # The nodes word these refusals, because they name the versions that they have found.
+    # These rows have no reason: the node writes the message, because it names the versions that it
+    # has found.
     TableRow(
         "version-with-port-change", (Op.PORT_CHANGE,), _MINOR, stages=(OperationStage.SAME_MEMBER,)
     ),

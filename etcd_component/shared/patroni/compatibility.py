@@ -11,7 +11,10 @@ from etcd_component.etcd_api.versions import lists_members_without_login
 _Release = tuple[int, ...]
 _LOGS_IN = ((3, 3, 9), (4, 0, 8), (4, 1, 1))
 _RETRIES = ((3, 3, 10), (4, 0, 9), (4, 1, 3))
-"""`advice.clients.FIXED_PATRONI` names these releases in messages."""
+"""The first release of each series that retries a failed lease renewal.
+
+`advice.clients.FIXED_PATRONI` names these releases in messages.
+"""
 _MARGIN = 1.2
 
 
@@ -29,7 +32,11 @@ def survives_a_stalled_leader(patroni: str) -> bool | None:
 
 
 def reads_any_login_variable(patroni: str) -> bool | None:
-    """Return whether a release takes an empty or lone variable for its login; None if unknown."""
+    """Return whether a release always obeys PATRONI_ETCD3_USERNAME and _PASSWORD; None if unknown.
+
+    Before 4.1.6, Patroni ignores these variables if they are empty, or if no other PATRONI_ETCD3_
+    variable is set.
+    """
     return _has_fix(patroni, ((4, 1, 6),))
 
 

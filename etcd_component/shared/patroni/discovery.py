@@ -8,7 +8,10 @@ if TYPE_CHECKING:
     from etcd_component.shared.patroni.scope import Scope
 
 _DEFAULT_SECONDS = 300
-"""The refresh interval of a Patroni that started from its cached configuration, for any `ttl`."""
+"""The refresh interval of a Patroni that started from its cached configuration.
+
+Such a Patroni uses this interval whatever its `ttl` is.
+"""
 
 
 def discovery_seconds(scope: Scope) -> int:

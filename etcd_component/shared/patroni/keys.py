@@ -32,9 +32,10 @@ _PATTERNS = {
     "failsafe": r'\{.*/patroni"\}',
 }
 _SYSTEM_ID = r"[5-9][0-9]{18}|1[0-9]{19}"
-"""PostgreSQL's system ID.
+"""A pattern for PostgreSQL's system ID.
 
-Its upper 32 bits are the time of `initdb`, so it is larger than a timestamp of any unit.
+The ID's upper 32 bits are the time of `initdb`. That makes it larger than a current timestamp in
+any unit, so another program's timestamp does not match.
 """
 
 

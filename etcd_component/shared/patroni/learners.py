@@ -21,7 +21,7 @@ HIDE_WITH_CLIENT = Text(
     "declare Patroni in {etcd_clients} with the kind `patroni`, which hides the learner, or promote"
     " or remove the learner"
 )
-"""The advice for a declared learner in a cluster that has no such client."""
+"""The advice for a declared learner in a cluster without a client of the kind `patroni`."""
 
 
 def is_visible_learner(entry: Member) -> bool:
@@ -30,7 +30,7 @@ def is_visible_learner(entry: Member) -> bool:
 
 
 def can_be_picked(member: ObservedMember) -> bool:
-    """Return whether this is a running learner that Patroni can pick, and would then not leave."""
+    """Return whether Patroni can connect to this running learner and then be stuck on it."""
     is_visible = member.listed is not None and is_visible_learner(member.listed)
     is_trap = minors.like(minor_of(member.version)).learner_traps_patroni
     return is_visible and is_trap and not member.error

@@ -54,7 +54,8 @@ def _scope(
     )
     members = {key: json_object(keys[key]) for key in sorted(keys) if key.startswith(MEMBERS)}
     slots, is_failsafe = status.get("retain_slots"), _is_on(config.get("failsafe_mode"))
-    # The key stays, and becomes outdated, when the failsafe mode is turned off.
+    # Ignore the key `failsafe` while that mode is off: Patroni leaves the key in place and stops
+    # updating it.
     roster = [*failsafe] if is_failsafe else []
     synchronous = f"{sync.get('leader') or ''},{sync.get('sync_standby') or ''}".split(",")
     mode, is_standby = config.get("synchronous_mode"), _has_source(config.get("standby_cluster"))

@@ -1,4 +1,4 @@
-"""The proof from two readings that a member of a scope has reached etcd between them.
+"""Proof that a Patroni has reached etcd, from a comparison of two readings of its scope.
 
 One reading cannot prove that: a key outlives its Patroni by `ttl`, and a new leader of etcd
 refreshes all leases as if they had been renewed.

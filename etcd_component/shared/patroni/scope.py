@@ -44,7 +44,8 @@ class Server:
     lease_age: int | None = None
     """Seconds since its lease was refreshed, rounded up; None if etcd was not asked.
 
-    A new leader of etcd refreshes all leases, so only a high age proves something.
+    A high age proves that Patroni has missed a renewal. A low age proves nothing, because a new
+    leader of etcd refreshes all leases.
     """
 
 
@@ -63,9 +64,10 @@ class Scope:
     """Whether the configuration asks for a pause; None until a leader has written the key."""
     ttl: int = 30
     roster: tuple[str, ...] = ()
-    """The slot names of the members that the last leader knew. They do not expire.
+    """The slot names of the members that the last leader knew.
 
-    Empty before Patroni 4 or without replication slots, unless the failsafe mode is on.
+    Unlike the members' own keys, this list does not expire. It is empty before Patroni 4 or without
+    replication slots, unless the failsafe mode is on.
     """
     synchronous: tuple[str, ...] = ()
     """The slot names of the last leader and its synchronous standbys."""
@@ -115,7 +117,11 @@ class Scope:
 
     @property
     def stays_paused(self) -> bool:
-        """Whether the members are paused and will stay so. Their keys lag behind a resume."""
+        """Whether the members are paused and will stay so.
+
+        The configuration counts too, because the members' keys still show the pause just after a
+        resume.
+        """
         return not self.unpaused and self.is_paused is not False
 
     def renewal_seconds(self, server: Server) -> int:
@@ -163,12 +169,16 @@ class ScopesReading:
 
 
 def slot_name(member: str) -> str:
-    """Return the name of a member's replication slot, which is all that `status` has of it."""
+    """Return the name of a member's replication slot. Patroni's key `status` lists only those."""
     plain = re.sub("[-.]", "_", member.lower())
     return re.sub("[^a-z0-9_]", lambda match: f"u{ord(match[0]):04d}", plain)[:63]
 
 
 def client_prefix(prefix: str, prefixes: Collection[str]) -> str:
-    """Return the prefix that Patroni needs. With Citus, which has a group 0, it has all groups."""
+    """Return the key prefix to which a scope's Patroni needs access.
+
+    For a group of a Citus cluster, that is the parent prefix of all groups. A Citus cluster is
+    recognised by its group 0 among `prefixes`.
+    """
     match = re.fullmatch(r"(/.+/)\d+/", prefix)
     return match[1] if match and f"{match[1]}0/" in prefixes else prefix

@@ -25,9 +25,13 @@ PAGE = 5000
 KUBERNETES = "/registry/"
 _FIRST_PAGE = 1000
 _CROWD = 500
-"""A page can cause a skip only if it ends with this many foreign keys."""
+"""A folder is skipped as crowded only if a page ends with this many keys of other programs."""
 _ALWAYS_LISTED, _MOST_LISTED = 20_000, 60_000
-"""After `_ALWAYS_LISTED` keys a crowded folder is skipped, and after `_MOST_LISTED` all others."""
+"""Limits on the listed keys.
+
+After `_ALWAYS_LISTED` keys, crowded folders are skipped. After `_MOST_LISTED`, the rest of the
+searched prefix is skipped.
+"""
 _MOST_LEASES = 64
 _GAP = 8
 """Two wanted keys are read in one request if fewer foreign keys than this lie between them."""

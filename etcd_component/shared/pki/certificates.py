@@ -18,9 +18,11 @@ if TYPE_CHECKING:
 CLOCK_SECONDS = 30
 """How long a node waits for a new certificate to become valid by its own clock."""
 LOGIN_UNIT = "etcd certificate logins"
-"""The organizational unit of a CA that gives a common name only to clients that log in by it.
+"""The organizational unit that marks a CA as made for logins by certificate.
 
-The CA's own certificate carries this mark, so that it outlives the state and cannot be added later.
+Such a CA puts a common name only into the certificates of clients that log in by that name. The
+mark is in the CA's own certificate, so it survives a lost state and cannot be added to an existing
+CA.
 """
 _BEGIN, _END = "-----BEGIN CERTIFICATE-----", "-----END CERTIFICATE-----"
 _LONG = 0x80
@@ -93,7 +95,7 @@ def has_expired(pem: str, now: float) -> bool:
 
 
 def is_postdated(pem: str, now: float) -> bool:
-    """Return whether a PEM text's first certificate becomes valid later than a node waits.
+    """Return whether a PEM text's first certificate begins more than `CLOCK_SECONDS` after `now`.
 
     Such a certificate was issued by a machine whose clock was ahead, unless `now` is wrong.
     """

@@ -39,7 +39,7 @@ class BackupSettings:
     recipients: tuple[str, ...]
     """Public keys of age. Empty: backups are not encrypted."""
     root_password_generation: int
-    """Which of the stack's root passwords a restored cluster has."""
+    """The current generation of root's password, which each backup's manifest records."""
     login: Mapping[str, str] = field(repr=False)
     """`name` and `password` of a user who may take snapshots."""
     targets: Mapping[str, Mapping[str, Any]] = field(repr=False)

@@ -11,7 +11,10 @@ LOOK = "look"
 RECONNECT = "reconnect"
 """The member resets the connections of some hosts, so that they make a new handshake."""
 DIVERT = "divert"
-"""As RECONNECT, and each first attempt to reconnect is reset too, so Patroni tries the others."""
+"""Like RECONNECT, but each host's first new connection is reset too.
+
+That makes Patroni try the other members.
+"""
 
 
 @dataclass(frozen=True)
@@ -31,9 +34,9 @@ class Handshakes:
     rejected: tuple[Rejection, ...] = ()
     """The handshakes that have failed since the member last started or got new certificates."""
     rejected_before: tuple[Rejection, ...] = ()
-    """The handshakes that have failed in the minutes before that."""
+    """The handshakes that failed in the minutes before that start or change of certificates."""
     connected: tuple[str, ...] = ()
     returned: tuple[str, ...] = ()
-    """The hosts that came straight back after the member had diverted them."""
+    """The hosts that reconnected to this member at once after a DIVERT."""
     fault: str = ""
     """The reason why the node could not list or reset connections."""

@@ -1,4 +1,4 @@
-"""The rule of a member's timer: a JSON document that `pulumi up` installs."""
+"""The settings of a member's defragmentation timer: a JSON document that `pulumi up` installs."""
 
 from __future__ import annotations
 
@@ -26,13 +26,17 @@ _REPAIR = Remedy(
 
 @dataclass(frozen=True)
 class DefragSettings:
-    """When the member is defragmented, and by whom."""
+    """When the member is defragmented, and with which login."""
 
     rule: Rule
     login: Mapping[str, str] = field(repr=False)
     """`name` and `password` of a user with the role root."""
     by_restart: bool = False
-    """Whether the cluster has a client that does not avoid a paused member."""
+    """Whether to restart the member for a defragmentation.
+
+    That is for clients such as Kubernetes, which keep sending requests to a member that is paused
+    by one.
+    """
 
     @classmethod
     def parse(cls, text: str) -> DefragSettings:

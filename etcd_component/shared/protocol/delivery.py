@@ -13,15 +13,18 @@ LOOK: Final = "look"
 WRITE: Final = "write"
 """Put the files and settings in place, after a login with them has worked. Send no signal."""
 RELOAD: Final = "reload"
-"""As WRITE. Then reload each Patroni that reads the requested login and lacks `has_loaded_login`,
-or restart another program that `needs_restart`, if the client asks for that."""
+"""Like WRITE, and then make the programs use the new files.
+
+A Patroni is reloaded if its configuration has the requested login, but it lacks `has_loaded_login`.
+Another program is restarted if it `needs_restart` and the client asks for restarts.
+"""
 
 USER, PASSWORD, CERTIFICATE, TRUST, ENDPOINTS = "user", "password", "certificate", "CA", "endpoints"
 """The parts in which settings can differ from a request. CERTIFICATE includes its key."""
 
 CA_FILE, CERTIFICATE_FILE, KEY_FILE = "ca.crt", "client.crt", "client.key"
 DIRECTORY = "/@directory@"
-"""Stands for the directory in the texts of a request, because the server chooses it."""
+"""A placeholder for the client's directory in a request's texts. The server chooses the path."""
 NOT_ROOT_STATUS = 77
 """The exit status of a guest that does not run as root."""
 RELOAD_SECONDS = 90
@@ -54,7 +57,7 @@ class DeliveryRequest:
     former_names: tuple[str, ...] = ()
     """The clients that this one replaces, and whose directories it takes over."""
     tries_login: bool = True
-    """If false, a visit that changes nothing skips the login, and learns no role."""
+    """If false, a visit that changes nothing skips the login, and cannot report Patroni's role."""
     spared: tuple[str, ...] = ()
     """The `member_key` of each Patroni that RELOAD leaves alone."""
     members: tuple[str, ...] = ()
@@ -102,7 +105,10 @@ class Probe:
     member: str = ""
     """The `member_key` of a Patroni; empty for another program, or for the delivered files."""
     uses_proxies: bool = False
-    """Whether Patroni's own endpoints were tried instead of the voters, as it uses no others."""
+    """Whether Patroni's configured endpoints were tried instead of the voters.
+
+    A Patroni that connects through proxies never uses any other endpoints.
+    """
 
 
 @dataclass(frozen=True)
@@ -144,8 +150,11 @@ class ClientProgram:
     config: str = ""
     """The file or directory of its configuration."""
     settings: FoundSettings = FoundSettings()
-    """What that configuration and its environment say. A running Patroni's certificate and CAs
-    are those at the paths that it was started with."""
+    """The settings in its configuration and its environment.
+
+    For a running Patroni, the certificate and the CAs are read from the paths that it was started
+    with.
+    """
     problem: str = ""
     """Why a delivery cannot give it the requested settings, with the fix."""
     is_foreign: bool = False
@@ -155,11 +164,15 @@ class ClientProgram:
     keeps_login: bool = False
     """Whether its login comes from a variable, flag or file that no delivery changes."""
     needs_restart: bool = False
-    """Whether a Patroni runs with other paths, or another program is older than its files."""
+    """Whether only a restart makes the program use its files.
+
+    That is so for a Patroni that was started with other certificate paths, and for another program
+    that was started before its files changed.
+    """
     has_loaded_login: bool = False
     """Whether the process is proved to have the login of `settings`, by its start or a reload."""
     reload_is_due: bool = False
-    """Whether a delivery has deferred a reload, or a requested restart, to RELOAD."""
+    """Whether a reload, or a requested restart, was left for a later visit with RELOAD."""
     was_reloaded: bool = False
     """Whether this visit has reloaded or restarted it."""
     name: str = ""

@@ -10,7 +10,10 @@ class Endpoint:
     """The state of a member's client URL. The defaults describe one that no client knows yet."""
 
     age: int = 0
-    """The minimum seconds for which the cluster has listed the URL, by its node's clock alone."""
+    """A lower bound on the seconds for which the cluster has listed the URL.
+
+    It is measured by the node's own clock, so clock skew does not affect it.
+    """
     has_changed: bool = False
     """Whether the member had another client URL before."""
     serving: tuple[str, ...] = ()

@@ -31,7 +31,7 @@ class BackupFacts:
     taken: int
     """When the newest backup was taken."""
     verified: int
-    """When the newest backup was taken that was restored successfully."""
+    """The time of the newest backup that has passed a test restore."""
     error: str
     """Why the last attempt to use the target failed; empty if it succeeded."""
     failed: int = 0
@@ -102,8 +102,10 @@ class Facts:
     """The ActiveState of its systemd unit; empty if unknown."""
     is_enabled: bool = True
     is_loaded: bool = True
+    """Whether systemd has loaded the current unit file, and needs no `daemon-reload`."""
     drop_ins: tuple[str, ...] = ()
     runs_the_files: bool = True
+    """Whether the running etcd was started with the files that are installed now."""
     crash: str = ""
     crash_kind: str = ""
     """The cause: data, machine or unknown; empty without a crash."""
@@ -111,18 +113,22 @@ class Facts:
     """etcd.yaml without the join settings."""
     settings: str = ""
     is_composed: bool = True
+    """Whether etcd.yaml is what the agent would write now.
+
+    False during a version change, and after an edit by hand.
+    """
     unit_file: str = ""
     ca: str = ""
     """The SHA-256 of the CA's file. `certificate` is a SHA-256 too."""
     certificate: str = ""
     revoked: str = ""
-    """DER in base64."""
+    """The revocation list, as DER in base64."""
     outdated_pigsty_paths: tuple[str, ...] = ()
     version: str = ""
     reported: str = ""
     """The version that the linked binary prints; empty if it does not run."""
     exporter: str = ""
-    """SHA-256 of its units; `stopped`, or empty if there are none."""
+    """The SHA-256 of the exporter's units, or `stopped`; empty if it has no units."""
     rejoin: int = 0
     """The value of `etcd_rejoin` at the last rejoin."""
     backups: tuple[BackupFacts, ...] = ()
@@ -142,7 +148,10 @@ class Facts:
     left_behind: tuple[FormerMember, ...] = ()
     committed: int = 0
     terms: tuple[tuple[int, int], ...] = ()
-    """With `committed`, the Raft log of a member that fails; see `agent.etcd.wal.Log`."""
+    """The Raft terms and their first indexes, if the member fails.
+
+    With `committed`, they summarise its log; see `agent.etcd.wal.Log`.
+    """
     under_way: tuple[str, ...] = ()
     """The value of each `Operation` that is half done on the node. Release 0.3 omits it."""
     adoption: str = ""
@@ -175,13 +184,13 @@ class Facts:
     rejections: tuple[Rejection, ...] = ()
     """The clients that its etcd has rejected recently. A preview does not ask for them."""
     lost_python: str = ""
-    """The missing Python without which the installed agent cannot start; empty if it can start."""
+    """The Python that the installed agent needs, if it is missing; empty if the agent can start."""
     services: tuple[str, ...] = ()
     """The optional services that are installed, by the names of their steps."""
     ssh_limit: str = ""
     """The warning about a firewall that limits the rate of SSH connections; empty without one."""
     hold: Hold = Hold()  # noqa: RUF009 - it is frozen
-    """What it keeps valid for the credential rotations of clients."""
+    """The logins and certificates that the member keeps valid for credential rotations."""
 
     @property
     def missing_disk(self) -> "Missing | None":

@@ -21,7 +21,7 @@ It is not a field of `Result`, because older releases refuse a state with an unk
 they skip such a line.
 """
 _LINE = 3000
-"""Characters of JSON in one line; Pulumi's provider hangs at a line of 64 KiB."""
+"""The most characters of JSON in one line. Pulumi's provider hangs at a line of 64 KiB."""
 
 
 @dataclass
@@ -58,14 +58,19 @@ class Result:
     agent: str = ""
     """SHA-256 of the program that `claim` installed."""
     member: Literal["", "waiting", "running", "joined"] = ""
-    """After `join`: a founder waits for others, it runs, or it was added to a running cluster."""
+    """The member's state after `join`.
+
+    - `waiting`: it bootstraps the cluster, and waits for the other members.
+    - `running`: it runs.
+    - `joined`: it was added to a running cluster.
+    """
     restarted: bool = False
     new_leader: str = ""
     """The member that took over before the restart."""
     all_run_version: bool = False
     """Whether this rollout completed a change of the minor version."""
     serves: str = ""
-    """What a restore has brought back, for people."""
+    """The source of the data that a restore has brought back, in words for a message."""
     kept_data: bool = False
     """Whether a restore has set former data aside."""
     kept_certificate: str = ""
@@ -73,7 +78,8 @@ class Result:
     run: str = ""
     """A random value that makes each run's output unique.
 
-    A Command that does not run keeps its previous output, so only a change proves a new run.
+    A Pulumi Command that does not run keeps its previous output, so only a change of this value
+    proves a new run.
     """
 
     def apply(self, options: Mapping[str, Any]) -> None:

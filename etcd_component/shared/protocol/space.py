@@ -26,7 +26,10 @@ _FIELDS = (
 
 
 def encode_member(member: ObservedMember) -> dict[str, Any]:
-    """Return a member's entry. In this format, `has_leader` is false only if it said so."""
+    """Return a member's entry.
+
+    In this format, `has_leader` is also true for a member that did not answer.
+    """
     entry = {name: getattr(member, name) for name in _FIELDS}
     return entry | {"has_leader": member.has_leader or bool(member.error)}
 

@@ -1,4 +1,4 @@
-"""The timing that a preflight assumes where its command line has none, in milliseconds."""
+"""The default Raft timing of a preflight whose command line gives none, in milliseconds."""
 
 HEARTBEAT_INTERVAL = 100
 ELECTION_TIMEOUT = 1000

@@ -29,7 +29,7 @@ _BRANCH = struct.Struct("<8xQ")
 _LEAF = struct.Struct("<4xIII")
 """Distance to the key, its length, and the length of the value that follows it."""
 _BUCKET = struct.Struct("<Q8x")
-"""The root page; 0 if the bucket's only page follows."""
+"""The root page of a bucket; 0 for an inline bucket, whose only page follows directly."""
 _NUMBER = struct.Struct(">Q")
 _REVISION = struct.Struct(">Qc")
 _MAGIC = 0xED0CDAED
@@ -97,7 +97,7 @@ def values(file: Path, bucket: bytes) -> list[bytes]:
     """Return all values of a small bucket. The member may run. Raises Damaged, OSError."""
     for _ in range(_COPY_ATTEMPTS):
         before = read(file).transaction
-        # A buffer could hold pages of an earlier transaction.
+        # Read without a buffer, which could hold pages of an earlier transaction.
         with file.open("rb", buffering=0) as stream:
             found = _Reader(stream).values(bucket)
         if read(file).transaction == before:
@@ -196,7 +196,8 @@ class _Reader:
     def keys(self, wanted: re.Pattern[bytes]) -> dict[bytes, bytes]:
         """Return the wanted keys with their values.
 
-        The cluster is down meanwhile, so this reads whole pages and decodes little, to be fast.
+        A restore calls this while the cluster is down, so speed matters: it searches whole pages,
+        and decodes only those with a match.
         """
         bucket = self._buckets(self._meta()[0]).get(b"key")
         found, seen = {}, set()

@@ -14,7 +14,10 @@ _OWN_NAME = re.compile(rf"member\.(?:{_OWN_LABEL}){TIME_SUFFIX}")
 
 
 def is_kept_name(text: str) -> bool:
-    """Return whether a restore accepts the name as kept data, which may be a person's copy."""
+    """Return whether a restore accepts the name as that of kept data.
+
+    Unlike `is_named_like_ours`, this also accepts the names of copies that were made by hand.
+    """
     return bool(re.fullmatch(_NAME, text))
 
 

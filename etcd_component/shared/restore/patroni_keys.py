@@ -25,9 +25,12 @@ if TYPE_CHECKING:
     """By prefix, such as /service/main/, the values by the rest of their keys."""
 
 DECISIVE = ("config", "sync", "initialize")
-"""The keys that do harm if they lack even the last write."""
+"""The keys that do harm if they are out of date by even one write."""
 LASTING = (*DECISIVE, "status", "optime/leader", "history", "failsafe")
-"""The keys that keep their current values. `leader` and `failover` would decide an election."""
+"""The keys whose current values a restore carries over into the restored data.
+
+`leader` and `failover` are left out, because they would decide Patroni's next election.
+"""
 _IN_KEY = re.compile(f"/(?:{MEMBERS}|(?:{'|'.join(NAMES)})(?![ -~]))".encode())
 """A pattern for Patroni's names, both in a key and in a raw page of the database.
 
@@ -35,7 +38,10 @@ A name ends its key. In a page it is followed by a field's tag or a revision, ne
 printable.
 """
 _MORE_SETTINGS = {"ttl", "failsafe_mode", "maximum_lag_on_failover", "slots", "standby_cluster"}
-"""Further settings that may be all that a `config` has. They suggest a scope, but prove none."""
+"""Further settings of Patroni, which may be the only ones in a `config` key.
+
+They suggest that the prefix is a scope, but do not prove it.
+"""
 
 
 @dataclass(frozen=True)
@@ -46,8 +52,11 @@ class ScopeChange:
     deleted: tuple[str, ...]
     lasting: Mapping[str, str] = field(repr=False)
     leased: Mapping[str, str] = field(repr=False)
-    """The current members. Without them the primary would drop their replication slots, and a
-    replica might not ask the primary before it promotes itself."""
+    """The keys of the current members, which are written with a lease.
+
+    Without them the primary would drop the members' replication slots, and a replica might promote
+    itself without asking the primary.
+    """
     ttl: int
 
 
@@ -80,9 +89,10 @@ def scopes(values: Mapping[str, str]) -> dict[str, dict[str, str]]:
 
 
 def proven(found: Scopes, in_source: Collection[str] = ()) -> Scopes:
-    """Return the scopes that their own values prove, or that the restore's source has proven.
+    """Return the scopes that are certainly Patroni's, by their values or by `in_source`.
 
-    Proof is needed because other programs have keys of the same names.
+    `in_source` has the prefixes of the proven scopes in the restore's source. Proof is needed
+    because other programs have keys of the same names.
     """
     return {
         prefix: keys for prefix, keys in found.items() if prefix in in_source or is_proven(keys)
@@ -100,8 +110,9 @@ def changes(restored: Mapping[str, str], current: Scopes) -> list[ScopeChange]:
 
 def _change(prefix: str, past: Mapping[str, str], current: Mapping[str, str]) -> ScopeChange:
     if "initialize" in past and not is_proven(current):
-        # A server with another system ID would exit, and without the key an empty server would
-        # create a new database. An empty value causes neither, and the leader fills it in.
+        # Neither restore nor delete `initialize`. With the old system ID, a server that has another
+        # ID would exit. Without the key, an empty server would create a new database. An empty
+        # value causes neither, and the leader fills it in.
         current = {"initialize": "", **current}
     lasting = {name: value for name, value in current.items() if name in LASTING}
     leased = {name: value for name, value in current.items() if name.startswith(MEMBERS)}

@@ -9,9 +9,13 @@ from etcd_component.shared.space.quota import enough_for, fits
 from etcd_component.shared.values.sizes import MIB
 
 _EPOCH = 1_735_689_600
-"""2025-01-01. Revisions keep to 14 digits, which Lua prints exactly, for 31 years from then."""
+"""2025-01-01, from which `first_revision` counts.
+
+For 31 years from then, revisions have at most 14 digits. Clients in Lua print only that many digits
+exactly.
+"""
 _PER_SECOND = 100_000
-"""More writes than a cluster sustains."""
+"""The revisions that `first_revision` counts for each second: more than a cluster can write."""
 _MARGIN = 1_000_000
 """The revisions that the former cluster may still write until it stops."""
 _BLIND_MARGIN = 1_000_000_000

@@ -38,7 +38,7 @@ class Entry:
     size: int = 0
     is_empty: bool = False
     keys: int | None = None
-    """The number of keys; None if it was never restored for verification."""
+    """The number of keys; None if the entry has had no test restore."""
     version: str = ""
     """The release of etcd that wrote it; empty if that is unknown."""
     recipients: Sequence[str] = ()

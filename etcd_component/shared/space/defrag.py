@@ -19,11 +19,17 @@ if TYPE_CHECKING:
 SAFE_PERCENT = 90
 """NOSPACE is disarmed once no member's file uses more than this share of its quota."""
 TIGHT_PERCENT = 80
-"""From this share of the quota on, the thresholds of the rule no longer apply."""
+"""A file that uses this percentage of the quota is near the quota.
+
+The timer then defragments it even if the thresholds of the rule are not reached.
+"""
 _WORTH_PERCENT = 5
 """The share of the quota that a defragmentation near the quota must be able to reclaim."""
 _ROLLOUT = 15 * MINUTE
-"""Seconds after which a restart that is still pending belongs to an update that failed."""
+"""The seconds after which a pending restart is taken for the remains of a failed update.
+
+The timer then stops waiting for that restart.
+"""
 
 
 @dataclass(frozen=True)
@@ -54,7 +60,7 @@ class Attempt:
     """Seconds since 1970; 0 if there was none."""
     compacted: int = 0
     size: int = 0
-    """The size that it left; 0 if it did not finish."""
+    """The size of the database file afterwards; 0 if the defragmentation did not finish."""
     futile: int = 0
     """How many attempts in a row have failed, or reclaimed little."""
 
@@ -142,7 +148,8 @@ def is_due(rule: Rule, situation: DefragSituation) -> bool:
     """Return whether the timer should defragment its member."""
     own, last = situation.own, situation.last
     if situation.has_alarm and not is_safe(own):
-        # Ignore the window: it protects clients, whose writes fail under NOSPACE anyway.
+        # Ignore the window. It exists to protect clients, and their writes fail under NOSPACE
+        # anyway.
         if compacts(rule, own) or own.compacted != last.compacted:
             return not last.holds_back(situation.now) or bool(last.size)
         has_changed = own.size >= last.size + MIB or own.free >= worthwhile(own)
@@ -192,7 +199,8 @@ class Update:
 def is_updating(update: Update, quiet: float, *, has_alarm: bool) -> bool:
     """Return whether the timer must wait for an update.
 
-    Under NOSPACE it waits only for a change of the quota, because nothing else is rolled out then.
+    The timer waits for `quiet` seconds after the last change of files or start of a member. Under
+    NOSPACE it waits only for a change of the quota, because nothing else is rolled out then.
     """
     if has_alarm and not update.changes_quota:
         return False

@@ -15,13 +15,13 @@ WAL_FILE = 64 * MIB
 etcd allocates each file in advance, also at its start, and stops if it cannot.
 """
 _WAL_FILES = 7
-"""The five files that etcd keeps, the one that replaces the oldest, and one allocated ahead."""
+"""The most WAL files of a member: five kept, one replacing the oldest, one allocated ahead."""
 _SPARE = 64 * MIB
-"""What stays free on a disk without members."""
+"""The space to leave free on a disk that holds no member's data."""
 _FEWEST = Keep(last=1, hourly=0, daily=0, weekly=0)
 
 DATA, BACKUPS = "etcd's data", "backups"
-"""Kinds of `DiskUse` that the decisions know."""
+"""The values of `DiskUse.kind` that the code compares. Others are only printed."""
 
 
 @dataclass(frozen=True)
@@ -34,7 +34,11 @@ class Footprint:
 
     @property
     def growth(self) -> int:
-        """The further space for all its WAL files, and to defragment a database at its quota."""
+        """The additional space that the member may need.
+
+        That covers all its WAL files, and the defragmentation of a database that has grown to its
+        quota.
+        """
         log = max(_WAL_FILES * WAL_FILE - self.log, 2 * WAL_FILE)
         return log + max(2 * self.quota - self.database, self.database)
 
@@ -66,8 +70,11 @@ class LocalBackups:
 
 
 def copies(keep: Keep) -> int:
-    """Return the most backups that a target holds: the retained, the verified, and a new one."""
-    # Every rule counts the newest backup.
+    """Return the most backups that a target can hold at one time.
+
+    That is the retained backups, the verified ones that are never pruned, and the one being stored.
+    """
+    # Every rule includes the newest backup, so count that one only once.
     older = sum(max(count - 1, 0) for count in (keep.last, keep.hourly, keep.daily, keep.weekly))
     return 1 + older + VERIFIED_KEPT + 1
 
@@ -109,11 +116,11 @@ class Disk:
 
     @property
     def reserve(self) -> int:
-        """The free space that backups leave to members and to other programs.
+        """The free space that backups must leave to members and to other programs.
 
-        The default quota alone is as large as many disks, which would leave them no space for
-        backups. A quarter of the space that is free or holds backups is therefore never reserved,
-        unless the `floor` needs it.
+        The members' possible growth would take all of a small disk, because the default quota alone
+        is as large as many disks. So backups may always use a quarter of the space that is free or
+        holds backups, unless the `floor` needs that space.
         """
         shared = self.free + sum(use.size for use in self.uses if use.kind == BACKUPS)
         return max(floor(self.members), min(max(self._growth, self.size // 10), shared * 3 // 4))

@@ -23,7 +23,8 @@ def enough_for(size: int) -> Edit:
 def lowering_objection(name: str, size: int, present: int, desired: int) -> str:
     """Return why the quota of `name` must not change to `desired`, or "" if it may.
 
-    Only a lower quota is refused, because a full cluster must be able to replace a member.
+    An unchanged or higher quota is accepted even if the database does not fit, because a full
+    cluster must be able to replace a member.
     """
     if desired >= present or fits(size, desired):
         return ""

@@ -29,7 +29,7 @@ class Locked(StoreError):
 
 
 class DeleteDenied(StoreError):
-    """The access key may not delete, as is usual where a lifecycle rule does that."""
+    """The access key may not delete. That is usual where a lifecycle rule prunes the bucket."""
 
 
 class Store(Protocol):
@@ -49,7 +49,7 @@ class Store(Protocol):
         """Fetch a file to a new file that only its owner can read. Raises StoreError."""
 
     def remove(self, name: str) -> None:
-        """Delete a file; one that is gone is fine. Raises Locked, DeleteDenied, StoreError."""
+        """Delete a file if it exists. Raises Locked, DeleteDenied, StoreError."""
 
     def clean_up(self, is_own: Callable[[str], bool]) -> None:
         """Remove what interrupted uploads left more than a day ago. Raises StoreError.

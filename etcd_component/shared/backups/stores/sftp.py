@@ -83,7 +83,7 @@ class SftpStore:
                 *(f"-mkdir {_quoted(str(folder))}" for folder in folders if folder.name),
                 f"cd {_quoted(self.directory)}",
                 f"put -f {_quoted(str(source))} {part}",
-                # Without `-l` it would overwrite.
+                # Without `-l`, the rename would overwrite an existing file.
                 f"rename -l {part} {name}",
             )
         except StoreError as error:

@@ -1,7 +1,8 @@
 """One `sftp` process that runs many batches of commands.
 
-Firewalls limit logins: `ufw limit ssh` blocks the sixth within 30 seconds. The process ends with
-its standard input, so it does not outlive this program even if that is killed.
+A login for each batch would hit the rate limits of firewalls: `ufw limit ssh` blocks the sixth
+within 30 seconds. The process ends when its standard input closes, so it does not outlive this
+program even if that is killed.
 """
 
 from __future__ import annotations
@@ -31,7 +32,10 @@ class Ended(Exception):
 
 
 class SftpSession:
-    """A session that is closed at first, after a failure, and when it is garbage collected."""
+    """A session of `sftp`, which starts closed.
+
+    A failed batch closes the session again, and so does garbage collection.
+    """
 
     def __init__(self) -> None:
         self._process: subprocess.Popen[str] | None = None

@@ -67,7 +67,7 @@ class S3Store:
     def put(self, name: str, source: Path) -> None:
         """Upload a file, whole or in parts. The server verifies the checksums."""
         key = f"{self.prefix}{name}"
-        # Not every server knows `If-None-Match`.
+        # Check the listing first, because not every server supports `If-None-Match`.
         if name in self._list(key):
             raise AlreadyThere(f"{key} exists already in bucket {self.bucket.name}")
         upload = secrets.token_hex(16)
@@ -100,7 +100,10 @@ class S3Store:
             raise StoreError(f"there is no {request.key} in bucket {self.bucket.name}") from None
 
     def remove(self, name: str) -> None:
-        """Delete an object. In a versioned bucket, delete its version if the key may do so."""
+        """Delete an object.
+
+        In a versioned bucket, delete the object's version if the access key is allowed to.
+        """
         key = f"{self.prefix}{name}"
         headers = self._head(key)
         if headers is None:
@@ -149,7 +152,7 @@ class S3Store:
                 _text(entry, "Key")[len(self.prefix) :]: int(_text(entry, "Size"))
                 for page in self._pages(S3Request("GET", "s3:ListBucket", query=query), following)
                 for entry in page.findall("{*}Contents")
-                # The object of the "folder" itself, which consoles create.
+                # Skip the object that web consoles create for the "folder" itself.
                 if _text(entry, "Key") != self.prefix
             }
         except ValueError:
@@ -210,9 +213,10 @@ class S3Store:
         return headers
 
     def _upload(self, put: S3Request, source: Path) -> None:
-        """Upload a file, and begin again if another write of its key was under way.
+        """Upload a file, and start again if another write to the same object interfered.
 
-        After such a conflict, AWS does not complete the parts that it already has.
+        After such a conflict, AWS refuses to complete a multipart upload from the parts that it
+        already has.
         """
         size, patience = source.stat().st_size, self.bucket.patience
         for attempt in range(patience.retries + 1):

@@ -110,7 +110,10 @@ class S3Request:
 
 @dataclass(frozen=True)
 class Bucket(Addressee):
-    """A bucket, as one key or role sees it. Proxies of the environment are not used."""
+    """A bucket with the credentials to access it.
+
+    Proxy variables such as HTTPS_PROXY are ignored.
+    """
 
     is_in_host: bool = False
     """Whether the bucket's name is part of the host name instead of the path."""
@@ -191,7 +194,7 @@ class Bucket(Addressee):
         finally:
             line.close()
         if credentials.session_token and not is_success:
-            # An error page may repeat the request.
+            # Hide the session token, because an error page may quote the request.
             content = content.replace(credentials.session_token.encode(), b"...")
         answer = S3Answer(response.status, response.headers, content)
         # S3 sends the status before it assembles a multipart upload, so the body of a 200 may still
@@ -284,9 +287,11 @@ def _renewing(send: Callable[[S3Credentials], S3Answer], source: TemporaryCreden
 def _send(
     line: http.client.HTTPConnection, request: S3Request, url: str, headers: Mapping[str, str]
 ) -> None:
-    """Send as much as the server takes: it may answer before it has the whole body.
+    """Send a request, and ignore errors from a server that stops reading it.
 
-    Which error a closed TLS connection gives depends on the versions of Python and OpenSSL.
+    A server may reject an upload before it has the whole body, and the caller must still read that
+    answer. Which error a closed TLS connection raises depends on the versions of Python and
+    OpenSSL.
     """
     try:
         line.request(request.method, url, request.body.pieces(), headers)

@@ -58,7 +58,11 @@ class Rejected(StoreError):
 
     @property
     def blames_credentials(self) -> bool:
-        """Whether the credentials are expired or invalid. For a HEAD, AWS only answers 400."""
+        """Whether the credentials are expired or invalid.
+
+        Status 400 without a body counts too, because that is all that AWS answers to a HEAD
+        request.
+        """
         answer = self.answer
         is_bare = answer.status == http.client.BAD_REQUEST and not answer.body
         return is_bare or answer.code in _INVALID

@@ -36,7 +36,7 @@ class Unavailable(StoreError):
 
 
 class NoRole(Unavailable):
-    """The machine has no valid role, as in the first seconds after it got one."""
+    """The machine has no valid IAM role, as in the first seconds after a role was attached."""
 
 
 @dataclass
@@ -46,7 +46,7 @@ class TemporaryCredentials:
     holder: str
     """The name of the source, for messages."""
     fetch: Callable[[], S3Credentials]
-    """Raises StoreError."""
+    """The function that fetches new credentials. Raises StoreError."""
     may_be_new: bool = False
     """Whether the credentials belong to a role that may not have propagated through AWS yet."""
     _held: S3Credentials | None = None
