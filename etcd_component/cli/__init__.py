@@ -1,7 +1,7 @@
-"""The command line: what `python -m etcd_component` does besides Pulumi. It imports no Pulumi."""
+"""The command line `etcd-cluster`. It does not import Pulumi's SDK."""
 
 from etcd_component.model import workstation
 
-# Even the parser of the command line imports modules that Windows lacks.
+# Check the platform first: even the argument parser imports modules that Windows lacks.
 if _refusal := workstation.refusal():
     raise SystemExit(_refusal)

@@ -15,7 +15,10 @@ class _Running:
 
 @contextlib.contextmanager
 def with_arguments(stack: str, *, asks_sudo: bool) -> Iterator[None]:
-    """Meanwhile, advice repeats these arguments. `stack` is empty for the selected one."""
+    """Make advised commands repeat these arguments while the context is open.
+
+    `stack` is empty for the selected stack.
+    """
     _Running.arguments = TypedArguments(stack, asks_sudo)
     try:
         yield
@@ -29,7 +32,7 @@ def typed() -> TypedArguments:
 
 
 def line(name: str, *words: str) -> str:
-    """Return the command line with these arguments, and with `-K` if it needs that."""
+    """Return an `etcd-cluster` command line, with `-K` if the command needs it."""
     return shlex.join([PROGRAM, name, *words, *typed().sudo_flag(name)])
 
 

@@ -13,14 +13,16 @@ from etcd_component.cli.examples import EXAMPLES
 from etcd_component.model.stack_name import StackName
 
 UNREADABLE: Final = 3
-"""Exit status. Not 2, which `status` uses for a lost quorum."""
+"""The exit status for a usage error or an unreadable stack. `status` uses 2 for a lost quorum."""
 
-# By name: the name of the value, empty for a flag; help; further arguments of `add_argument`.
-# fmt: off
+# Each argument maps to its metavar (empty for a switch), its help, and further keyword arguments of
+# `add_argument`.
 ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
-    "stack": ("STACK",
+    "stack": (
+        "STACK",
         "prod or ORG/prod; outside a project, ORG/PROJECT/STACK; if omitted, the selected one",
-        {"nargs": "?"}),
+        {"nargs": "?"},
+    ),
     "name": ("NAME", "the client, as it is declared in the stack", {}),
     "directory": ("DIR", "the directory to write the files into", {"type": Path}),
     "folder": ("DIR", "by default the current one", {"type": Path, "nargs": "?", "default": "."}),
@@ -29,66 +31,111 @@ ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
     "shell": ("SHELL", "%(choices)s", {"choices": ("bash", "zsh", "fish")}),
     "version": ("VERSION", "a release of etcd, such as 3.6.18", {}),
     "-K": ("", "ask once for sudo's password; needs the transport openssh", {"dest": "asks_sudo"}),
-    "-v": ("", "log steps, calls and ignored errors on standard error; every command takes it",
-        {"dest": "is_verbose", "default": argparse.SUPPRESS}),
+    "-v": (
+        "",
+        "log steps, calls and ignored errors on standard error; every command takes it",
+        {"dest": "is_verbose", "default": argparse.SUPPRESS},
+    ),
     "--all": ("", "destroy the stack's other resources, too", {"dest": "everything"}),
     "--all-scopes": ("", "list every scope of Patroni with its findings, however many", {}),
     "--ask-root-password": ("", "ask for root's password in the existing etcd", {}),
     "--at": ("DIR", "directory of the files on the machine that reads them", {}),
-    "--backend": ("PLACE", "a directory for the state, or a URL such as s3://BUCKET",
-        {"dest": "place"}),
+    "--backend": (
+        "PLACE",
+        "a directory for the state, or a URL such as s3://BUCKET",
+        {"dest": "place"},
+    ),
     "--cluster": ("NAME", "the cluster, if the stack has several", {}),
     "--compact": ("", "first drop all history; watchers that lag must read their keys again", {}),
     "--diff": ("", "also show the changed lines and resources", {}),
-    "--fail-on-clients": ("",
-        "also exit with 1 if a client needs attention, or a former login is still valid", {}),
-    "--fail-on-postgres": ("", "also exit with 1 for a problem of PostgreSQL, such as no primary",
-        {}),
+    "--fail-on-clients": (
+        "",
+        "also exit with 1 if a client needs attention, or a former login is still valid",
+        {},
+    ),
+    "--fail-on-postgres": (
+        "",
+        "also exit with 1 for a problem of PostgreSQL, such as no primary",
+        {},
+    ),
     "--files-only": ("", "only write the files, and ask nothing", {}),
-    "--from": ("PLACE", "path or URL of the SHA256SUMS file; by default that on GitHub",
-        {"dest": "origin"}),
-    "--host-key": ("FINGERPRINT", "trust the host key SHA256:...; repeat it for each",
-        {"action": "append", "dest": "host_keys"}),
+    "--from": (
+        "PLACE",
+        "path or URL of the SHA256SUMS file; by default that on GitHub",
+        {"dest": "origin"},
+    ),
+    "--host-key": (
+        "FINGERPRINT",
+        "trust the host key SHA256:...; repeat it for each",
+        {"action": "append", "dest": "host_keys"},
+    ),
     "--identity": ("FILE", "age's private key, if not that of the passphrase", {"type": Path}),
     "--inventory": ("FILE", "an inventory, instead of the stack's own or its state", {}),
     "--json": ("", "print JSON", {"dest": "print_json"}),
-    "--members": ("PREFIX=NUMBER", "how many servers a scope has, such as /service/main/=3",
-        {"action": "append"}),
-    "--mirror": ("URL",
+    "--members": (
+        "PREFIX=NUMBER",
+        "how many servers a scope has, such as /service/main/=3",
+        {"action": "append"},
+    ),
+    "--mirror": (
+        "URL",
         "where nodes download etcd: a copy of GitHub's folders, or a URL with {version} and {arch}",
-        {}),
+        {},
+    ),
     "--new-cluster": ("", "print a new cluster even if another tool's could be adopted", {}),
     "--new-outputs": ("", "give up the shape that the outputs had in release 0.1", {}),
     "--no-ssh": ("", "do not inspect the nodes and the servers of clients", {}),
     "--node": ("ADDRESS", "a machine; repeat it for each", {"action": "append", "dest": "nodes"}),
-    "--old": ("HOST", "a machine of the old etcd; by default the new cluster's",
-        {"action": "append"}),
-    "--passphrase-file": ("FILE",
+    "--old": (
+        "HOST",
+        "a machine of the old etcd; by default the new cluster's",
+        {"action": "append"},
+    ),
+    "--passphrase-file": (
+        "FILE",
         "a file with the passphrase: for init that of the state, else that of backups",
-        {"type": Path}),
+        {"type": Path},
+    ),
     "--port": ("PORT", "on this machine; default %(default)s", {"type": int, "default": 8427}),
     "--proxy": ("URL", "an HTTP proxy; by default that of https_proxy or http_proxy", {}),
-    "--root-password-file": ("FILE", "a file with root's password in the existing etcd",
-        {"type": Path}),
+    "--root-password-file": (
+        "FILE",
+        "a file with root's password in the existing etcd",
+        {"type": Path},
+    ),
     "--runbook-url": ("URL", "the page that alerts link to", {}),
-    "--s3-credentials": ("COMMAND",
-        "a credential_process on this machine, for the S3 targets that have no keys", {}),
-    "--scope": ("PREFIX", "check only this scope, such as /service/main/; may be repeated",
-        {"action": "append", "dest": "scopes"}),
+    "--s3-credentials": (
+        "COMMAND",
+        "a credential_process on this machine, for the S3 targets that have no keys",
+        {},
+    ),
+    "--scope": (
+        "PREFIX",
+        "check only this scope, such as /service/main/; may be repeated",
+        {"action": "append", "dest": "scopes"},
+    ),
     "--show-secrets": ("", "include keys and passwords", {}),
     "--skip-preview": ("", "do not run a preview first", {}),
     "--skip-unreachable": ("", "leave etcd on machines where the login fails", {}),
     "--source": ("URL", "wheel, directory or git+URL of this package; by default this copy's", {}),
     "--ssh-key": ("FILE", "private key for the nodes, or `agent`", {}),
     "--ssh-port": ("PORT", "SSH port of the nodes", {"type": int}),
-    "--ssh-transport": ("CLIENT",
+    "--ssh-transport": (
+        "CLIENT",
         "for machines that are not read from the state: builtin, or openssh for your own `ssh`",
-        {"choices": ("builtin", "openssh")}),
+        {"choices": ("builtin", "openssh")},
+    ),
     "--ssh-user": ("NAME", "login name on the nodes", {}),
-    "--stack": ("NAME", "the stack, in Pulumi Cloud also ORG/STACK; default %(default)s",
-        {"default": "prod"}),
-    "--to": ("TRANSPORT", "openssh or builtin; by default what the stack's settings say",
-        {"choices": ("openssh", "builtin")}),
+    "--stack": (
+        "NAME",
+        "the stack, in Pulumi Cloud also ORG/STACK; default %(default)s",
+        {"default": "prod"},
+    ),
+    "--to": (
+        "TRANSPORT",
+        "openssh or builtin; by default what the stack's settings say",
+        {"choices": ("openssh", "builtin")},
+    ),
     "--typed": ("", "write Python instead of an inventory", {}),
     "--use-proxy": ("", "reach S3 from this machine through the proxy of the nodes", {}),
     "--wait": ("SECONDS", "repeat the check for up to this long", {"type": int, "default": 0}),
@@ -97,7 +144,7 @@ ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
 # fmt: on
 
 _ABBREVIATED: Final = {"--fail-on-postgres": "--fail-on-"}
-"""A flag keeps its abbreviations up to this one, although a newer flag begins the same way."""
+"""The longest abbreviation that each flag keeps, although a newer flag has the same prefix."""
 _STATUSES: Final = {
     "status": (
         "healthy, no drift",
@@ -145,7 +192,7 @@ _LOADING: Final = (
 
 
 def _filled(text: str, label: str = "") -> str:
-    """A paragraph beside a label, as wide as the terminal. What is in backquotes stays whole."""
+    """Wrap a paragraph beside a label, without breaking text in backquotes."""
     width = max(_NARROWEST, min(shutil.get_terminal_size().columns - 1, _WIDEST))
     return textwrap.fill(
         re.sub(r"`[^`]*`", lambda code: code[0].replace(" ", "\0"), text),
@@ -172,7 +219,7 @@ class _Parser(argparse.ArgumentParser):
 
 class _MainParser(_Parser):
     def format_help(self) -> str:
-        """All commands by subject."""
+        """Return the help that lists all commands by subject."""
         usage = f"usage: {PROGRAM} COMMAND [ARGUMENT ...]\n       {PROGRAM} --help | --version"
         parts = [usage, _filled(_INTRODUCTION)]
         for heading, names in GROUPS.items():
@@ -182,14 +229,14 @@ class _MainParser(_Parser):
 
 
 def main_parser() -> _Parser:
-    """The parser of a command line without a command."""
+    """Return the parser for a command line without a command."""
     parser = _MainParser(prog=PROGRAM)
     parser.add_argument("--version", action="version", version=f"%(prog)s {installation.version()}")
     return parser
 
 
 def exit_statuses(name: str) -> dict[int, str]:
-    """The meanings of a command's exit statuses; empty if it only succeeds or fails."""
+    """Return the meanings of a command's exit statuses; empty if it only succeeds or fails."""
     if name not in _STATUSES:
         return {}
     cause = "the stack cannot be read" if "stack" in COMMANDS[name][1] else "a login is not usable"
@@ -210,7 +257,7 @@ def _epilog(name: str) -> str:
 
 
 def parser_of(name: str) -> _Parser:
-    """The parser of the words after a command."""
+    """Return the parser for a command's arguments."""
     function, arguments, purpose = COMMANDS[name]
     parser = _Parser(
         prog=f"{PROGRAM} {name}",
@@ -233,9 +280,10 @@ def parser_of(name: str) -> _Parser:
 
 
 def parse(words: list[str]) -> dict[str, Any]:
-    """The arguments, with `command`, `function` and the status of a `failure`.
+    """Return the parsed arguments, plus `command`, `function` and `failure`.
 
-    Raises SystemExit after help and usage errors.
+    `failure` is the exit status if the command fails. Raises SystemExit after help and usage
+    errors.
     """
     name, *rest = words or ["--help"]
     if name not in COMMANDS:
@@ -268,7 +316,11 @@ def parse(words: list[str]) -> dict[str, Any]:
 
 
 def _is_stack(word: str) -> bool:
-    """Tell a stack of this project from a path such as out/prod, which only Pulumi can do."""
+    """Return whether the word names a stack of this project.
+
+    Only Pulumi can tell ORG/prod from a path such as out/prod, so it is asked about words with a
+    slash.
+    """
     if StackName.parse(word).name not in project.stacks() or word.startswith(("/", "../")):
         return False
     return "/" not in word or project.has_stack(word)

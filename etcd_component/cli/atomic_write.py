@@ -26,10 +26,11 @@ def write_files(
 
 
 def add_gitignore(directory: Path) -> None:
-    """Have Git ignore a directory, before secrets are written into it.
+    """Make Git ignore a directory, before secrets are written into it.
 
-    Otherwise `git add -A` would add them, if the directory is in a checkout. An existing
-    `.gitignore` is not changed. Raises ReportedError if it ignores less, and OSError.
+    Otherwise `git add -A` would add the secrets, if the directory is in a checkout. An existing
+    `.gitignore` is not changed. Raises ReportedError if that file does not ignore everything, and
+    OSError.
     """
     file = directory / ".gitignore"
     if not file.exists():

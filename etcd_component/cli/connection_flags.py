@@ -30,9 +30,9 @@ def machines(
     ssh_key: str | None,
     ssh_transport: str | None = None,
 ) -> tuple[list[Node], dict[str, Any]]:
-    """The nodes, and the flags as parameters of an inventory. Raises ReportedError.
+    """Return the nodes, and the flags as inventory parameters. Raises ReportedError.
 
-    `place` names the hosts' argument in errors.
+    `place` is the name of the hosts' argument, for error messages.
     """
     hosts = [*dict.fromkeys(checked(place, value_types.SSH_HOST.read, host) for host in hosts)]
     key = None if ssh_key in {None, AGENT} else str(Path(ssh_key or "").expanduser().absolute())
@@ -55,7 +55,7 @@ def machines(
 
 
 def _nodes(hosts: Sequence[str], settings: Mapping[str, Any]) -> list[Node]:
-    """The logins follow from the flags, the site file and OpenSSH's configuration."""
+    """Return the nodes, with logins from the flags, the site file and OpenSSH's settings."""
     diagnostics = Diagnostics()
     logins = parse_settings(settings.get, os.environ, diagnostics).context.login_settings
     diagnostics.raise_errors()
@@ -81,7 +81,10 @@ def _with_flag(fix: str) -> str:
 
 
 def root_password(file: Path | None, *, ask: bool) -> str | None:
-    """The password from a file or the terminal; None without either. Raises ReportedError."""
+    """Read root's password from a file or the terminal; None if neither is requested.
+
+    Raises ReportedError.
+    """
     if file and ask:
         raise ReportedError("use either --root-password-file or --ask-root-password")
     if not (file or ask):
@@ -90,7 +93,7 @@ def root_password(file: Path | None, *, ask: bool) -> str | None:
     try:
         text = decode(file.read_bytes()) if file else getpass.getpass("Password of root: ")
     except (OSError, UnicodeDecodeError, EOFError):
-        # The name is not repeated: it may be the password itself.
+        # Do not print the file's name: the user may have passed the password itself.
         raise ReportedError(f"{flag}: the password cannot be read") from None
     if not (text := text.rstrip("\r\n")):
         raise ReportedError(f"{flag}: the password is empty")

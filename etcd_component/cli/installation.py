@@ -10,20 +10,20 @@ _ROOT = Path(__file__).resolve().parents[2]
 
 
 def _version_of_checkout() -> str:
-    """Empty for an installed package; a checkout is run without being installed."""
+    """Return the version in a checkout's pyproject.toml; empty for an installed package."""
     file = _ROOT / "pyproject.toml"
     project = tomllib.loads(file.read_text("utf-8")).get("project", {}) if file.exists() else {}
     return project["version"] if project.get("name") == NAME else ""
 
 
 def version() -> str:
-    """Such as `0.2.0`."""
+    """Return the package's version, such as `0.2.0`."""
     installed = (each.version for each in metadata.distributions(name=NAME))
     return _version_of_checkout() or next(installed, "unknown")
 
 
 def source() -> str:
-    """The URL from which pip installs this same copy (PEP 610); empty if none is recorded."""
+    """Return the URL from which pip installs this copy (PEP 610); empty if none is recorded."""
     if _version_of_checkout():
         return _ROOT.as_uri()
     records = (each.read_text("direct_url.json") for each in metadata.distributions(name=NAME))
@@ -35,6 +35,6 @@ def source() -> str:
 
 
 def installer() -> str:
-    """The program that has installed this copy, such as `pip` or `uv`; empty if unknown."""
+    """Return the program that installed this copy, such as `pip` or `uv`; empty if unknown."""
     records = (each.read_text("INSTALLER") for each in metadata.distributions(name=NAME))
     return (next(records, None) or "").strip()

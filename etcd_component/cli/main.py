@@ -53,7 +53,7 @@ def _run_with_log(arguments: dict[str, Any]) -> int:
 def _run(arguments: dict[str, Any]) -> int:
     name, function, failure = (arguments.pop(key) for key in ("command", "function", "failure"))
     module, _, function = function.partition(".")
-    # An exception instead of an immediate end, so that files with private keys are removed.
+    # Turn these signals into an exception, so that files with private keys are removed.
     for signal_number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(signal_number, lambda *_: sys.exit(UNREADABLE))
     try:
@@ -99,7 +99,10 @@ def _warn_of_namesake(stack: str) -> None:
 
 
 def _worded(error: ReportedError, stack: str | None) -> str:
-    """An error in the terms of its stack, whose state is read only if the terms matter."""
+    """Return an error's message, worded for the stack's inventory or program.
+
+    The state is read only if the two wordings differ.
+    """
     text = str(error)
     if not stack or isinstance(error, InvalidInventory) or render(text, Terms.ARGUMENTS) == text:
         return text

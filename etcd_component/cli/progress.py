@@ -17,12 +17,12 @@ class Progress:
     """What a command is doing."""
 
     def __init__(self, activity: str) -> None:
-        """`activity` is shown while there is no detail."""
+        """Start the clock. `activity` is shown while there is no detail."""
         self._activity, self._detail, self._began = activity, "", time.monotonic()
         self._since = self._began
 
     def tell(self, detail: str, *, since: float | None = None) -> None:
-        """Show this instead of the activity; an empty text shows the activity again.
+        """Show `detail` instead of the activity; an empty text shows the activity again.
 
         The seconds count from the monotonic time `since`, by default from the activity's start.
         """
@@ -36,10 +36,10 @@ class Progress:
 
 @contextlib.contextmanager
 def shown(activity: str, *, in_logs: bool = False) -> Iterator[Progress]:
-    """Keep one line up to date on a terminal, and erase it at the end.
+    """Keep a progress line up to date on a terminal, and erase it at the end.
 
-    Elsewhere a line is printed twice a minute, and only with `in_logs`: scripts and cron take
-    output on standard error for a failure.
+    Without a terminal, print the line twice a minute, but only with `in_logs`: scripts and cron
+    treat output on standard error as a failure.
     """
     progress, ended = Progress(activity), threading.Event()
     is_terminal = sys.stderr.isatty() and not terminal.is_dumb()

@@ -16,12 +16,15 @@ from etcd_component.state import backend
 
 
 def file() -> Path | None:
-    """The project file that Pulumi finds from here; None outside a project."""
+    """Return the project file that Pulumi finds from here; None outside a project."""
     return paths.project_file()
 
 
 def settings() -> dict[str, Any]:
-    """The content of the project file; empty without a valid one, which Pulumi reports."""
+    """Return the project file's content; empty if it is missing or invalid.
+
+    Pulumi reports an invalid file itself.
+    """
     path = file()
     try:
         return dict(yaml.safe_load(path.read_bytes())) if path else {}
@@ -31,7 +34,7 @@ def settings() -> dict[str, Any]:
 
 
 def stacks() -> list[str]:
-    """The stacks that have a file in the project, which needs neither backend nor passphrase."""
+    """Return the stacks that have a file in the project. Needs no backend or passphrase."""
     if not (path := file()):
         return []
     folder = path.parent / str(settings().get("stackConfigDir", ""))
@@ -45,7 +48,7 @@ def parts_of(stack: str) -> StackName:
 
 
 def has_stack(stack: str) -> bool:
-    """Tell whether Pulumi finds a stack of this name."""
+    """Return whether Pulumi finds a stack of this name."""
     try:
         return bool(backend.full_name(stack))
     except ReportedError:
@@ -63,12 +66,15 @@ def backend_url() -> str:
 
 
 def is_cloud(url: str) -> bool:
-    """Tell whether a backend is Pulumi Cloud, the only one that has organizations."""
+    """Return whether a backend is Pulumi Cloud, the only one that has organizations."""
     return url.startswith(("https://", "http://"))
 
 
 def selected_namesake(stack: str) -> str:
-    """Return the selected stack if only an organization, which `stack` omits, tells them apart."""
+    """Return the selected stack if it is `stack` in another than the default organization.
+
+    Return an empty string otherwise, or if `stack` names an organization.
+    """
     if "/" not in stack and is_cloud(backend_url()):
         with ignoring(ReportedError):
             if (selected := _shortest(backend.full_name(""))).endswith(f"/{stack}"):
@@ -77,7 +83,10 @@ def selected_namesake(stack: str) -> str:
 
 
 def _shortest(full_name: str) -> str:
-    """Leave out the parts that Pulumi adds again. Only it knows the default organization."""
+    """Return the shortest name that Pulumi expands to this full stack name.
+
+    Pulumi is asked, because only it knows the default organization.
+    """
     parts = StackName.parse(full_name)
     if parts.project != settings().get("name"):
         return full_name
@@ -90,7 +99,10 @@ def _shortest(full_name: str) -> str:
 
 
 def selected_stack() -> str:
-    """The stack that `pulumi` would act on, as `--stack` takes it. Raises ReportedError."""
+    """Return the stack that `pulumi` would act on, as `--stack` takes it.
+
+    Raises ReportedError.
+    """
     if named := os.environ.get("PULUMI_STACK"):
         # Pulumi may complete this variable with another organization than it adds to `--stack`.
         return selected_namesake(named) or named
@@ -113,7 +125,7 @@ def unreadable_state_error(error: backend.PulumiError) -> ReportedError:
 
 
 def require_cluster(stack: str, name: str | None, names: Collection[str]) -> None:
-    """Raises ReportedError if `--cluster` is set, and none of the stack's."""
+    """Raise ReportedError if `--cluster` names a cluster that the stack does not have."""
     if name is not None and name not in names:
         known = ", ".join(names)
         raise ReportedError(f"the stack {stack} has no cluster {name}; its clusters are: {known}")

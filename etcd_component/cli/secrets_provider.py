@@ -18,8 +18,8 @@ from etcd_component.model.errors import ReportedError
 def require_current(stack: str, deployment: Mapping[str, Any], file: Path | None) -> None:
     """Raise ReportedError if an update would replace the state's key service by a passphrase.
 
-    `file` is that of `--config-file`. Another key of a key service gets only a warning, because
-    the stack file is the newer one after the import of an earlier state.
+    `file` is the value of `--config-file`. A different key of a key service only causes a warning,
+    because after the import of an earlier state the stack file's key is the newer one.
     """
     recorded = deployment.get("secrets_providers")
     declared = stack_file.top_level(stack, Path.cwd(), file)
@@ -46,7 +46,7 @@ def require_current(stack: str, deployment: Mapping[str, Any], file: Path | None
 
 
 def _uses_passphrase(declared: Mapping[str, str]) -> bool:
-    """Choose the provider as Pulumi's `GetSecretsManager` does."""
+    """Return whether Pulumi would choose the passphrase provider, as in `GetSecretsManager`."""
     if declared.get("secretsprovider", "") not in {"", "default", "passphrase"}:
         return False
     if declared.get("encryptionsalt"):

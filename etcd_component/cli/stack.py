@@ -1,4 +1,4 @@
-"""The clusters that a command acts on: those of an inventory if there is one, else the state's."""
+"""The clusters that a command acts on, from the inventory if there is one, else from the state."""
 
 import os
 from collections.abc import Callable, Mapping, Sequence
@@ -37,7 +37,7 @@ from etcd_component.state.formats import UnknownFormat
 from etcd_component.state.records.stack import UNAVAILABLE, StackRecord
 
 AGENT = "agent"
-"""As `--ssh-key`: the keys of the SSH agent."""
+"""The value of `--ssh-key` that selects the keys of the SSH agent."""
 
 
 class Stack:
@@ -66,12 +66,12 @@ class Stack:
 
     @cached_property
     def exported(self) -> Mapping[str, Any]:
-        """Its state, with secrets in plain text."""
+        """The stack's state, with secrets in plain text."""
         return backend.export_state(self.name)
 
     @cached_property
     def values(self) -> Mapping[str, str]:
-        """Its configuration by full key; empty outside its project."""
+        """The stack's configuration by full key; empty outside its project."""
         own = project.parts_of(self.name).project
         is_here = project.file() and own == project.settings().get("name")
         return backend.configuration(self.name) if is_here else {}
@@ -86,7 +86,7 @@ class Stack:
 
     @cached_property
     def previous(self) -> StackRecord:
-        """Its last update; not available if the state is damaged."""
+        """The record of the last update; UNAVAILABLE if the state is damaged."""
         try:
             return from_export(self.exported)
         except UnknownFormat:
@@ -97,13 +97,13 @@ class Stack:
 
     @property
     def terms(self) -> Terms:
-        """The words of messages about it: those of arguments if all its clusters have them."""
+        """The wording of messages: that for a program if all clusters use it."""
         found = {each.terms for each in self.previous.clusters.values()}
         return Terms.ARGUMENTS if found == {Terms.ARGUMENTS} else Terms.INVENTORY
 
     @property
     def _reads_settings(self) -> bool:
-        """Whether it has an inventory. A program with arguments may have its own `etcd:` keys."""
+        """Whether the stack has an inventory. A typed program may have `etcd:` keys of its own."""
         texts = (self.values.get(f"{NAMESPACE}:{key}") for key in ("inventory", "inventoryFile"))
         if any(text not in (None, "", "{}") for text in texts):
             return True
@@ -112,9 +112,10 @@ class Stack:
         return bool(os.environ.get(SITE_FILE)) and not self._flags.get("inventory")
 
     def configuration(self, *, for_update: bool = False) -> Configuration | None:
-        """Its inventory as the program would load it; None without one.
+        """Return the inventory as the program would load it; None without an inventory.
 
-        Only `for_update` do an expired CA and an unknown setting count: they must not hide backups.
+        An expired CA and an unknown setting are errors only with `for_update`, because they must
+        not keep the user from the backups.
         """
         previous = self.previous
         values = self.values if for_update and self._reads_settings else {}
@@ -136,7 +137,7 @@ class Stack:
         return replace(configuration, clusters=tuple(completed))
 
     def declared_logins(self) -> tuple[LoginSettings, list[Login], list[Login]]:
-        """Its settings for SSH, and the logins of nodes and of other servers, without any key."""
+        """Return the SSH settings, the nodes' logins and other servers' logins, without keys."""
         declared = load(self._get, os.environ, previous=self.previous, offline=True)
         diagnostics = Diagnostics()
         settings = parse_settings(self._get, os.environ, diagnostics)
@@ -146,12 +147,15 @@ class Stack:
         return settings.context.login_settings, nodes, [e for e in servers if e not in nodes]
 
     def clusters(self, otherwise: str) -> Sequence[Cluster]:
-        """Its clusters; `otherwise` is the advice if there is none."""
+        """Return the inventory's clusters, or else the state's.
+
+        `otherwise` is the advice in the error if there is no cluster.
+        """
         configuration = self.configuration()
         return configuration.clusters if configuration else self.recorded_clusters(otherwise)
 
     def recorded_clusters(self, otherwise: str) -> Sequence[Cluster]:
-        """The clusters of its state; `otherwise` is the advice if there is none."""
+        """Return the state's clusters. `otherwise` is the advice in the error if there is none."""
 
         def with_login(instance: Instance) -> Instance:
             node = replace(instance.node, login=self.login(instance.node.login))
@@ -168,7 +172,10 @@ class Stack:
         return [replace(each, instances=(*map(with_login, each.instances),)) for each in found]
 
     def login(self, recorded: Login) -> Login:
-        """A login of the state with the flags' user and key; a bastion that shared one follows."""
+        """Return a recorded login with the user and key of the flags.
+
+        A bastion that shared the recorded user or key gets the new one too.
+        """
         login, bastion = recorded, recorded.bastion
         if self.ssh_user and self.ssh_user != recorded.user:
             login = replace(login, user=self.ssh_user, sudo=self.ssh_user != DEFAULT_USER)
@@ -192,7 +199,7 @@ class Stack:
         agent, passphrase = os.environ.get(AGENT_VARIABLE), self._get("sshPrivateKeyPassphrase")
         host = HostConfig(login.host, login.host, login.port, login.user)
         try:
-            # The last one is the agent if the key has a certificate.
+            # Take the last candidate, which is the SSH agent if the key has a certificate.
             *_, key = keys.named_keys(Path(file).expanduser(), host, agent, passphrase)
         except LoginError as error:
             raise ReportedError("--ssh-key: " + join("; ", error.findings[0])) from None
@@ -201,17 +208,17 @@ class Stack:
         )
 
     def owner(self, cluster: str) -> str:
-        """The stack's ID on the nodes of a cluster; empty before the first update."""
+        """Return the stack's ID on a cluster's nodes; empty before the first update."""
         return self._of_clusters.cluster(cluster).owner
 
     @cached_property
     def _of_clusters(self) -> StackRecord:
-        """Its record without the program's other resources. Raises ReportedError."""
+        """The record without the program's other resources. Raises ReportedError."""
         return from_export(self.exported, resource_types.CLUSTER)
 
 
 def checked(flag: str, read: Callable[[Any], Any], value: str) -> Any:
-    """The value of a flag, by one of the inventory's readers. Raises ReportedError."""
+    """Parse a flag's value with one of the inventory's readers. Raises ReportedError."""
     try:
         return read(value)
     except InvalidValue as invalid:
@@ -219,7 +226,10 @@ def checked(flag: str, read: Callable[[Any], Any], value: str) -> Any:
 
 
 def inventory_of(nodes: Sequence[str], **variables: object) -> dict[str, Any]:
-    """The inventory of the cluster `etcd` on the machines of `--node`. Raises ReportedError."""
+    """Return an inventory with the cluster `etcd` on the machines of `--node`.
+
+    Raises ReportedError.
+    """
     addresses = (checked("--node", address, node) for node in nodes)
     hosts = {host: {"etcd_seq": seq} for seq, host in enumerate(addresses, 1)}
     if len(hosts) < len(nodes):

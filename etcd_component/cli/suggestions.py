@@ -18,7 +18,10 @@ TASKS: Final = {
     "change-a-setting": ("change a setting", "config configure set edit"),
     "adoption": ("adopt a running cluster", "adopt import"),
 }
-"""The tasks that are edits, by their page: what they do, and the words that are tried for them."""
+"""The tasks that are done by an edit, by manual page.
+
+Each has a description, and the commands that users try for it.
+"""
 
 _SYNONYMS: Final = {
     "init": "new create setup",
@@ -46,7 +49,7 @@ def _nearest(typed: str, known: Collection[str]) -> str | None:
 
 
 def of_command(words: Sequence[str], commands: Collection[str]) -> list[str]:
-    """The sentences for a command line that does not begin with a command."""
+    """Return the error and the advice for a command line that begins with no command."""
     typed = words[0].partition("=")[0]
     by_word = {
         word: f"Did you mean `etcd-cluster {name}`?"
@@ -77,7 +80,10 @@ def of_command(words: Sequence[str], commands: Collection[str]) -> list[str]:
 
 
 def of_arguments(extra: Sequence[str], arguments: Sequence[str]) -> str:
-    """The error for words that a command does not take. A flag's value may be a password."""
+    """Return the error for arguments that a command does not take.
+
+    A flag's value is not repeated, because it may be a password.
+    """
     flag = next((word.partition("=")[0] for word in extra if word.startswith("-")), None)
     if flag is None:
         return f"unrecognized arguments: {' '.join(extra)}."

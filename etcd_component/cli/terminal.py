@@ -1,7 +1,8 @@
-"""All output of `etcd-cluster`. What is for people is filtered, because it may quote a node.
+"""All output of `etcd-cluster`.
 
-If the reader of a stream leaves, as `head` does, further output to that stream is discarded. The
-command finishes its work, and ends with its usual exit status.
+Control characters in text for people are escaped, because the text may quote a node. If the reader
+of a stream leaves, as `head` does, further output to that stream is discarded. The command finishes
+its work, and ends with its usual exit status.
 """
 
 import contextlib
@@ -16,7 +17,7 @@ from etcd_component.model.line_breaks import wrap
 from etcd_component.shared.io.printable import printable, printable_message
 
 _CODE_INDENT: Final = " " * 4
-"""As in Markdown, a line with this indent is there to be copied, so it is never broken."""
+"""As in Markdown, a line with this indent is meant to be copied, so it is never wrapped."""
 
 
 class _Screen:
@@ -55,7 +56,10 @@ def say(*messages: str, end: str = "\n") -> None:
 
 
 def verbatim(document: str, *, end: str = "\n", stream: TextIO | None = None) -> None:
-    """Print what a program reads, or what is filtered already, by default on standard output."""
+    """Print text without filtering, by default on standard output.
+
+    Use this for what a program reads, or for text that is filtered already.
+    """
     _write(document + end, stream or sys.stdout)
 
 
@@ -66,7 +70,7 @@ def pass_on(output: bytes, stream: TextIO) -> None:
 
 
 def paragraphs(*messages: str, stream: TextIO | None = None) -> None:
-    """Like `show`, but a terminal gets long lines broken between words."""
+    """Print messages like `show`, but wrap long lines between words on a terminal."""
     stream = stream or sys.stdout
     lines = "\n".join(map(_for_a_person, messages)).split("\n")
     if stream.isatty():
@@ -75,14 +79,17 @@ def paragraphs(*messages: str, stream: TextIO | None = None) -> None:
 
 
 def wrapped(line: str, width: int) -> str:
-    """A filtered line with a hanging indent. What the reader may copy stays in one piece."""
+    """Wrap a filtered line with a hanging indent, without breaking text meant for copying."""
     if len(line) <= width or line.startswith(_CODE_INDENT):
         return line
     return "\n".join(wrap(line, width, indent=len(line) - len(line.lstrip()) + 2))
 
 
 def agrees(question: str) -> bool:
-    """Ask on the terminal; anything but yes means no, and so does a question that is not seen."""
+    """Ask on the terminal, and return whether the answer is yes.
+
+    Return False without reading if the question could not be shown.
+    """
     # The question must be seen even if one of the two streams is redirected.
     stream = sys.stdout if sys.stdout.isatty() else sys.stderr
     _write(f"{printable(question)} [y/N] ", stream)

@@ -1,7 +1,7 @@
 """The log of one command, on standard error for `-v` and in the file of ETCD_CLUSTER_LOG.
 
-Pulumi stores what a program prints. So the program appends its lines to a temporary file, which the
-command follows. Unlike a pipe, a file cannot block an update.
+Pulumi stores what a program prints, so the program appends its log lines to a temporary file
+instead, which the command follows. Unlike a pipe, a file cannot block an update.
 """
 
 import contextlib

@@ -1,4 +1,4 @@
-"""Whether a project's Python environment still works. It breaks when its Python is replaced."""
+"""Checks of a project's Python environment, which breaks when its Python is replaced."""
 
 import re
 import shlex
@@ -21,7 +21,7 @@ _PROBE: Final = (
 
 
 def has(folder: Path, *packages: str) -> bool:
-    """Tell whether the environment's Python starts, is new enough, and finds these packages."""
+    """Return whether the environment's Python starts, is new enough, and finds the packages."""
     words = [str(folder.absolute() / "bin/python"), "-c", _PROBE, *packages]
     try:
         return not children.run(words, cwd=folder, capture_output=True, check=False).returncode
@@ -31,7 +31,10 @@ def has(folder: Path, *packages: str) -> bool:
 
 
 def is_broken(folder: Path) -> bool:
-    """Tell whether the environment exists but cannot run a program. Pulumi makes a missing one."""
+    """Return whether the environment exists but cannot run a program.
+
+    A missing environment is not broken, because Pulumi creates it.
+    """
     return (folder / "pyvenv.cfg").exists() and not has(folder, "pulumi")
 
 

@@ -21,7 +21,10 @@ _UNCHANGED_FILE = "use the SHA256SUMS file of the release, as it was published"
 
 
 def run(*, version: str, origin: str | None, proxy: str | None, typed: bool) -> None:
-    """Print only checksums that the file has. Raises ReportedError."""
+    """Print the settings for a release, with the checksums that the file lists.
+
+    Raises ReportedError.
+    """
     version = checked("VERSION", archives.version, version)
     if proxy and "@" in proxy:
         raise ReportedError("--proxy takes no login, which others could read; use https_proxy")
@@ -49,9 +52,9 @@ def run(*, version: str, origin: str | None, proxy: str | None, typed: bool) -> 
 
 
 def read(origin: str, proxy: str | None = None) -> releases.Checksums:
-    """The checksums in the SHA256SUMS file at a path or URL. Raises InvalidValue.
+    """Return the checksums in the SHA256SUMS file at a path or URL. Raises InvalidValue.
 
-    Without `proxy`, that of the environment is used.
+    Without `proxy`, the environment's proxy is used.
     """
     content = _download(origin, proxy) if "://" in origin else _read_file(Path(origin))
     if len(content) > MAX_CHECKSUMS_BYTES:

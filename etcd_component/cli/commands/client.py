@@ -47,7 +47,7 @@ def replaced(stack: str, name: str, cluster: str | None) -> None:
 
 
 def find_client(stack: str, name: str, cluster: str | None) -> ClientBundle:
-    """The client with that name in the output `clients`. Raises ReportedError."""
+    """Return the named client from the output `clients`. Raises ReportedError."""
     clients = [
         from_json(ClientBundle, client)
         for by_name in outputs.of_stack(stack)["clients"].values()

@@ -19,7 +19,7 @@ def run(shell: str) -> None:
 
 
 def answer() -> None:
-    """Give that script the completions that it asks for, and end the process."""
+    """Print the completions that the shell's script asks for, and end the process."""
     parser = arguments.main_parser()
     commands = parser.add_subparsers()
     for name, (_, _, purpose) in command_table.COMMANDS.items():

@@ -1,7 +1,7 @@
 """The command `defrag`: defragment one member after another, and disarm the alarm NOSPACE.
 
-Members, logins and root's password are those of the state. The agent of this package is sent along,
-so the one on the nodes may be older. Each node checks the cluster, and waits for its own turn.
+Members, logins and root's password come from the state. This package's agent is sent with each
+call, so the installed agent may be older. Each node checks the cluster, and waits for its own turn.
 """
 
 import json
@@ -67,9 +67,9 @@ class _Survey:
 
     members: Sequence[ObservedMember]
     declared: dict[int, DesiredMember]
-    """By member ID."""
+    """The stack's members, by member ID."""
     source: DesiredMember
-    """Whose node has answered."""
+    """The member whose node has answered."""
 
 
 class _Sweep:
@@ -84,10 +84,10 @@ class _Sweep:
         self.errors: list[str] = []
 
     def do(self, *, compact: bool) -> None:
-        """A member that fails does not stop the others, unless the quorum needs it.
+        """Defragment each member in turn, then disarm NOSPACE. Raises ReportedError.
 
-        It also runs during an unfinished update, which may be stuck at NOSPACE. Raises
-        ReportedError.
+        A member that fails does not stop the others, unless the quorum needs that member. The
+        command also runs during an unfinished update, because the update may be stuck at NOSPACE.
         """
         if not (self._asked and self._cluster.root_passwords):
             raise ReportedError(
@@ -112,11 +112,15 @@ class _Sweep:
         terminal.show(f"{self._cluster.name}: {described_size(reclaimed)} reclaimed in all")
         if self._has_seen_alarm or any(decide.is_full(each) for each in after):
             self._disarm(survey)
-        if not self._has_seen_alarm:  # Else the node that has disarmed it has said so.
+        # Otherwise the node that disarmed the alarm has reported that.
+        if not self._has_seen_alarm:
             terminal.show("the alarm NOSPACE is not raised")
 
     def _survey(self) -> _Survey:
-        """Raises ReportedError if no node answers, or if the quorum needs all that do."""
+        """Return the members as the first node that answers sees them.
+
+        Raises ReportedError if no node answers, or if the quorum cannot spare a voter.
+        """
         errors = []
         for member in list(self._asked):
             try:
@@ -133,7 +137,7 @@ class _Sweep:
         )
 
     def _read_survey(self, found: dict[str, Any], member: DesiredMember) -> _Survey:
-        """What a member's node has found. Raises ReportedError if no voter can be spared."""
+        """Decode a node's view of the members. Raises ReportedError if no voter can be spared."""
         members = [decode_member(each) for each in found["space"]]
         self._has_seen_alarm |= found["has_alarm"]
         if reason := decide.objection(members):
@@ -148,7 +152,10 @@ class _Sweep:
         return _Survey(members, declared, member)
 
     def _hint(self) -> str:
-        """A member that moves or rejoins is down until its update goes on."""
+        """Return the advice to finish the update first, if one is unfinished.
+
+        A member that moves or rejoins is down until its update continues.
+        """
         if all(each.files and each.files.rolled_out for each in self._cluster.members):
             return ""
         return Remedy(". If the unfinished update has stopped that member, run {up} first", up=UP)
@@ -156,7 +163,10 @@ class _Sweep:
     def _defragment(
         self, survey: _Survey, member: ObservedMember, options: Sequence[str], progress: str
     ) -> _Survey | None:
-        """The members afterwards; None if this one was not defragmented. Raises ReportedError."""
+        """Defragment a member, and return a new survey; None if it was skipped or failed.
+
+        Raises ReportedError.
+        """
         declared = survey.declared.get(member.id)
         if member.error:
             role = "voter" if member.is_voter else "learner"
@@ -195,9 +205,10 @@ class _Sweep:
         return self._read_survey(answer.document, declared)
 
     def _check_logins(self, member: DesiredMember) -> None:
-        """Raises ReportedError if a restart would lock Patroni out of an etcd that takes writes.
+        """Raise ReportedError if a restart would lock Patroni out of an etcd that takes writes.
 
-        The servers are asked only once, so that a silent one hardly delays the cure of NOSPACE.
+        The servers are asked only once after Patroni's keys could be read, so that an unresponsive
+        server hardly delays the recovery from NOSPACE.
         """
         reading, takes_writes = defrag_logins.read_etcd(self._stack, self._cluster)
         if not self._may_restart(member, reading):
@@ -238,7 +249,10 @@ class _Sweep:
             )
 
     def _may_restart(self, member: DesiredMember, reading: ScopesReading) -> bool:
-        """Predict the node's choice. Until its rollout, a member may run an older release."""
+        """Return whether the node may defragment the member by a restart.
+
+        Until its rollout has finished, a member may run an older release than the state says.
+        """
         return (
             defragments_unsafely(member.version)
             or not (member.files and member.files.rolled_out)
@@ -247,7 +261,7 @@ class _Sweep:
         )
 
     def _refuse_if_handed_back(self, member: DesiredMember) -> None:
-        """Raises ReportedError if this member, which serves, is on a node without the agent."""
+        """Raise ReportedError if an adopted member runs on a node that has no agent any more."""
         if not (member.is_adopted and member.files):
             return
         login = self._stack.login(member.files.login)
@@ -265,9 +279,11 @@ class _Sweep:
             raise ReportedError(decision.named(message))
 
     def _disarm(self, survey: _Survey) -> None:
-        """The smallest file shows best what a defragmentation cannot reclaim.
+        """Disarm NOSPACE from the member that can best explain a failure.
 
-        A member that has missed a higher quota comes first: it knows that remedy.
+        Prefer a member that has missed a higher quota, because its node knows that remedy.
+        Otherwise take the member with the smallest file if even that is full: it shows best what a
+        defragmentation cannot reclaim.
         """
         known = [each for each in survey.members if each.id in survey.declared and not each.error]
         highest = max(each.quota for each in survey.members)
@@ -279,7 +295,10 @@ class _Sweep:
         self._show(self._call(member, "disarm"))
 
     def _try_to_disarm(self, member: DesiredMember) -> None:
-        """Try to disarm, which stops no member, and suffices if only the one down was full."""
+        """Try to disarm NOSPACE, and ignore a failure.
+
+        Disarming stops no member, and it suffices if the only full member is the one that is down.
+        """
         with ignoring(CallError):
             self._show(self._call(member, "disarm", seconds=_TRY_SECONDS))
 

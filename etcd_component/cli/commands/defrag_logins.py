@@ -1,4 +1,7 @@
-"""The check of Patroni's logins before `defrag` restarts a voter, which ends their tokens."""
+"""The check of Patroni's logins before `defrag` restarts a voter.
+
+A restart invalidates Patroni's auth tokens, so Patroni must be able to log in again.
+"""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
@@ -33,7 +36,7 @@ def read_etcd(stack: Stack, cluster: DesiredCluster) -> tuple[ScopesReading, boo
 
 
 def try_logins(stack: Stack, cluster: DesiredCluster, reading: ScopesReading) -> TriedLogins:
-    """Have the servers in `hosts` try the logins in Patroni's files. Changes nothing."""
+    """Test the logins in Patroni's files on the servers in `hosts`. Changes nothing."""
     if reading.error:
         return TriedLogins(unknown=[f"Patroni's keys cannot be read ({reading.error})"])
     members = members_below(reading, "/")

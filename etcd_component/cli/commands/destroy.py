@@ -1,7 +1,8 @@
 """The commands `removal` and `destroy`: a `pulumi destroy` that works without some machines.
 
-Pulumi fails if it cannot log in to uninstall. For a Command without `delete` it makes no
-connection, so those of unreachable machines lose it in the state, and get it back afterwards.
+Pulumi fails if it cannot log in to uninstall, but makes no connection for a Command without
+`delete`. So `delete` is removed in the state from the Commands of unreachable machines, and
+restored afterwards.
 """
 
 import sys
@@ -55,7 +56,10 @@ def removal(stack: str) -> None:
 
 
 def _erased(previous: StackRecord) -> Iterator[str]:
-    """What an earlier destroy has done, and the recovery, which may have to begin before this."""
+    """Yield a warning for each cluster whose members an earlier destroy has erased.
+
+    The warning names the recovery, which may have to begin before this destroy.
+    """
     for record in previous.clusters.values():
         if text := erased_members.warning(record, shares_stack=len(previous.clusters) > 1):
             yield render(text, record.terms)
@@ -211,7 +215,7 @@ def _destroy(
 def _say_what_runs(
     previous: StackRecord, uninstalls: Sequence[Uninstall], failed: Mapping[str, tuple[str, str]]
 ) -> None:
-    """Name the machines that only seem to be down, before the user agrees to skip them."""
+    """Name the machines that run although SSH fails, before the user agrees to skip them."""
     kinds = {name: failures.kind_of(reason) for name, (_, reason) in failed.items()}
     silent = {name for name, kind in kinds.items() if kind in {None, Kind.UNCLEAR}}
     tried = {each.login for each in uninstalls if each.owner in silent}
@@ -228,7 +232,10 @@ def _say_what_runs(
 def _say_what_went_away(
     stack: str, previous: StackRecord, uninstalls: Sequence[Uninstall], since: float
 ) -> None:
-    """A destroy runs no program, which would explain the plugin's error."""
+    """Name the machines that became unreachable during the destroy.
+
+    A destroy does not run the program, so nothing else explains the command plugin's error.
+    """
     machines = {(each.login.host, each.login.port): each.login for each in uninstalls}
     gone = for_each(lambda login: logins.went_away(login, since), machines.values())
     for login, is_gone in zip(machines.values(), gone, strict=True):
@@ -251,17 +258,20 @@ def _say_what_went_away(
 
 
 def _warnings(previous: StackRecord, reachable: Collection[str]) -> list[str]:
-    """What only the machines know: members that the state lacks, and units that need etcd."""
+    """Return the warnings about members that the state lacks, and units that need etcd.
+
+    Only an inspection of the machines can find either.
+    """
     facts = dict(dependent_units.harmed(previous, reachable))
     seen = installed_instances.among(previous, facts)
     return [*replaced(previous.instances.values(), seen), *warnings(facts.items())]
 
 
 def _unrecorded_claims(previous: StackRecord) -> Iterator[str]:
-    """The machines that got the agent, and whose claim Pulumi may have missed.
+    """Yield an uninstall command for each machine that got the agent but has no recorded claim.
 
-    The claim may also have been refused because of another stack's member. With `--owner`, the
-    command leaves that alone.
+    Pulumi may have missed the claim. The claim may also have been refused because of another
+    stack's member; with `--owner`, the command leaves such a member alone.
     """
     for name, instance in previous.instances.items():
         cluster = previous.cluster(instance.cluster)
@@ -278,11 +288,14 @@ def _confirm(question: str, flag: str) -> None:
 def unreachable(
     uninstalls: Sequence[Uninstall], mend: Callable[[list[Login]], Collection[Login]] = lambda _: ()
 ) -> dict[str, tuple[str, str]]:
-    """Host and reason for each instance or monitor where a login fails; each is tried once.
+    """Return the host and the reason for each instance or monitor whose login fails.
 
-    `mend` gets the logins that fail, and returns those that it has replaced by working ones.
-    Raises ReportedError if a given password for sudo fails, or if all logins fail and one of them
-    lacks that password. Otherwise a machine whose sudo asks for it counts as unreachable.
+    Each login is tried once. `mend` gets the logins that fail, and returns those that it has
+    replaced by working ones.
+
+    Raises ReportedError if sudo rejects the given password, or if all logins fail and one of them
+    needs a sudo password that was not given. Otherwise a machine whose sudo asks for a password
+    counts as unreachable.
     """
     pairs = [(each.owner, each.login) for each in uninstalls]
     tried = sudo_password.distinct(login for _, login in pairs)
@@ -291,7 +304,8 @@ def unreachable(
         raise ReportedError(reason + ". No changes were made")
     if failed := [login for login in tried if reasons[login]]:
         reasons |= dict.fromkeys(mend(failed), "")
-    # With a forgotten -K, the state would go, and all members would stay.
+    # If the user only forgot -K, skipping all machines would delete the state and leave all members
+    # running.
     if all(reasons.values()) and (asks := [*filter(sudoers.lacks_password, reasons.values())]):
         raise ReportedError(asks[0] + ". No changes were made")
     return {name: (login.host, reasons[login]) for name, login in pairs if reasons[login]}
@@ -311,7 +325,7 @@ def _relogin(stack: str, failed: Collection[Login]) -> set[Login]:
 
 
 def by_hand(previous: StackRecord, name: str, host: str) -> str:
-    """What is left on a machine, and the command that removes it as the destroy would have."""
+    """Describe what is left on a machine, with the command that removes it like a destroy."""
     node, words = previous.machine(name), ["etcd-monitor uninstall"]
     if node.claim is None:
         return f"  {name} on {host} goes with the uninstall of its machine"

@@ -64,7 +64,7 @@ def variables_of(values: Mapping[str, Any], stack: str, cluster: str | None) -> 
 
 
 def _base_directory() -> Path:
-    """The runtime directory of the login session, or else ~/.cache.
+    """Return the login session's runtime directory if it is this user's, or else ~/.cache.
 
     After `su` or `sudo`, XDG_RUNTIME_DIR may be the directory of another user.
     """

@@ -90,7 +90,7 @@ def _results(typed: str, width: int) -> str:
 
 
 def _hit(hit: Hit, typed: str, width: int) -> str:
-    # The row of a typed name stands above the hits already.
+    # Skip the excerpt if it repeats the table row that is already printed above the hits.
     is_new = hit.passage and not (hit.passage.startswith(f"`{typed}`:") and definitions(typed))
     excerpt = [fill(hit.passage, width, "  ", "  ")] if is_new else []
     return "\n".join([fill(hit.title, width), *excerpt, f"  etcd-cluster help {hit.place.topic}"])

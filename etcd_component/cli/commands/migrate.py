@@ -18,7 +18,8 @@ from etcd_component.state import backend, formats, release_0_1
 
 def run(stack: str, *, new_outputs: bool) -> None:
     """Save the state and replace it, in one import. Raises ReportedError."""
-    with ignoring(formats.UnknownFormat):  # Raised after it has made sure that no run is active.
+    # `recover` raises this only after it has made sure that no run is active.
+    with ignoring(formats.UnknownFormat):
         recover(stack)
     encrypted = backend.export_state(stack, secrets=False, any_format=True)
     if any(map(formats.is_of_first, encrypted["deployment"].get("resources") or ())):
@@ -41,7 +42,10 @@ def run(stack: str, *, new_outputs: bool) -> None:
 
 
 def save(stack: str, state: Mapping[str, Any], before: str) -> Path:
-    """Write a state to a file that is named after its content, so that it replaces no other."""
+    """Write a state to a file, and return its path.
+
+    The name has a hash of the content, so that no other saved state is overwritten.
+    """
     text = json.dumps(state, indent=2)
     digest = hashlib.sha256(text.encode()).hexdigest()[:8]
     name = f"{StackName.parse(stack).file_stem}-before-{before}-{digest}.json"

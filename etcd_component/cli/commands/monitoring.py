@@ -16,7 +16,7 @@ from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 
 _MANIFEST = ".written.json"
-"""Lists the stack and its files, so that only those are ever removed."""
+"""The file that lists the stack and its files, so that no other file is ever removed."""
 
 
 def run(stack: str, directory: Path, at: str | None, runbook_url: str | None) -> None:
@@ -74,7 +74,7 @@ def _write_manifest(directory: Path, stack: str, files: Sequence[str]) -> None:
 
 
 def _remove(directory: Path, path: str) -> bool:
-    """Whether the file existed."""
+    """Remove a file, and its directory if that becomes empty; return whether it existed."""
     file = directory / path
     if not file.exists():
         return False

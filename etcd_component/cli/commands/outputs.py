@@ -36,7 +36,10 @@ def run(stack: str, *, show_secrets: bool) -> None:
 
 
 def of_stack(stack: str) -> dict[str, Any]:
-    """The documented outputs, secrets in plain text. Raises ReportedError without a cluster."""
+    """Return a stack's documented outputs, with secrets in plain text.
+
+    Raises ReportedError if the stack has no cluster.
+    """
     values: dict[str, Any] = revealed(of_state(backend.export_state(stack)))
     if "endpoints" not in values:
         raise ReportedError(
@@ -46,7 +49,7 @@ def of_stack(stack: str) -> dict[str, Any]:
 
 
 def of_state(exported: Mapping[str, Any]) -> dict[str, Any]:
-    """What `run_stack` would export, for the clusters to which clients can log in."""
+    """Return what `run_stack` would export, for the clusters that clients can log in to."""
     previous = from_export(exported, resource_types.CLUSTER)
     values = {name: value for name, value in exports(exported).items() if name == "runbook_url"}
     for cluster in clusters(previous, exports(exported)):
@@ -68,7 +71,7 @@ def _of_cluster(previous: ClusterRecord, cluster: Cluster) -> dict[str, Any]:
     scraper = pki.certificate(resource_names.monitoring_certificate(cluster.name)).identity
     if not (root and key and all(scraper)):
         return {}
-    # The members' bundles differ during a rotation.
+    # Join the CA bundles of all members, because they differ during a rotation.
     ca = "".join(dict.fromkeys(previous.of(each.name).pki["ca.crt"] for each in cluster.instances))
     accepted = passwords.accepted(previous)
     clients = {

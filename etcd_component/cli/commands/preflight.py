@@ -1,6 +1,6 @@
 """The command `preflight`: checks whether the nodes of a stack can run members; changes nothing.
 
-Each runs `etcd-node preflight` of this package, which is sent along and not installed.
+Each node runs this package's `etcd-node preflight`, which is sent with the call and not installed.
 """
 
 import shlex
@@ -41,7 +41,7 @@ from etcd_component.status.collect import nodes
 SECONDS = 130
 """Limit for `sudo -l`, which may ask a directory service."""
 _NO_OWNER = "none"
-"""The owner before the first update: no node is claimed by it."""
+"""A placeholder for the stack's owner before the first update. No node is claimed with it."""
 
 
 def run(stack: str, **flags: Any) -> int:
@@ -53,7 +53,7 @@ def run(stack: str, **flags: Any) -> int:
     configuration = source.configuration(for_update=True)
     declared = configuration or Configuration(tuple(source.recorded_clusters(advice)), ())
     update = plan_stack(source.previous, declared, time.time())
-    # Other machines than the stack's own are no update of it.
+    # Machines given with --node are not the stack's own, so there is no update to review.
     if configuration and not flags.get("nodes"):
         _review(update)
     members = [(plan, each) for plan in map(_inspected, update.clusters) for each in plan.present]
@@ -123,7 +123,10 @@ def _sudo_warnings(login: Login) -> list[str]:
 
 
 def _check_servers(stack: Stack, configuration: Configuration | None) -> None:
-    """Print whether each server of a client can get files. An update does not depend on that."""
+    """Print whether files can be delivered to each client's server.
+
+    A failure is only a warning, because an update does not depend on those servers.
+    """
     if configuration:
         servers = configuration.servers
     else:
@@ -134,7 +137,8 @@ def _check_servers(stack: Stack, configuration: Configuration | None) -> None:
 
 def _server_result(login: Login) -> tuple[bool, str]:
     login = sudo_password.on_server(login)
-    if login.lacks_host_key:  # It is trusted on first use, and gets none of the stack's secrets.
+    # The server is trusted on first use; this check sends it none of the stack's secrets.
+    if login.lacks_host_key:
         login = replace(login, obstacle=())
     if problem := _server_problem(login):
         return False, "warning: an update would deliver no files: " + problem
@@ -164,7 +168,10 @@ def _review(plan: StackPlan) -> None:
 
 
 def _inspected(plan: ClusterPlan) -> ClusterPlan:
-    """Complete a cluster that is to be adopted. Raises InvalidInventory as an update would."""
+    """Return the plan, completed by an inspection if the cluster is to be adopted.
+
+    Raises InvalidInventory as an update would.
+    """
     if not (plan.adopting and plan.cluster.settings.adopt):
         return plan
     found = inspected(plan, releases.published())
@@ -172,12 +179,15 @@ def _inspected(plan: ClusterPlan) -> ClusterPlan:
 
 
 def _replaced(plan: ClusterPlan) -> list[InstanceRecord]:
-    """Return the members that leave, if new ones join first and so must connect to them."""
+    """Return the leaving members if others join, since the new members must connect to them."""
     return [plan.previous.of(each.name) for each in plan.leaving] if plan.joining else []
 
 
 def _firewall_warnings(stack: Stack, plan: ClusterPlan, record: InstanceRecord) -> list[str]:
-    """Ask a leaving member whether it admits the new ones. Their own probes report its silence."""
+    """Return warnings if a leaving member's firewall blocks the new members.
+
+    A failed call is ignored: the new members' own probes report a member that does not answer.
+    """
     if record.login is None:
         return []
     agent = Agent(stack.login(record.login), record.cluster, record.name)

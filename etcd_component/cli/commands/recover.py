@@ -20,7 +20,7 @@ from etcd_component.state import backend, integrity
 
 
 def run(stack: str) -> None:
-    """Recover a stack, or say how. Raises ReportedError."""
+    """Recover a stack in a `file://` backend. Raises ReportedError with advice for others."""
     if _backend_directory() is None:
         raise ReportedError(
             "only the locks of a file:// backend can be checked from here. If no run is active,"
@@ -40,9 +40,10 @@ def run(stack: str) -> None:
 
 
 def recover(stack: str) -> dict[str, Any] | None:
-    """Prepare a stack for the next run. Return its state, if that was read and left as it is.
+    """Remove the locks, files and pending operations that a killed run has left.
 
-    Raises ReportedError if a run may be active, or if the state is damaged.
+    Return the state if it was read and not changed. Raises ReportedError if a run may be active, or
+    if the state is damaged.
     """
     directory, parts = _backend_directory(), project.parts_of(stack)
     owner, name = parts.project, parts.name
@@ -71,7 +72,7 @@ def recover(stack: str) -> dict[str, Any] | None:
 
 
 def _backend_directory() -> Path | None:
-    """That of the backend which Pulumi would use; None unless it is a `file://` one."""
+    """Return the `.pulumi` directory of the current backend; None unless it is `file://`."""
     scheme, _, path = project.backend_url().partition("?")[0].partition("://")
     return Path(path).expanduser() / ".pulumi" if scheme == "file" else None
 
@@ -98,7 +99,10 @@ def _remove_stale_lock(file: Path, stack: str) -> None:
 
 
 def _runs_since(pid: int, moment: float) -> bool:
-    """Whether a process runs; one that got the same ID after that moment does not count."""
+    """Return whether the process runs and started no later than `moment`.
+
+    A process that started later has only reused the ID.
+    """
     # Read before the uptime, so that a delay between the two makes the process older, not younger.
     now = time.time()
     try:
@@ -114,7 +118,11 @@ def _runs_since(pid: int, moment: float) -> bool:
 
 
 def _remove_pending_operations(stack: str, state: dict[str, Any]) -> None:
-    """Those of clusters are safe to repeat. Any other keeps them all: an import drops every one."""
+    """Remove the state's pending operations if all of them belong to this package.
+
+    These are safe to repeat. If any belongs to another resource, all are kept, because an import
+    would drop every one.
+    """
     pending = state["deployment"].pop("pending_operations")
     resources = [operation["resource"] for operation in pending]
     names = ", ".join(resource_names.of_urn(resource["urn"]) for resource in resources)

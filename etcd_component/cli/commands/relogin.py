@@ -1,7 +1,8 @@
 """The command `relogin`: writes the current logins and the current launcher into the state.
 
-Pulumi removes resources with the login in the state, and `status` and `destroy` use it, too. An
-update only replaces the login and the launcher of what it changes anyway, see `rerun_triggers`.
+Pulumi removes resources with the login in the state, and `status` and `destroy` use that login too.
+An update replaces the login and the launcher only in the steps that it changes anyway; see
+`rerun_triggers`.
 """
 
 from collections.abc import Callable, Collection, Iterable, Mapping
@@ -100,7 +101,10 @@ def _write_logins(source: Stack, configuration: Configuration | None) -> None:
 
 
 def _on_servers(configuration: Configuration | None, source: Stack) -> Callable[[Login], Login]:
-    """Return what finds today's login on a client's server. Without one, the recorded one stays."""
+    """Return a function that maps a server's recorded login to its current login.
+
+    The function returns the recorded login if there is no current one.
+    """
     if configuration is None:
         return lambda old: old if old.obstacle or old.uses_openssh else source.login(old)
     today = for_each(trial.settled, _usable(configuration.servers))
@@ -129,11 +133,11 @@ def _editable(source: Stack) -> Mapping[str, Any]:
 
 
 def _trust(source: Stack, fingerprints: Collection[str]) -> None:
-    """Put the host keys with these fingerprints into known_hosts and into the state."""
+    """Write the host keys with these fingerprints into known_hosts and into the state."""
     deployment, configuration = _editable(source), source.configuration()
     today = [node.login for node in configuration.nodes.values()] if configuration else []
     today += _usable(configuration.servers) if configuration else []
-    # A changed host key may be the very obstacle that the last update has recorded.
+    # Ignore the obstacle that the last update has recorded: it may be this very change of host key.
     servers = [replace(each.login, obstacle=()) for each in source.previous.servers]
     keys = trusted_keys([*today, *map(source.login, (*_recorded(source), *servers))], fingerprints)
     if missing := {*fingerprints} - {*map(fingerprint, keys.values())}:
@@ -166,7 +170,10 @@ def _trust(source: Stack, fingerprints: Collection[str]) -> None:
 def _with_former_hosts(
     configuration: Configuration, source: Stack
 ) -> Callable[[Login], Login | None]:
-    """Like `logins_in`; at a host or port that is no longer declared, it tries the other logins."""
+    """Return a lookup like `logins_in` that also covers hosts that are no longer declared.
+
+    On such a host or port, the lookup tries the logins of the declared machines.
+    """
     declared, state = logins_in(configuration), _recorded(source)
     today = [node.login for node in configuration.nodes.values()]
 
@@ -181,9 +188,9 @@ def _with_former_hosts(
 
 
 def replace_failed(stack: str, failed: Collection[Login]) -> set[Login]:
-    """Replace the logins that one of the inventory can stand in for; those that were replaced.
+    """Replace failed logins in the state by working ones from the inventory.
 
-    Raises ReportedError if the state cannot be written.
+    Return the logins that were replaced. Raises ReportedError if the state cannot be written.
     """
     source = Stack(stack)
     try:
@@ -215,7 +222,7 @@ def _recorded(source: Stack) -> frozenset[Login]:
 
 
 def logins_in(configuration: Configuration) -> Callable[[Login], Login | None]:
-    """Finds the configuration's login on the machine of a recorded one."""
+    """Return a function that finds the configured login for a recorded login's machine."""
     by_place = {
         (node.login.host, node.login.port): node.login for node in configuration.nodes.values()
     }

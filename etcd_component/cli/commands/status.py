@@ -55,7 +55,7 @@ def run(
 
 
 def _is_selected(stack: str) -> bool:
-    """Whether a command that names no stack would act on this one."""
+    """Return whether a command that names no stack would act on this stack."""
     try:
         return selected_stack() == stack
     except ReportedError:

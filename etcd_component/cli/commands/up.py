@@ -1,4 +1,4 @@
-"""The commands `up` and `preview`: those of Pulumi, also after a run was killed."""
+"""The commands `up` and `preview`, which recover from a killed run and then run Pulumi."""
 
 import json
 import os
@@ -18,11 +18,11 @@ from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.records.stack import StackRecord
 
 MAX_BYTES: Final = 128 * 1024
-"""Of the variable in which the engine passes the configuration: Linux's `MAX_ARG_STRLEN`."""
+"""The size limit of the variable with the stack's configuration: Linux's `MAX_ARG_STRLEN`."""
 
 
 def preview(stack: str, options: Sequence[str] = (), *, diff: bool = False) -> int:
-    """Return Pulumi's exit status. Raises ReportedError."""
+    """Preview an update; return Pulumi's exit status. Raises ReportedError."""
     virtualenv.require_working(stack)
     # This fails for a stack that does not exist, which Pulumi would offer to create.
     state = recover(stack) or backend.export_state(stack, secrets=False)
@@ -31,7 +31,7 @@ def preview(stack: str, options: Sequence[str] = (), *, diff: bool = False) -> i
 
 
 def up(stack: str, options: Sequence[str] = (), **flags: bool) -> int:
-    """Return Pulumi's exit status. Raises ReportedError."""
+    """Update the stack; return Pulumi's exit status. Raises ReportedError."""
     virtualenv.require_working(stack)
     before = recover(stack) or _exported(stack)
     _check_stack_file(stack, options, before)
@@ -75,7 +75,7 @@ def _check_stack_file(stack: str, options: Sequence[str], state: Mapping[str, An
 
 
 def length(values: Mapping[str, str]) -> int:
-    """Bytes of the environment variable with these values, including the NUL at its end."""
+    """Return the size of PULUMI_CONFIG with these values, in bytes, with its final NUL."""
     text = json.dumps(values, ensure_ascii=False, separators=(",", ":"))
     # Go writes these as `\u003c`.
     escaped = sum(text.count(character) for character in "<>&")
@@ -83,7 +83,10 @@ def length(values: Mapping[str, str]) -> int:
 
 
 def _say_how_to_connect(stack: str, before: StackRecord | None, after: StackRecord) -> None:
-    """Say it only for what is new, so that other updates end with their own closing lines."""
+    """Say how to connect to each cluster or monitor that this update has created.
+
+    Other updates print nothing here, so that they end with their own closing lines.
+    """
     urls = {
         name: ",".join(f"https://{endpoint}" for endpoint in cluster.endpoints)
         for name, cluster in after.clusters.items()

@@ -21,7 +21,10 @@ _DONE: Final = {
 
 
 def is_ours(urn: str) -> bool:
-    """Whether a resource is part of a cluster or the monitor, and not the program's own."""
+    """Return whether a resource belongs to this package rather than to the user's program.
+
+    The stack itself and Pulumi's default providers count as ours.
+    """
     kind = resource_types.of_urn(urn)
     if kind.startswith("pulumi:providers:"):
         return resource_names.of_urn(urn).startswith("default")
@@ -42,7 +45,7 @@ class ResourceChange:
 
     @classmethod
     def of(cls, step: Mapping[str, Any]) -> Self | None:
-        """From the metadata of an event; None if the step is not worth a line."""
+        """Return the change in an event's metadata; None for operations that are not listed."""
         if step["op"] in _UNLISTED:
             return None
         old, new = ((step.get(side) or {}).get("inputs") or {} for side in ("old", "new"))
@@ -54,20 +57,20 @@ class ResourceChange:
         return resource_names.of_urn(self.urn)
 
     def line(self, *, is_preview: bool) -> str:
-        """Such as `to replace: aws:ec2/instance:Instance node-1 (ami)`."""
+        """Return a line such as `to replace: aws:ec2/instance:Instance node-1 (ami)`."""
         keys = f" ({', '.join(self.keys)})" if self.keys else ""
         verb = _verb(self.operation, is_preview=is_preview)
         return f"{verb}: {resource_types.of_urn(self.urn)} {self.name}{keys}"
 
 
 def without_repeats(changes: Sequence[ResourceChange]) -> list[ResourceChange]:
-    """Leave out the deletions that are part of a listed replacement."""
+    """Return the changes without the deletions that are part of a listed replacement."""
     replaced = {("delete-replaced", each.urn) for each in changes if each.operation == "replace"}
     return [each for each in changes if (each.operation, each.urn) not in replaced]
 
 
 def counted(counts: Mapping[str, int], *, is_preview: bool) -> str:
-    """Pulumi's numbers of resources by operation, as a sentence."""
+    """Return Pulumi's counts of resources by operation, as a sentence."""
     ordered = sorted(counts, key=lambda operation: operation == "same")
     parts = [f"{counts[each]} {_verb(each, is_preview=is_preview)}" for each in ordered]
     return f"Resources: {', '.join(parts) or 'none'}."
@@ -80,7 +83,7 @@ def _verb(operation: str, *, is_preview: bool) -> str:
 
 
 def own_resources(changes: Sequence[ResourceChange], *, is_preview: bool) -> Iterator[str]:
-    """The names of our resources, in one line for each operation."""
+    """Yield one line for each operation, with the names of this package's resources."""
     names: dict[str, list[str]] = {}
     for change in changes:
         if is_ours(change.urn):
@@ -90,7 +93,7 @@ def own_resources(changes: Sequence[ResourceChange], *, is_preview: bool) -> Ite
 
 
 def diffs(changes: Sequence[ResourceChange]) -> Iterator[str]:
-    """Each changed passage once, below the names of all resources that have it."""
+    """Yield each changed passage once, below the names of all resources that have it."""
     owners: dict[str, list[str]] = {}
     for change in sorted(changes, key=lambda each: each.name):
         for passage in _passages(change):
@@ -117,7 +120,7 @@ def _passages(change: ResourceChange) -> Iterator[str]:
 
 
 def _lines(value: object, path: str = "") -> Iterator[str]:
-    """A value as lines, each with the path to its part."""
+    """Yield a nested value as lines, each prefixed with the path to its part."""
     if is_secret(value):
         value = "[secret]"
     if isinstance(value, dict | list):

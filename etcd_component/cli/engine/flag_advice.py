@@ -1,4 +1,4 @@
-"""Pulumi advises its own flags, which `etcd-cluster` lacks or takes only after `--`."""
+"""Rewording of Pulumi's errors that advise flags which `etcd-cluster` lacks or takes after `--`."""
 
 from typing import Final
 

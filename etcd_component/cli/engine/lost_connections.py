@@ -1,4 +1,4 @@
-"""The explanations of steps that had no connection. Under `pulumi`, a hook gives them."""
+"""Explanations for steps that failed to connect. Under plain `pulumi`, a hook prints them."""
 
 from collections.abc import Mapping
 from functools import cache, partial
@@ -17,8 +17,11 @@ from etcd_component.status.collect import signs_of_life
 
 
 def explained(errors: Mapping[str, str], stack: str) -> list[str]:
-    """Explain these errors, which are by step. Of several with one cause, the first is named."""
-    # Other errors are not worth reading the state.
+    """Return explanations of the connection errors among `errors`, which are keyed by step.
+
+    Errors with the same cause get one explanation, which names the first step.
+    """
+    # Read the state only if there is a connection error.
     if not any(explanation("", "", DEFAULT_PORT, each, lambda _: "") for each in errors.values()):
         return []
     previous, failures = _record(stack), []

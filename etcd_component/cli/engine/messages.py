@@ -10,13 +10,14 @@ from etcd_component.cli import terminal
 class Messages:
     """The messages of one run of Pulumi.
 
-    A preview ends with its notes and warnings. An update prints a warning that its preview did not
-    have before the next step, because it may be a reason to interrupt. Its closing lines stand
-    alone: they have each open warning and each remaining task in full, with the worst last.
+    A preview ends with its notes and warnings. If an update gets a warning that its preview did not
+    have, it prints the warning before the next step, because the user may want to interrupt. An
+    update's closing lines can be read alone: they repeat each open warning and each remaining task
+    in full, with the worst last.
     """
 
     def __init__(self, shown: ShownMessages, *, is_preview: bool) -> None:
-        """A preview and its update share `shown`."""
+        """Start without messages. A preview and its update share `shown`."""
         self._shown, self._is_preview = shown, is_preview
         self._follows_preview = bool(shown)
         self._messages: list[Message] = []
@@ -24,7 +25,7 @@ class Messages:
         self._printed_notes: set[Message] = set()
 
     def add(self, new: Message) -> None:
-        """Take a message, and print it now unless it waits for a step or for the end."""
+        """Add a message, and print it now unless it is held for the next step or the end."""
         if new.is_summary and (self._is_preview or new.rank is Rank.NOTE):
             self._summaries.append(new)
             self._shown.add(new)
@@ -36,7 +37,10 @@ class Messages:
             self._print_if_new(new)
 
     def before_step(self) -> None:
-        """Print the new warnings. A summary is no end: removals and other clusters follow it."""
+        """Print the held warnings that were not shown yet.
+
+        Steps may still follow a cluster's summary: removals, and the steps of other clusters.
+        """
         if not self._is_preview:
             for each in filter(_outlasts_update, self._messages):
                 self._print_if_new(each)
@@ -64,8 +68,12 @@ class Messages:
         return "\n".join(map(_labelled, ordered))
 
     def _open(self, *, has_succeeded: bool) -> Iterator[Message]:
-        """Yield what still applies. After trouble so does each precaution: it may be the cause."""
-        # A summary is among these only if it is a warning, as when a primary has changed.
+        """Yield the warnings and tasks that still apply after the update.
+
+        If it failed or ended with a warning, include the warnings that a success would have
+        settled, because one of them may explain the trouble.
+        """
+        # `_messages` holds a summary only if that is a warning, as when a primary has changed.
         went_well = has_succeeded and not any(each.is_summary for each in self._messages)
         for each in self._messages:
             if _outlasts_update(each) or (each.rank >= Rank.WARNING and not went_well):
@@ -85,7 +93,10 @@ def _after_success(value: Message) -> Message:
 
 
 def _distinct(found: Iterable[Message]) -> list[Message]:
-    """Keep one warning for each cause: the most urgent, and of equals the first with advice."""
+    """Keep all notes and one warning for each cause.
+
+    Prefer the most urgent warning, then one with details, then one with a remedy, then the first.
+    """
     candidates, seen = [*enumerate(found)], ShownMessages()
     kept = {}
     for place, each in sorted(candidates, key=lambda e: _preference(e[1]), reverse=True):

@@ -13,7 +13,7 @@ class Notices:
     """The lines that were shown for each machine, so that no notice is shown twice."""
 
     def __init__(self) -> None:
-        """Begin with no line."""
+        """Start with no line shown."""
         self._shown: defaultdict[str, set[str]] = defaultdict(set)
         self._forms: set[str] = set()
         """The lines that have followed a proof on any machine, without their numbers."""
@@ -45,11 +45,14 @@ class Notices:
         return own, new
 
     def remember(self, step: RunningStep, lines: Iterable[str]) -> None:
-        """Take the lines of a step that are shown."""
+        """Record that these lines of a step were shown."""
         self._shown[subject_of(step.urn)].update(lines)
 
     def _shown_for(self, subject: str) -> set[str]:
-        """Return the lines of a subject. The steps of a cluster run on one of its members."""
+        """Return the lines that were shown for a subject.
+
+        For a cluster, include the lines of its members, because its steps run on one of them.
+        """
         own = re.compile(rf"{re.escape(subject)}(-\d+)?")
         return {line for name in self._shown if own.fullmatch(name) for line in self._shown[name]}
 

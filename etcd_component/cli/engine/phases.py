@@ -12,7 +12,7 @@ from etcd_component.shared.machine.node_services import SERVICES
 class _Phase(NamedTuple):
     heading: str
     usual_lines: int = 1
-    """A step that prints more has done something unusual, so all of its lines are shown."""
+    """The most lines that a routine step prints. If it prints more, all of its lines are shown."""
 
 
 _MONITOR: Final = _Phase("Setting up the monitor")
@@ -36,7 +36,7 @@ _DELETION_PHASES: Final = {
 
 
 def activity(step: RunningStep) -> str:
-    """Return what a step is doing while it has printed nothing."""
+    """Return the progress text for a step that has printed nothing yet."""
     if step.kind == "rollout":
         return "restarting if needed"
     if phase := _phase(step):
@@ -46,7 +46,7 @@ def activity(step: RunningStep) -> str:
 
 
 class Phases:
-    """Each heading is shown once, whatever the number of members and clusters."""
+    """The phases of one run. Each heading is shown once, for all members and clusters."""
 
     def __init__(self) -> None:
         """Begin before the first phase."""
@@ -74,7 +74,8 @@ class Phases:
         if result.restarted or result.member == "joined":
             return False
         if step.kind == "declared":
-            # It has a line for each user. Only pruning and restored data make it delete any.
+            # This step prints a line for each user, so its length says nothing. It deletes users
+            # only when it prunes, or after a restore.
             return step.is_creation and not (result.remove or self._is_restore)
         # When these run again, they may start a stopped member or change root's password.
         return is_brief and (step.is_creation or step.kind not in {"member", "access"})

@@ -27,7 +27,7 @@ _STDERR: Final = 2
 
 @dataclass(frozen=True, slots=True)
 class PulumiExit:
-    """How Pulumi has ended. It may succeed although it was interrupted."""
+    """The way Pulumi has ended. It may succeed although it was interrupted."""
 
     status: int
     was_interrupted: bool = False

@@ -1,6 +1,6 @@
-"""What a person sees of one run of Pulumi. A message that is not known here is always shown.
+"""The display of one run of Pulumi. A message of an unknown kind is always shown.
 
-The events are those of `sdk/go/common/apitype/events.go` in Pulumi's source.
+The events are defined in `sdk/go/common/apitype/events.go` in Pulumi's source.
 """
 
 import json
@@ -25,7 +25,7 @@ from etcd_component.model.words import join_words
 _FAILED_COMMAND: Final = re.compile(r'(.*?): running "(?:[^"\\]|\\.)*":\s*(.*)', re.DOTALL)
 _CANCELLING: Final = " received; cancelling"
 _UNSENT: Final = " hostLogFailed="
-"""After Ctrl-C, the plugin's library may log the lines of a step to standard error with this."""
+"""The mark of step output that the plugin's library may log to standard error after Ctrl-C."""
 
 
 class ProgressReport:
@@ -40,22 +40,22 @@ class ProgressReport:
         is_destroy: bool = False,
         stack: str = "",
     ) -> None:
-        """`shown` collects the messages of a preview, for the report of its update."""
+        """Start a report. `shown` collects a preview's messages for its update's report."""
         self._progress, self._is_preview, self._is_destroy = progress, is_preview, is_destroy
         self._messages = Messages(shown, is_preview=is_preview)
         self._changes: list[ResourceChange] = []
         self._steps, self._errors = StepDisplay(progress), RunErrors(stack)
         self._removed: list[str] = []
-        """The update has deleted these clusters and monitors, of which the program says nothing."""
+        """The clusters and monitors that the update has deleted. The program reports none."""
         self._stack = stack
         self._counts: Mapping[str, int] = {}
 
     def read_error(self, line: str) -> None:
-        """Take a line of Pulumi's standard error."""
+        """Handle a line of Pulumi's standard error."""
         self._errors.read_error(line)
 
     def read_event(self, line: str) -> None:
-        """Take a line of Pulumi's standard output."""
+        """Handle a line of Pulumi's standard output, normally a JSON event."""
         if not line.strip():
             return
         try:
@@ -154,15 +154,17 @@ class ProgressReport:
 
     def _warn(self, of_nodes: Iterable[Message]) -> None:
         for each in of_nodes:
-            # The program repeats these with the same commands, so that each is shown once.
+            # Render the commands as the program does when it repeats these warnings, so that the
+            # repeats are recognised and each warning is shown once.
             self._messages.add(each.rendered(advised_commands.typed().render))
 
     def conclude(
         self, status: int, *, with_diff: bool, on_success: Callable[[], None] | None = None
     ) -> None:
-        """Print what has waited for the end, the most important last.
+        """Print everything that was held for the end, the most important last.
 
-        `on_success` adds to the outcome of an update, before its warnings and remaining tasks.
+        `on_success` may print more after the outcome of an update, before its warnings and
+        remaining tasks.
         """
         self._steps.abandon_all()
         if self._is_preview and (action := self._messages.summary(has_succeeded=not status)):

@@ -1,4 +1,4 @@
-"""The course of `preview`, `up` and `destroy`: passphrase, preview, confirmation and change."""
+"""The flow of `preview`, `up` and `destroy`: passphrase, preview, confirmation and change."""
 
 import contextlib
 import os
@@ -31,11 +31,17 @@ _NEUTRAL: Final = {
     "up": _SHARED | {"continue-on-error"},
     "destroy": _SHARED | {"continue-on-error"},
 }
-"""Pulumi's options that ask for no other output, question or configuration."""
+"""Pulumi's options that work with our display.
+
+They ask for no other output, question or configuration.
+"""
 _AS_VARIABLES: Final = frozenset(
     {"debug", "diff", "json", "output", "preview-only", "skip-preview", "strict", "yes"}
 )
-"""The variables `PULUMI_OPTION_*` that do. A shell may have others, for any command of Pulumi."""
+"""The options that need Pulumi's display if they are set as `PULUMI_OPTION_*` variables.
+
+Other such variables are ignored here, because a shell may have them for any command of Pulumi.
+"""
 _PREVIEWS: Final = {"up": ["preview"], "destroy": ["destroy", "--preview-only"]}
 _ACTIVITIES: Final = {"up": "Updating", "destroy": "Destroying"}
 _ReadState = Callable[[], Mapping[str, Any]]
@@ -50,15 +56,15 @@ def pulumi(
     on_success: Callable[[], None] | None = None,
     **flags: bool,
 ) -> int:
-    """Run a command with `yes`, `skip_preview` or `diff`; return Pulumi's exit status.
+    """Run a command with the flags `yes`, `skip_preview` or `diff`; return its exit status.
 
-    Pulumi keeps its own display if an option may concern it, or if it has a question that only it
-    can ask. Otherwise `question` replaces the usual confirmation. `on_success` prints what the
-    caller has to add to the outcome. `state` saves an export if the caller has just read it,
-    without secrets. Raises ReportedError.
+    Pulumi keeps its own display if an option may affect the display, or if Pulumi has a question
+    that only it can ask. Otherwise `question` replaces the usual confirmation. `on_success` prints
+    what the caller adds to the outcome. `state` is the state without secrets, if the caller has
+    just read it; that saves an export. Raises ReportedError.
     """
     given = PulumiCommandLine.parse(["pulumi", *options], {}).flags
-    # Our own options follow these, and must not be taken for a missing value.
+    # We append our own options, and Pulumi must not take one of them for a missing value.
     is_complete = "--" not in options and all(value for _, value in given)
     names = {name for name, _ in given}
     names |= {name for name, _ in PulumiCommandLine.parse([], os.environ).flags} & _AS_VARIABLES
@@ -92,9 +98,9 @@ def _is_interactive() -> bool:
 
 
 def _answer_in_advance(stack: str, before: _ReadState, context: contextlib.ExitStack) -> bool:
-    """Ask for the passphrase, as Pulumi cannot while it prints events.
+    """Ask for the passphrase now, because Pulumi cannot ask while it prints events.
 
-    False if it has other questions: for a login, a new stack or a new passphrase.
+    Return False if Pulumi must ask itself, as for a login, a new stack or a new passphrase.
     """
     if not _is_interactive():
         return True
@@ -123,7 +129,11 @@ def _deployment(stack: str) -> Any:
 
 
 def _basis(stack: str, deployment: Mapping[str, Any]) -> object:
-    """The configuration and the state, which a single run of Pulumi holds fixed while it asks."""
+    """Return the configuration and the state on which a preview is based.
+
+    A plain `pulumi up` holds both fixed while it asks for confirmation. Here the preview is a
+    separate run, so the caller compares them before and after.
+    """
     return repr(stack_file.settings(stack, Path.cwd())), deployment.get("resources")
 
 
@@ -156,7 +166,7 @@ def _reported(
                     is_confirmed=is_confirmed,
                 ),
             )
-        with ignoring(OSError):  # Nobody reads any more; the exit status counts.
+        with ignoring(OSError):  # The output cannot be written; still return the exit status.
             with_diff = bool(flags.get("diff") and (is_preview or flags.get("skip_preview")))
             report.conclude(exited.status, with_diff=with_diff, on_success=on_success)
         return exited

@@ -17,9 +17,9 @@ _CONSEQUENCE: Final = re.compile(
     r"(error: )?((preview|update|destroy) (failed|canceled)"
     r"|an unhandled error occurred: [Pp]rogram exited with non-zero exit code: 1)"
 )
-"""What Pulumi adds to another error."""
+"""The generic lines that Pulumi prints after another error."""
 _REFUSED: Final = frozenset({"Process exited with status 1", "exit status 1", "exit status 255"})
-"""The causes that add nothing to the output of the agent or of the launcher."""
+"""The failure reasons that add nothing to the output of the agent or of the launcher."""
 _NO_PLUGIN: Final = re.compile(r"Could not automatically download|failed to download plugin")
 _PLUGIN_ADVICE: Final = (
     "Pulumi cannot download a plugin. If this machine has no access to the internet, see"
@@ -31,7 +31,7 @@ class RunErrors:
     """The errors of the engine, of the program and of the steps."""
 
     def __init__(self, stack: str) -> None:
-        """`stack` is named in the advice."""
+        """Start without errors. `stack` is named in the advice."""
         self._stack = stack
         self._errors: list[str] = []
         self._step_errors: dict[str, str] = {}
@@ -41,7 +41,7 @@ class RunErrors:
         self._lacks_plugin = False
 
     def read_error(self, line: str) -> None:
-        """Take a line of Pulumi's standard error."""
+        """Print a line of Pulumi's standard error, or hold it if it only follows another error."""
         if _CONSEQUENCE.fullmatch(line):
             self._errors.append(line)
         else:
@@ -51,17 +51,17 @@ class RunErrors:
             terminal.say("error: " + advice if advice else flag_advice.reworded(line, self._stack))
 
     def add(self, text: str) -> None:
-        """Take an error that is shown as it is."""
+        """Record an error that is printed at the end."""
         self._errors.append(f"error: {text}")
         self._lacks_plugin |= bool(_NO_PLUGIN.search(text))
 
     def explain_connection(self, urn: str, text: str) -> None:
-        """Take a step's error, to add advice if the step has lost its connection."""
+        """Record a step's error, to add advice at the end if the step lost its connection."""
         self._step_errors.setdefault(resource_names.of_urn(urn), text)
 
     def add_failed_command(self, urn: str, cause: str, output: str) -> None:
-        """Take the failure of a step's command, which is shown with all of its lines."""
-        if error := launcher_log.password_error(output):  # All steps have it.
+        """Record the failure of a step's command, which is shown with all of its lines."""
+        if error := launcher_log.password_error(output):  # All steps fail alike, so name none.
             self.add(advised_commands.of_node(f"{error[0]}. Fix: {error[1]}"))
             return
         lines = RunningStep(urn, output=output.split("\n")).sentences

@@ -26,7 +26,7 @@ def is_our_step(urn: str) -> bool:
 
 
 def subject_of(urn: str) -> str:
-    """Return the name by which a person knows what a resource works on."""
+    """Return the name of what a resource works on, such as a member or a cluster."""
     name = resource_names.of_urn(urn)
     return transcript.subject(name) if changes.is_ours(urn) else name
 
@@ -41,7 +41,7 @@ class RunningStep:
     output: list[str] = field(default_factory=list)
 
     def read(self, lines: Iterable[str]) -> list[Message]:
-        """Take further output, log its lines for people, and return its new warnings."""
+        """Append output, log its human-readable lines, and return its new warnings."""
         logged = len(transcript.for_people(self.output))
         warned = len([*transcript.warnings(self.name, self.output)])
         self.output.extend(lines)
@@ -50,7 +50,7 @@ class RunningStep:
         return [*transcript.warnings(self.name, self.output)][warned:]
 
     def catch_up(self, output: str) -> list[Message]:
-        """Like `read`, for the whole output, of which some lines may have been read."""
+        """Read the lines of the whole output that were not read yet; return new warnings."""
         return self.read([line for line in output.split("\n") if line not in self.output])
 
     @property
@@ -97,5 +97,5 @@ class RunningStep:
         return " ".join(map(str.strip, said[-1])) if said else ""
 
     def named(self, lines: Iterable[str]) -> list[str]:
-        """Return lines of this step, each beginning with its subject."""
+        """Return the lines, each prefixed with this step's subject."""
         return [transcript.of_step(self.name, line) for line in lines]

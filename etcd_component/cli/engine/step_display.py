@@ -23,25 +23,26 @@ class StepDisplay:
         """The members that have restarted."""
 
     def begin(self, urn: str, operation: str) -> None:
-        """Take the start of an operation on a resource."""
+        """Record the start of an operation on a resource."""
         self._running.setdefault(urn, RunningStep(urn)).operation = operation
         self._tell_progress()
 
     def read(self, urn: str, text: str) -> list[Message]:
-        """Take lines of a step."""
+        """Append lines to a step's output."""
         warnings = self._running.setdefault(urn, RunningStep(urn)).read(text.split("\n"))
         self._tell_progress()
         return warnings
 
     def succeed(self, metadata: Mapping[str, Any]) -> list[Message]:
-        """Take the event for the end of a step, and print its lines or its phase."""
+        """End a step that has succeeded, and print its lines or its phase's heading."""
         step = self._running.pop(metadata["urn"], None)
         self._tell_progress()
         if step is None or not is_our_step(step.urn):
             return []
         warnings = []
         if self._is_cancelled:
-            # The plugin has passed on no line since, and it keeps no output of a deletion.
+            # After Ctrl-C the plugin streams no more lines, so take them from the step's outputs. A
+            # deletion has no outputs.
             warnings = step.catch_up(_new_output(metadata) or "done")
             _show(step.named(step.sentences))
         else:
@@ -81,7 +82,7 @@ class StepDisplay:
         return f"Waiting for {join_words(dict.fromkeys(map(subject_of, self._running)))}"
 
     def _tell_progress(self) -> None:
-        """Name the step that has run longest, with its last line."""
+        """Show the longest-running step and its last line as the progress line."""
         named = (urn for urn in self._running if is_our_step(urn) or not changes.is_ours(urn))
         step = self._running.get(next(named, ""))
         if self._running and self._is_cancelled:

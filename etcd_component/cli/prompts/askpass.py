@@ -1,4 +1,4 @@
-"""The password for sudo during one command: that of the person's program, or the one of `-K`."""
+"""The password for sudo during one command, from the user's askpass program or from `-K`."""
 
 import contextlib
 import getpass
@@ -18,12 +18,16 @@ from etcd_component.ssh import launcher
 from etcd_component.ssh.sudo.sudo_password import ASKPASS, RUN
 
 _PROGRAM: Final = str(Path(__file__).absolute().with_suffix(".sh"))
-"""It is part of the package, because the temporary directory may be mounted with noexec."""
+"""The askpass script. It is in the package, because the temporary directory may be noexec."""
 
 
 @contextlib.contextmanager
 def provided(*, ask: bool) -> Iterator[None]:
-    """Make all launchers meanwhile one run, also those under `pulumi`. Raises ReportedError."""
+    """Provide sudo's password to all launchers while the context is open.
+
+    The launchers, including those that `pulumi` starts, also get a common run ID. Raises
+    ReportedError.
+    """
     variables = {RUN: str(os.getpid())}
     with contextlib.ExitStack() as held:
         if ask:

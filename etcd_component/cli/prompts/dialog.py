@@ -21,15 +21,16 @@ _LAUNCHER = re.compile(
 
 
 def has_person() -> bool:
-    """Whether the command was typed on a terminal."""
+    """Return whether a person typed the command on a terminal."""
     return sys.stdin.isatty() and sys.stdout.isatty() and not _is_in_script()
 
 
 def _is_in_script() -> bool:
-    """Whether a shell script, make or another program runs this command.
+    """Return whether a shell script, make or another program runs this command.
 
-    A script inherits the terminal that it was started from. Those written for releases up to 0.4
-    expect no question, and go on with `pulumi stack init`, which fails if the stack exists.
+    A script inherits the terminal that it was started from, so `isatty` cannot tell. Scripts
+    written for releases up to 0.4 expect no question, and continue with `pulumi stack init`, which
+    fails if the stack exists.
     """
     # An interactive shell gives each command a process group of its own, in the foreground.
     with ignoring(OSError):
@@ -44,7 +45,10 @@ def _is_in_script() -> bool:
 
 
 def _shares_input(process: int) -> bool:
-    """False if the process has made a terminal for this command, and so expects questions."""
+    """Return whether a process has the same standard input as this one; True if unknown.
+
+    A process with another input has created a terminal for this command, and so expects questions.
+    """
     try:
         return os.path.samestat(Path(f"/proc/{process}/fd/0").stat(), os.fstat(0))
     except OSError:
@@ -70,14 +74,20 @@ def explain(paragraph: str, *commands: str) -> None:
 
 
 def ask(question: str, flag: str, *, secret: bool = False) -> str:
-    """The answer. Raises ReportedError, which names `flag`, if nobody can be asked."""
+    """Ask a question, and return the answer.
+
+    Raises ReportedError, which advises `flag`, if no person can be asked.
+    """
     if not has_person():
         raise ReportedError(f"a script cannot be asked; add {flag}")
     return getpass.getpass(f"{question} ") if secret else input(f"{question} ").strip()
 
 
 def agrees(question: str, flag: str) -> bool:
-    """Whether the answer is yes; an empty one means no. Raises as `ask` does."""
+    """Ask a question, and return whether the answer is yes. Raises as `ask` does.
+
+    An empty answer means no.
+    """
     while (answer := ask(f"{question} [y/N]", flag).lower()) not in ("y", "yes", "n", "no", ""):
         terminal.show("Answer y or n.")
     return answer.startswith("y")

@@ -20,15 +20,16 @@ class PaddedError(ReportedError):
 
 
 def is_in_shell() -> bool:
-    """Whether Pulumi finds a passphrase without asking."""
+    """Return whether the environment gives Pulumi a passphrase."""
     return _VARIABLE in os.environ or bool(os.environ.get(FILE_VARIABLE))
 
 
 @contextlib.contextmanager
 def provided(stack: str, file: Path | None, *, is_new: bool) -> Iterator[Path | None]:
-    """Let Pulumi read the passphrase meanwhile; yield the file that keeps it, if there is one.
+    """Provide the passphrase to Pulumi while the context is open.
 
-    A new stack's passphrase is saved in `file` if that is missing. Raises ReportedError, OSError.
+    Yields the file that stores the passphrase, if there is one. A new stack's passphrase is saved
+    in `file` if that does not exist. Raises ReportedError, OSError.
     """
     if file and _VARIABLE in os.environ:
         raise ReportedError(f"{_VARIABLE} would override --passphrase-file; use only one of them")
@@ -87,7 +88,10 @@ def _save(file: Path, text: bytes) -> None:
 
 @contextlib.contextmanager
 def _readable(text: bytes) -> Iterator[str]:
-    """A path from which only this user can read the text. On Linux it never reaches a disk."""
+    """Yield a path from which only this user can read the text.
+
+    On Linux the text never reaches a disk.
+    """
     if hasattr(os, "memfd_create") and Path("/proc/self/fd").exists():
         with os.fdopen(os.memfd_create("passphrase"), "wb", buffering=0) as memory:
             memory.write(text)

@@ -19,10 +19,10 @@ _STAY_PAUSED = "Do not resume Patroni, and keep the old etcd running."
 
 @dataclass(frozen=True, slots=True)
 class Question:
-    """What the command line and the stack say."""
+    """What to check, according to the command line and the stack."""
 
     expected: Mapping[str, int] = field(default_factory=dict)
-    """The numbers of members, by prefix."""
+    """The expected number of Patroni members, by the scope's prefix."""
     only: tuple[str, ...] = ()
     """The prefixes to check; empty for all."""
     access: UsersAndRoles | None = None
@@ -31,7 +31,7 @@ class Question:
 def report(
     old: Sequence[MachineAnswer], new: Sequence[MachineAnswer], question: Question
 ) -> tuple[list[str], bool]:
-    """The lines to print, and whether Patroni may be resumed."""
+    """Return the lines to print, and whether Patroni may be resumed."""
     if blind := [*_of_old(old, question), *_of_new(new)]:
         return ["It is not known where Patroni is:", *map(_item, blind), _STAY_PAUSED], False
     lines: list[str] = [
@@ -144,7 +144,10 @@ def _moves(
 
 
 def _has_user(access: UsersAndRoles, prefix: str) -> bool:
-    """Whether a declared user may read and write there. Those of timers have root's role."""
+    """Return whether a declared user may read and write all keys under the prefix.
+
+    The role root does not count, because the users of the timers have it.
+    """
     first = prefix.encode(errors="surrogateescape")
     spans = (
         permission.span

@@ -75,10 +75,11 @@ def take(stack: str, cluster: str | None, **flags: Any) -> None:
 
 
 def _take(cluster: Cluster) -> str:
-    """Back up to all targets from the first voter that is reached. Returns why that failed.
+    """Back up to all targets from the first reachable voter; return the error, if any.
 
-    A directory may be lost with its machine, so more voters are asked until two have a backup.
-    Voters on a smaller side of a split brain are skipped.
+    A backup in a node's directory may be lost with its machine. If the cluster needs a second copy
+    for that reason, more voters are asked until two have a backup. Voters on a smaller side of a
+    split brain are skipped.
     """
     wanted = 2 if backup_first.further_voters(cluster) else 1
     flags = ["--with-second"] if wanted > 1 else []
@@ -106,7 +107,7 @@ def _take(cluster: Cluster) -> str:
 
 
 def _take_on(voter: Instance, flags: list[str]) -> None:
-    """Have a voter take a backup, and print what it says. Raises CallError."""
+    """Take a backup on a voter, and print the agent's output. Raises CallError."""
     with progress.shown(f"Taking a backup of the cluster {voter.cluster}"):
         answer = Agent.of(voter).call("backup", *flags)
     output = advised_commands.of_node(answer.output)
@@ -122,10 +123,11 @@ def verify(
     use_proxy: bool = False,
     **flags: Any,
 ) -> None:
-    """Restore the newest backup of each off-site target as it lies there.
+    """Test the newest backup of each off-site target by restoring the stored file.
 
-    They are decrypted on this machine, with the private key of age in the file `identity`, or that
-    of the passphrase. Raises ReportedError at the end, if any of them has failed.
+    Backups are decrypted on this machine, with the age private key in the file `identity`, or else
+    with the key derived from the passphrase. Raises ReportedError at the end, if any backup has
+    failed.
     """
     errors, source = [], Stack(stack, **flags)
     access, clusters = S3Access(s3_credentials, use_proxy), _with_backups(source, cluster)
@@ -187,7 +189,7 @@ def print_keys(stack: str, cluster: str | None, passphrase_file: Path | None) ->
 
 
 def _key(cluster: Cluster) -> AgeKey | None:
-    """The key of its passphrase, if backups have one."""
+    """Return the age key derived from the backup passphrase, if there is one."""
     return cluster.settings.backup.key if cluster.settings.backup else None
 
 
@@ -232,7 +234,7 @@ def _read(
     voter: Instance | None,
     access: S3Access,
 ) -> str | MachineFailure:
-    """Return the lines about a target or its directory on a voter's node, or what has failed."""
+    """Return the listing of a target, or of its directory on a voter, or the failure."""
     where = f"{cluster.name}: target {name}"
     try:
         if voter:
@@ -255,7 +257,10 @@ def _read(
 def _files_through_a_voter(
     cluster: Cluster, arguments: Mapping[str, Any]
 ) -> tuple[str, dict[str, int]]:
-    """The first voter whose node, even a new one, can list a target, and the files there."""
+    """List a target from the first voter that can; return its name and the files.
+
+    The voter's node may be a new one.
+    """
     answer = calls.first_answer(
         map(Agent.of, cluster.voters),
         lambda agent: agent.call("backup-files", stdin=json.dumps(arguments)),
@@ -266,7 +271,7 @@ def _files_through_a_voter(
 
 
 def _verify_on_a_voter(cluster: Cluster, options: list[str], stdin: BinaryIO) -> dict[str, Any]:
-    """Return the verification by the first voter that can be reached. Raises ReportedError."""
+    """Verify a backup on the first reachable voter. Raises ReportedError."""
     errors = []
     for voter in cluster.voters:
         try:
@@ -289,7 +294,8 @@ def _unreachable(cluster: Cluster, errors: list[CallError]) -> str:
 def _verify(cluster: Cluster, target: Target, identity: Path | None) -> str:
     """Restore the newest backup on a node, and record the verification. Raises ReportedError."""
     held = target.listing()
-    # This machine's clock may be behind, so a later date counts unless its revision is older.
+    # This machine's clock may be behind. A backup dated in the future therefore counts, unless its
+    # revision is older than that of the newest other backup.
     lowest = held.newest.name.revision if held.newest else 0
     newest = max((each for each in held.backups if each.name.revision >= lowest), default=None)
     if newest is None:

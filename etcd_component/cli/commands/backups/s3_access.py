@@ -1,4 +1,8 @@
-"""How this machine reaches an S3 target. Its role, command and proxy are those of the nodes."""
+"""Access to an S3 target from this machine.
+
+A target's role, credential process and proxy are configured for the nodes, so they do not apply
+here by default.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -27,11 +31,14 @@ class S3Access:
             checked("--s3-credentials", backup_values.command, self.command)
 
     def needs_node(self, target: Mapping[str, Any]) -> bool:
-        """Whether only nodes have credentials for a target."""
+        """Return whether only the nodes have credentials for a target."""
         return _is_keyless(target) and self.command is None
 
     def from_here(self, target: Mapping[str, Any]) -> dict[str, Any]:
-        """The arguments of `open_off_site` from here. Raises StoreError without credentials."""
+        """Return the arguments of `open_off_site` for use on this machine.
+
+        Raises StoreError if only the nodes have credentials.
+        """
         if self.needs_node(target):
             raise StoreError(f"only the nodes have its credentials. {OWN_CREDENTIALS}")
         arguments = dict(target)
@@ -42,13 +49,13 @@ class S3Access:
         return arguments
 
     def advice(self, target: Mapping[str, Any]) -> str:
-        """What to add to the error of a target; may be empty."""
+        """Return the advice to append to a target's error; may be empty."""
         if "proxy" not in target or self.use_proxy or self.needs_node(target):
             return ""
         return ". If this machine needs the proxy of the nodes too, add --use-proxy"
 
     def warnings(self, targets: Sequence[Mapping[str, Any]]) -> Iterator[str]:
-        """One for each flag that applies to none of the targets."""
+        """Yield a warning for each flag that applies to none of the targets."""
         if self.command and not any(map(_is_keyless, targets)):
             yield "--s3-credentials has no effect: no target uses a role or a credential process"
         if self.use_proxy and all("proxy" not in each or self.needs_node(each) for each in targets):

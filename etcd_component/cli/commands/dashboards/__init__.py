@@ -33,13 +33,13 @@ from etcd_component.state.clusters import DeployedMonitor as Monitor
 LOGIN_SECONDS = 20
 _DIAL_SECONDS = LOGIN_SECONDS // 2
 _PROXY_SECONDS = 15
-"""What the launcher adds to its limit for a proxy."""
+"""The time that the launcher adds to its login timeout for a proxy."""
 SERVICE_SECONDS = 5
 """How long a monitor may refuse connections, as during a restart."""
 
 
 def run(stack: str, port: int) -> None:
-    """Serve the dashboards until interrupted; port 0 is any. Raises ReportedError."""
+    """Serve the dashboards until interrupted; port 0 picks a free one. Raises ReportedError."""
     with contextlib.suppress(KeyboardInterrupt, SystemExit), opened(stack, port) as (_, ssh):
         ssh.wait()
         raise ReportedError("the SSH connection was lost; run the same command again")
@@ -47,7 +47,10 @@ def run(stack: str, port: int) -> None:
 
 @contextlib.contextmanager
 def opened(stack: str, port: int) -> Iterator[tuple[int, subprocess.Popen[bytes]]]:
-    """Serve them while the context is open; gives the port and `ssh`. Raises ReportedError."""
+    """Serve the dashboards while the context is open. Raises ReportedError.
+
+    Yields the local port and the `ssh` process.
+    """
     monitor, inner = clusters.monitor(backend.export_state(stack)), free_port()
     if monitor is None:
         raise ReportedError(
@@ -67,7 +70,10 @@ def opened(stack: str, port: int) -> Iterator[tuple[int, subprocess.Popen[bytes]
 
 
 def _local_url(monitor: Monitor, port: int) -> str:
-    """Its URL at the local end of a port forwarding; the certificate is valid there, too."""
+    """Return the monitor's URL at the local end of a port forwarding.
+
+    The monitor's certificate is valid for that address too.
+    """
     return f"{urlsplit(monitor.url).scheme}://127.0.0.1:{port}"
 
 
@@ -115,7 +121,7 @@ def _await_answer(
             return
         now = time.monotonic()
         if isinstance(reason, ConnectionRefusedError):
-            # `ssh` listens after the login.
+            # `ssh` listens on the local port only after the login.
             if now > login_limit:
                 raise ReportedError(_unreachable(monitor.login, "the login takes too long"))
         elif service_limit is None:
@@ -126,7 +132,7 @@ def _await_answer(
 
 
 def login_problem(log: str, monitor: Monitor, stack: str) -> str:
-    """Why `ssh` ended, from its log, and how to fix it."""
+    """Return why `ssh` ended, according to its log, and how to fix that."""
     lines = [line.strip() for line in log.splitlines() if line.strip()] or ["ssh ended"]
     failed = failures.of_login(monitor.login, log)
     if failed and (failed.kind is failures.Kind.HOST_KEY or monitor.login.uses_openssh):
@@ -162,7 +168,7 @@ def _unreachable(login: Login, reason: str) -> str:
 
 
 def service_problem(log: str, monitor: Monitor, stack: str) -> str:
-    """Why a machine that accepts the login does not forward to the monitor."""
+    """Return why the monitor does not answer although the SSH login succeeded."""
     if "administratively prohibited" in log:
         return (
             f"sshd on {monitor.login.host} refuses port forwarding. If `sshd -T` there shows that"
@@ -183,7 +189,7 @@ def service_problem(log: str, monitor: Monitor, stack: str) -> str:
 
 
 def listen(files: str, monitor: Monitor, port: int, forwarded_port: int) -> vmui.VmuiServer:
-    """The server for the browser. Raises ReportedError if the port cannot be used."""
+    """Return the server for the browser. Raises ReportedError if the port is unusable."""
     try:
         return vmui.VmuiServer(files, _local_url(monitor, forwarded_port), monitor.ca, port)
     except (OSError, OverflowError) as error:
@@ -192,10 +198,11 @@ def listen(files: str, monitor: Monitor, port: int, forwarded_port: int) -> vmui
 
 
 def instructions(monitor: Monitor, stack: str, port: int, proxies: Mapping[str, str]) -> str:
-    """The URL, and what else the browser needs."""
+    """Return the dashboards' URL, with advice on the login and on a proxy."""
     lines = [f"Dashboards: http://127.0.0.1:{port}/ (Ctrl-C ends this)"]
     if monitor.ca:
-        # Not passed on from here: that would open the monitor to every user of this machine.
+        # The local server does not add the password itself: that would open the monitor to every
+        # user of this machine.
         lines.append(
             "Log in as monitor. The password is monitor_password of:"
             f" etcd-cluster outputs {stack} --show-secrets"
@@ -210,6 +217,6 @@ def instructions(monitor: Monitor, stack: str, port: int, proxies: Mapping[str, 
 
 
 def free_port() -> int:
-    """A port of the loopback address that is free now."""
+    """Return a port of the loopback address that is free now."""
     with socket.create_server(("127.0.0.1", 0)) as server:
         return int(server.getsockname()[1])

@@ -21,12 +21,15 @@ from etcd_component.model.errors import ReportedError
 _MODULE, _RELEASE = "github.com/VictoriaMetrics/VictoriaMetrics", "v1.112.0"
 """The release that Debian 13 has."""
 _SUM = "kZd1x6lA6kpyHsIg4Z+nNC/jcvY+GIl+/WTUqZ0zJQw="
-"""Its `h1` hash, as in a go.sum file."""
+"""The Go module's `h1` hash, as in a go.sum file."""
 _FOLDER = f"{_MODULE}@{_RELEASE}/app/vmselect/vmui/"
 
 
 def vmui_files() -> str:
-    """Their directory in the cache; the first call downloads them. Raises ReportedError."""
+    """Return the cached directory of vmui's files, downloading them on first use.
+
+    Raises ReportedError.
+    """
     base = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
     cache = Path(os.environ.get("PULUMI_ETCD_CACHE") or base / "pulumi-etcd")
     directory = cache / f"vmui-{_RELEASE}"
@@ -51,7 +54,10 @@ def vmui_files() -> str:
 
 
 def _download(work: str) -> bytes:
-    """The module's archive; through Go if it is installed, which knows mirrors and their logins."""
+    """Download the module's archive.
+
+    Go is used if it is installed, because it knows the mirrors and their logins.
+    """
     if shutil.which("go"):
         words = ["go", "mod", "download", "-json", f"{_MODULE}@{_RELEASE}"]
         environment = os.environ | {"GONOSUMDB": _MODULE}

@@ -24,7 +24,7 @@ class _Handler(SimpleHTTPRequestHandler):
     server: "VmuiServer"
 
     def do_GET(self) -> None:
-        """A file of vmui, or the response of VictoriaMetrics."""
+        """Serve a file of vmui, or forward the request to VictoriaMetrics."""
         name = self.path.partition("?")[0].removeprefix(_FILES) or "index.html"
         if self.path in ("/", "/vmui"):
             self.send_response(302)
@@ -45,7 +45,7 @@ class _Handler(SimpleHTTPRequestHandler):
             self._forward(None)
 
     def do_POST(self) -> None:
-        """The response of VictoriaMetrics."""
+        """Forward the request to VictoriaMetrics."""
         self._forward(self.rfile.read(int(self.headers.get("Content-Length", 0))))
 
     def _forward(self, body: bytes | None) -> None:
@@ -71,26 +71,26 @@ class _Handler(SimpleHTTPRequestHandler):
 
 
 class VmuiServer(ThreadingHTTPServer):
-    """A server on the loopback address; it accepts connections, `serve_forever` answers."""
+    """A server on the loopback address. It listens at once, and answers in `serve_forever`."""
 
     def __init__(self, files: str, url: str, ca: str, port: int) -> None:
-        """Raises OSError if the port cannot be used; 0 is any free one.
+        """Listen on the port; 0 picks a free one. Raises OSError if the port is unusable.
 
-        `files` is the directory of vmui's files, and `url` that of VictoriaMetrics.
+        `files` is the directory of vmui's files, and `url` is the URL of VictoriaMetrics.
         """
         self.url, self.opener = url, direct_opener(ca)
         super().__init__(("127.0.0.1", port), functools.partial(_Handler, directory=files))
 
     def handle_error(self, request: Any, client_address: Any) -> None:
-        """Ignore that a browser leaves a page before all of it has come."""
+        """Ignore connection errors, which occur when a browser leaves a loading page."""
         if not isinstance(sys.exception(), ConnectionError):
             super().handle_error(request, client_address)
 
 
 def direct_opener(ca: str) -> OpenerDirector:
-    """Opens URLs without the proxy of the environment, which does not reach the monitor.
+    """Return an opener that bypasses the environment's proxy, which cannot reach the monitor.
 
-    `ca` is the PEM of the monitor's CA; empty if it is not HTTPS.
+    `ca` is the PEM of the monitor's CA; empty if the monitor does not use HTTPS.
     """
     context = ssl.create_default_context(cadata=ca or None)
     return build_opener(ProxyHandler({}), HTTPSHandler(context=context))

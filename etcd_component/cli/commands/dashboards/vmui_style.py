@@ -1,19 +1,21 @@
-"""Changes to vmui's files for what its dashboards cannot say: colours and axes.
+"""Patches to vmui's files for what its dashboards cannot configure: colours and axes.
 
-The files are pinned by their checksum (`download.py`), so these texts occur in them.
+The files are pinned by their checksum (`download.py`), so the texts to replace are known to occur
+in them.
 """
 
 from etcd_component.monitoring.dashboards.vmui import COLOUR_LABEL
 
 _PALETTE = '["#1f6fd0","#a555d6","#17b0c8","#7a7f8a","#9a7250","#7fb2f0","#5b4bd6","#d890d0"]'
-"""For series that are only told apart. vmui's own begins with red, blue and green."""
+"""Neutral colours for series that name none. vmui's own palette begins with red, blue and green."""
 _WHOLE_STEPS = "[...Array(15).keys()].flatMap(e=>[1,2,5].map(n=>n*10**e))"
 _ALL_STEPS = "[...Array(24).keys()].flatMap(e=>[1,2,5].map(n=>Number(`${n}e${e-9}`)))"
 _IS_WHOLE = "plot.data.slice(1).every(line=>line.every(y=>y==null||Number.isInteger(y)))"
 
 REPLACEMENTS = {
     "index.html": {
-        # The title says what a panel shows, and its `i` has the expression.
+        # Hide the legend's header: the title says what a panel shows, and its info icon has the
+        # expression.
         "</head>": (
             "<style>.vm-predefined-panel .vm-legend .vm-accordion-header { display: none }</style>"
             "<style>.vm-predefined-panel-body { min-height: 240px !important }</style></head>"
@@ -24,7 +26,7 @@ REPLACEMENTS = {
         "stroke:dd({metricInfo:l,label:d,isAnomalyUI:r,colorState:o})": (
             f"stroke:s.metric.{COLOUR_LABEL}||(all=>all[c%all.length])({_PALETTE})"
         ),
-        # Lines are wide enough to show it.
+        # Lines are wide enough to show their colour.
         "r?1:o?0:1.4": "r?1:o?0:2",
         # An axis includes 0, and reaches 1 if all values are 0.
         "o.limits.range[r]:Ar(n,a)": "o.limits.range[r]:Ar(Math.min(n,0),n||a?Math.max(a,0):1)",
@@ -36,4 +38,4 @@ REPLACEMENTS = {
         "innerHeight*.5:500,spanGaps:v": "innerHeight*.5:240,spanGaps:v",
     },
 }
-"""By file, each text and what takes its place."""
+"""The texts to replace and their replacements, by file."""

@@ -43,7 +43,10 @@ def run(
     files_only: bool,
     **project: Any,
 ) -> int:
-    """Write the files; for a person or with answers, do the rest. Raises ReportedError."""
+    """Write the project's files, and set it up if a person or flags can answer the questions.
+
+    Raises ReportedError.
+    """
     blueprint = _checked(Blueprint(**project))
     has_answers = bool(place or passphrase_file or host_keys)
     if files_only and has_answers:
@@ -75,7 +78,7 @@ def run(
 
 
 def _without_questions(blueprint: Blueprint, *, may_install: bool) -> None:
-    """Write a new project, or repair the Python environment of one that is written."""
+    """Write a new project, or repair the Python environment of an existing one."""
     folder = blueprint.folder / environment.FOLDER
     if may_install and blueprint.is_written and virtualenv.is_broken(folder):
         blueprint.require_same()
@@ -112,11 +115,15 @@ def _checked(given: Blueprint) -> Blueprint:
 
 
 def _archive_url(mirror: str, *, typed: bool) -> str:
-    """A URL that names no archive is taken for a folder with the layout of etcd's releases."""
+    """Return the archive's URL template for `--mirror`.
+
+    A URL that names no archive is taken as a folder with the layout of etcd's releases.
+    """
     try:
         url: str = checked("--mirror", KEYS["archiveUrl"], mirror)
     except ReportedError as error:
-        # There is no state yet from which `main` could tell the terms.
+        # Render the message here: there is no state yet from which `main` could tell whether to
+        # word it for an inventory or for a program.
         terms = Terms.ARGUMENTS if typed else Terms.INVENTORY
         raise ReportedError(render(str(error), terms)) from None
     names_archive = re.search(r"[{?]|\.t?gz$", url)
@@ -124,7 +131,7 @@ def _archive_url(mirror: str, *, typed: bool) -> str:
 
 
 def _resembles_node(name: str, nodes: Sequence[str]) -> bool:
-    """Whether it looks like an address or a domain name, or like a node with another number."""
+    """Return whether a name looks like an address, or like a node with another number."""
     is_address = re.fullmatch(r"[\w-]+(\.[\w-]+)+|\[?\w*(:\w*){2,}\]?", name)
     own, *others = (re.sub(r"\d+|(?<=-)[a-z]$", "0", each) for each in (name, *nodes))
     return bool(is_address) or own in others
@@ -139,7 +146,10 @@ def _require_usable(answers: _Answers) -> None:
 
 
 def _as_in_shell(stack: str) -> str:
-    """Return the name with any organization of PULUMI_STACK, on which later commands act."""
+    """Return the stack's name, with the organization from PULUMI_STACK if that has one.
+
+    Later commands act on PULUMI_STACK. Raises ReportedError if that variable names another stack.
+    """
     selected = os.environ.get("PULUMI_STACK") or stack
     theirs = StackName.parse(selected, StackName.parse(stack).project)
     if theirs.organization and theirs.name == stack:
@@ -158,7 +168,8 @@ def _set_up(blueprint: Blueprint, answers: _Answers) -> None:
         environment.install()
         place = state.choose(blueprint.stack, Path(blueprint.stack_file), answers.place)
         stack, inside = place.stack, replace(blueprint, folder=Path(), stack=place.stack)
-        # No stack yet: `inspect` may replace the stack file, and with it the passphrase's salt.
+        # Do not create the stack yet: the user may replace the stack file with the output of
+        # `inspect`, which would lose the passphrase's salt.
         if inside.lacks_nodes:
             again = advised_commands.line("init", *_stack_flag(stack))
             dialog.explain(f"{_missing_nodes(inside)} Then run:", *enter, again)
@@ -195,7 +206,10 @@ def _show_plain_pulumi() -> None:
 
 
 def _check_nodes(blueprint: Blueprint, fingerprints: Sequence[str]) -> bool:
-    """Whether all checks could be made. Raises ReportedError if one fails."""
+    """Check the machines; return whether all checks could be made.
+
+    Raises ReportedError if a check fails.
+    """
     flags: dict[str, Any] = {}
     if blueprint.is_typed:
         if not blueprint.nodes:
@@ -223,7 +237,10 @@ def _check_nodes(blueprint: Blueprint, fingerprints: Sequence[str]) -> bool:
 
 
 def _proxy_exception() -> list[str]:
-    """The line without which Pulumi's Python would reach its own engine through an HTTP proxy."""
+    """Return the `export no_proxy` line, if the environment has an HTTP proxy and needs it.
+
+    Without that line, the Python program would connect to Pulumi's engine through the proxy.
+    """
     has_proxy = any(os.environ.get(f"{kind}_proxy") for kind in ("http", "https", "grpc"))
     direct = os.environ.get("no_proxy") or "localhost"
     if not has_proxy or {"127.0.0.1", "*"} & set(direct.split(",")):

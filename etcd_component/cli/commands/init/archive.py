@@ -1,4 +1,4 @@
-"""Whether the nodes of a new project can download etcd's archive."""
+"""The check that the nodes of a new project can download etcd's archive."""
 
 import ast
 from collections.abc import Sequence
@@ -21,9 +21,10 @@ _ARGUMENTS = ("version", "install", "adopt", "archive_url", "proxy", "proxy_logi
 
 
 def as_in_program(cluster: Cluster, program: Path) -> Cluster | None:
-    """The cluster with the source of etcd that a typed program names. Raises ReportedError.
+    """Return the cluster with the download settings that a typed program declares.
 
-    Returns None if only a run of the program could tell that source.
+    Return None if the settings are not literals, so that only a run of the program could tell them.
+    Raises ReportedError.
     """
     try:
         (call,) = (
@@ -47,7 +48,10 @@ def as_in_program(cluster: Cluster, program: Path) -> Cluster | None:
 
 
 def require_reachable(clusters: Sequence[Cluster], file: str) -> None:
-    """Have each node begin the download. `file` has the settings. Raises ReportedError."""
+    """Check that each node can begin the download. Raises ReportedError.
+
+    `file` is the file with the settings, which the error message names.
+    """
     # An adoption copies the programs that run on the nodes.
     checks = [
         (cluster, instance)
@@ -67,7 +71,7 @@ def require_reachable(clusters: Sequence[Cluster], file: str) -> None:
 
 
 def _failure(cluster: Cluster, instance: Instance) -> str:
-    """Why a node cannot download the archive; empty if it can."""
+    """Return why a node cannot download the archive; empty if it can."""
     settings = cluster.settings
     options = ["--terms", cluster.terms.value]
     options += ["--version", settings.version, "--url", settings.archive_url]

@@ -13,7 +13,10 @@ FOLDER = Path("venv")
 _PYTHON = "venv/bin/python"
 _REQUIREMENTS = Path("requirements.txt")
 _INSTALLED = Path("venv/installed-requirements.txt")
-"""A copy that is written last, so that an interrupted installation is repeated."""
+"""A copy of the requirements.
+
+It is written last, so that an interrupted installation is repeated.
+"""
 
 
 def install() -> None:
@@ -24,7 +27,8 @@ def install() -> None:
         return
     terminal.show(f"Installing {_REQUIREMENTS} into venv ...")
     _INSTALLED.unlink(missing_ok=True)
-    # uv and pip do not share their settings. The one that installed this copy reaches an index.
+    # uv and pip do not share their settings. Use the tool that installed this package, because it
+    # is known to reach a package index.
     uses_uv = bool(installation.installer() == "uv" and shutil.which("uv"))
     if not virtualenv.has(FOLDER, "pip"):
         _create(uses_uv=uses_uv)
@@ -37,7 +41,7 @@ def install() -> None:
 
 
 def _create(*, uses_uv: bool) -> None:
-    """Give `venv` the Python of this command. No package is deleted."""
+    """Create or repair `venv` with the Python that runs this command. No package is deleted."""
     for link in virtualenv.interpreters(FOLDER):
         link.unlink()
     if uses_uv:

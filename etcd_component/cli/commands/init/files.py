@@ -228,7 +228,10 @@ def _requirements(source: str) -> str:
 
 
 def _url(source: str) -> str:
-    """The URL for pip. Never the bare name, which anybody could register on PyPI."""
+    """Return the package's URL for pip.
+
+    Never use the bare name, which anybody could register on PyPI.
+    """
     fix = "name its wheel, directory or git+URL with --source"
     if not source:
         raise ReportedError(f"it is not known where this package came from; {fix}")
@@ -251,7 +254,8 @@ def _write(folder: Path, files: dict[str, str]) -> None:
                 created.append(folder / name)
                 stream.write(text)
     except OSError as error:
-        # The command would refuse a directory with a part of a project.
+        # Remove the files again, because a second `init` would refuse a directory with a partial
+        # project.
         for path in created:
             with ignoring(OSError):
                 path.unlink()

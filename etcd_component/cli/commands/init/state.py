@@ -1,6 +1,6 @@
-"""The place of the project's state, and its stack there.
+"""The choice of the project's state backend, and the lookup of its stack there.
 
-The place is recorded in Pulumi.yaml, where it overrides `pulumi login` for this project alone.
+The backend is recorded in Pulumi.yaml, where it overrides `pulumi login` for this project alone.
 """
 
 import json
@@ -25,10 +25,10 @@ _PASSWORD = re.compile(r"://[^/@]*:[^/@]*@|[?&]password=")
 
 @dataclass(frozen=True, slots=True)
 class StatePlace:
-    """What a backend means for a stack."""
+    """What `init` has found out about a stack in the chosen backend."""
 
     stack: str
-    """Its name, with the organization of a selected stack if none was given."""
+    """The stack's name, with the organization of the selected stack if none was given."""
     has_stack: bool
     needs_passphrase: bool
 
@@ -82,7 +82,11 @@ def _look_up(url: str, stack: str) -> tuple[str, Mapping[str, Any] | None]:
 def _has_own_stack(
     url: str, stack: str, found: Mapping[str, Any] | None, *, was_created: bool
 ) -> bool:
-    """Raises ReportedError if the stack is missing although it was created, or is another's."""
+    """Return whether the backend already has this project's stack.
+
+    Raises ReportedError if the stack is missing although it was created, or if it may belong to
+    another project of the same name.
+    """
     if found is None:
         if was_created:
             raise ReportedError(
@@ -108,7 +112,7 @@ def _has_own_stack(
 
 def _asked() -> str:
     current = _of_shell() or _of_login()
-    # A URL with a password is neither shown nor recorded, so it stays in force where it is.
+    # A URL with a password must be neither shown nor recorded, so keep using it without asking.
     if _PASSWORD.search(current) or (current and not dialog.has_person()):
         return current
     dialog.explain(
@@ -138,7 +142,10 @@ def _of_shell() -> str:
 
 
 def _of_login() -> str:
-    """The backend of `pulumi login`, if any. Without one, `pulumi whoami` would begin a login."""
+    """Return the backend of `pulumi login`, or an empty string.
+
+    Read the credentials file, because `pulumi whoami` would begin a login if there is none.
+    """
     try:
         # Pulumi ignores HOME.
         home = Path(os.environ.get("PULUMI_HOME") or f"{pwd.getpwuid(os.getuid()).pw_dir}/.pulumi")

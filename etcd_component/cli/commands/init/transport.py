@@ -1,4 +1,4 @@
-"""The choice of the transport for a new project. A project that is written keeps its own."""
+"""The choice of the SSH transport for a new project. An existing project keeps its transport."""
 
 import os
 from collections.abc import Iterable, Sequence
@@ -32,7 +32,8 @@ def why_openssh(
         return "your site file has it"
     if sudo_password.is_given():
         return "a password for sudo needs it"
-    # An unknown host key would hide the private keys of a login.
+    # Try without host key checks first: an unknown host key raises an error before the login's
+    # private keys can be seen.
     unchecked = replace(settings, check_host_keys=False)
     for each in unchecked, settings:
         for node in nodes:
@@ -46,9 +47,10 @@ def why_openssh(
 
 
 def announcement(reason: str, *, is_typed: bool, is_example: bool) -> str:
-    """Return the line which says that the project has the setting.
+    """Return the line that tells the user why the project uses OpenSSH's transport.
 
-    An adoption deletes a stack file that `is_example`, and with it the setting.
+    `is_example` means that the stack file has example addresses. An adoption deletes such a file,
+    and the setting with it.
     """
     setting = _terms(is_typed=is_typed).setting("etcd:sshTransport", Transport.OPENSSH.value)
     more = " If you replace the example, set that again." if is_example else ""

@@ -24,10 +24,11 @@ def establish(
     trusted: Collection[str],
     servers: Sequence[Login] = (),
 ) -> None:
-    """Make the host keys of all machines and bastions known. `trusted` replaces the questions.
+    """Add the trusted host keys of all machines and bastions to known_hosts.
 
-    Raises ReportedError with all machines that are left. The keys of the others stay recorded.
-    The `servers` of clients only get a warning.
+    If `trusted` has fingerprints, the user is not asked. Raises ReportedError with all machines
+    whose key could not be read or trusted; the other keys stay recorded. Problems with the clients'
+    `servers` only cause a warning.
     """
     if not settings.check_host_keys or settings.trust_on_first_use:
         return
@@ -42,11 +43,12 @@ def establish(
 def _unsettled(
     settings: LoginSettings, logins: Sequence[Login], trusted: Collection[str]
 ) -> list[str]:
-    """Record the trusted keys, and return a line for each machine that is left."""
+    """Record the trusted keys, and return a line for each machine with a problem."""
     problems: dict[str, str] = {}
     for login in logins:
         try:
-            # A default of the built-in transport gives way to ~/.ssh/config.
+            # Omit the built-in transport's default port and user, so that ~/.ssh/config can
+            # override them.
             port = None if login.port == DEFAULT_PORT and not settings.port else login.port
             user = None if login.user == DEFAULT_USER else login.user
             if login.uses_openssh:

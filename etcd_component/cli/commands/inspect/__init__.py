@@ -39,7 +39,7 @@ from etcd_component.status.discovery import patroni_scopes, uninstalled
 from etcd_component.status.discovery.inspection import Inspection, inspect
 
 _Findings = Iterator[tuple[str, MachineFinding]]
-"""Each with its place."""
+"""Findings, each with the machine or cluster that it concerns."""
 _API_V2 = MachineFinding("Patroni uses the API v2, which an adopted member does not serve", MOVE)
 _DESTROYED = MachineFinding(
     f"{NOTHING_RUNS.problem}: a destroy has erased its member",
@@ -62,9 +62,9 @@ def run(
     new_cluster: bool = False,
     ssh_transport: str | None = None,
 ) -> int:
-    """Print the inventory, and on stderr what stands in the way; then return 1.
+    """Print the inventory, and on stderr the obstacles to an adoption.
 
-    Raises ReportedError.
+    Return 1 if there is an obstacle or a new cluster is proposed. Raises ReportedError.
     """
     if not hosts:
         raise ReportedError(
@@ -114,9 +114,10 @@ def _proposals(
 def report(
     answers: Sequence[Inspection], login: Mapping[str, Any], proposals: Sequence[Proposal] = ()
 ) -> tuple[str, str]:
-    """The inventory and the findings, as text. `login` has parameters for all hosts. Pure.
+    """Return the inventory and the findings, as text. Pure.
 
-    A cluster with a proposal gets that instead of the group that adopts it.
+    `login` has the SSH parameters for all hosts. A cluster that has a proposal gets the proposed
+    group instead of a group that adopts it.
     """
     broken = [*uninstalled.find(answers)]
     answers = [*_others(answers, broken)]
@@ -151,7 +152,10 @@ def report(
 def _others(
     answers: Sequence[Inspection], broken: Sequence[uninstalled.Uninstalled]
 ) -> Iterator[Inspection]:
-    """The machines without the clusters that lack members, which have one finding each."""
+    """Yield the inspections without the partly uninstalled clusters.
+
+    Each of those clusters is reported in a single finding instead.
+    """
     explained = [found for each in broken for found in each.running]
     for answer in answers:
         running = tuple(found for found in answer.running if found not in explained)
@@ -209,7 +213,7 @@ def _of_cluster(described: Description, members: Sequence[Found]) -> _Findings:
 
 
 def _of_inventory(described: Description, members: Sequence[Found]) -> _Findings:
-    """What a preview would say about the printed inventory, such as about different releases."""
+    """Yield what a preview would refuse in the printed inventory, such as mixed releases."""
     if any(map(obstacles, members)):
         return
     inventory = {described.name: {"hosts": described.hosts, "vars": described.vars}}

@@ -1,4 +1,4 @@
-"""The inventory that `etcd-cluster inspect` prints. What needs a secret is a comment."""
+"""The inventory that `etcd-cluster inspect` prints. Parameters that need a secret are comments."""
 
 import json
 import textwrap
@@ -19,12 +19,12 @@ NEEDS_OPENSSH = (
     "# These machines are reached with your own ssh. Before the stack's first update, run:\n"
     "#   pulumi config set etcd:sshTransport openssh\n"
 )
-"""An inventory cannot hold a setting of its stack."""
+"""A comment for the user, because an inventory cannot hold a stack setting."""
 
 
 class _Dumper(yaml.SafeDumper):
     def represent_str(self, data: str) -> yaml.ScalarNode:
-        """Pulumi would read an ID such as 12e45 as a number."""
+        """Quote a string that begins with a digit: Pulumi would read 12e45 as a number."""
         style = "|" if "\n" in data else '"' if data[:1].isdigit() else None
         return self.represent_scalar("tag:yaml.org,2002:str", data, style)
 
@@ -33,7 +33,7 @@ _Dumper.add_representer(str, _Dumper.represent_str)
 
 
 def group(cluster: Description, members: Sequence[Found]) -> str:
-    """The YAML of one cluster."""
+    """Return the YAML group that adopts a cluster."""
     first = members[0]
     title = f"Cluster {first.cluster_hex}: etcd {first.version}{_ORIGINS.get(first.origin, '')}."
     hosts = _dump({cluster.name: {"hosts": cluster.hosts}}, flow=None)
@@ -42,7 +42,7 @@ def group(cluster: Description, members: Sequence[Found]) -> str:
 
 
 def new_group(proposal: Proposal, login: Mapping[str, Any]) -> str:
-    """The YAML of a new cluster beside an old one."""
+    """Return the YAML group of a new cluster beside an old one."""
     title = (
         "A new, empty cluster. Move clients to it only by the steps of"
         " `etcd-cluster help move-patroni`."

@@ -27,7 +27,10 @@ Take these steps in this order; `etcd-cluster help move-patroni` has the command
 
 
 def steps(proposals: Sequence[Proposal], installed: Sequence[str], *, has_login: bool) -> str:
-    """The text for standard error. `installed` are our clusters on the same machines."""
+    """Return the findings and the steps of the move, for standard error.
+
+    `installed` names the clusters that a stack has installed on the same machines.
+    """
     lines = []
     for proposal in proposals:
         lines.append(f"The inventory creates the new cluster {proposal.name} beside the old etcd:")
@@ -42,7 +45,7 @@ def steps(proposals: Sequence[Proposal], installed: Sequence[str], *, has_login:
 
 
 def gaps(proposal: Proposal) -> Iterator[str]:
-    """What the inventory lacks."""
+    """Yield a warning for each thing that the proposed inventory may lack."""
     for each in unread([member.store for member in proposal.old]):
         yield (
             "INCOMPLETE: clients may be missing, because Patroni's scopes were not read:"

@@ -22,7 +22,7 @@ from etcd_component.status.discovery.patroni_scopes import MachineAnswer, scopes
 
 _NAME, _FIRST_PORT, _PORT_STEP = "dcs", 2479, 100
 _PORTS = 3
-"""For clients, for peers, and for the node metrics of a stack with a monitor."""
+"""The number of consecutive ports needed: for clients, peers and a monitored node's metrics."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,19 +48,22 @@ class Proposal:
 
 
 def is_beyond_adoption(found: Found) -> bool:
-    """Whether a new cluster is the way, rather than a repair or a changed setting."""
+    """Return whether a member needs a new cluster, rather than a repair or another setting."""
     return not found.installed and any(is_move(each.fix) for each in obstacles(found))
 
 
 def uses_v2(scopes: Sequence[Scope]) -> bool:
-    """Whether a running Patroni uses the API that an adopted member would not serve."""
+    """Return whether a running Patroni uses the API v2, which adopted members do not serve."""
     return any(scope.api == V2 and scope.servers for scope in scopes)
 
 
 def propose(
     answers: Sequence[Inspection], machines: Sequence[MachineAnswer], *, always: bool = False
 ) -> list[Proposal]:
-    """One for each cluster that cannot be adopted, or `always` for each of another tool."""
+    """Return a proposal for each cluster that cannot be adopted.
+
+    With `always`, return one for each cluster that another tool has installed.
+    """
     names = {name for machine in machines for name in machine.contents.names}
     ports = {port for machine in machines for port in machine.contents.ports}
     used = [found.data_dir for answer in answers for found in answer.running]
@@ -123,7 +126,10 @@ def _clusters(
 def _hosts(
     old: Sequence[OldMember], members: Sequence[Member], machines: Sequence[MachineAnswer]
 ) -> dict[str, dict[str, Any]]:
-    """Also the machines whose member is stopped. Two names may lead to one machine."""
+    """Return the new cluster's hosts, including machines whose old member is stopped.
+
+    A machine that was given under two names appears once.
+    """
     peers = {endpoint(member.peer_url)[0] for member in members} - {"127.0.0.1", "::1", "localhost"}
     hosts: dict[str, dict[str, Any]] = {}
     for machine in (each for each in machines if not each.error):

@@ -1,4 +1,4 @@
-"""The command `switch-transport`: converts the steps in the state, so that none of them runs."""
+"""The command `switch-transport`: converts the steps in the state without running any of them."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -84,7 +84,7 @@ def _wanted(configuration: Configuration | None, to: str | None) -> Transport:
 
 
 def _components(source: Stack, cluster: str | None) -> list[str]:
-    """Return the names of the clusters to convert; the empty one is the monitor."""
+    """Return the names of the clusters to convert; an empty name stands for the monitor."""
     recorded = [*source.previous.clusters]
     if cluster is None:
         return [*recorded, ""]
@@ -111,7 +111,7 @@ def _new_logins(source: Stack, configuration: Configuration | None, wanted: Tran
 
 
 def _require_working(source: Stack, logins: Mapping[RecordedMachine, Login]) -> None:
-    """Refuse a new login that fails where the recorded one works, and warn of other failures."""
+    """Refuse a new login that fails where the recorded one works; warn of other failures."""
     tried = [each for each in logins if each.is_in_use]
     results = for_each(
         lambda each: switched_logins.compared(each.login, logins[each], is_server=each.is_server),

@@ -1,4 +1,4 @@
-"""The login of the other transport for each machine in the state."""
+"""The new login for each machine in the state, after a switch of the transport."""
 
 import os
 from dataclasses import dataclass, replace
@@ -18,7 +18,11 @@ from etcd_component.state.switching import RecordedMachine
 
 @dataclass(frozen=True, slots=True)
 class NewLogins:
-    """The sources of the logins: the inventory for its machines, else the state and the flags."""
+    """The sources of the new logins.
+
+    A machine that the inventory declares gets the inventory's login. For other machines, the
+    recorded login is converted, with the user and key of the flags.
+    """
 
     wanted: Transport
     configuration: Configuration | None = None
@@ -28,7 +32,10 @@ class NewLogins:
     key_file: str = ""
 
     def of(self, machine: RecordedMachine) -> Login:
-        """Return the new login with the recorded pins. It has an obstacle if it cannot work."""
+        """Return a machine's new login, with the recorded host keys.
+
+        The login has an obstacle if it cannot work.
+        """
         if node := self._declared(machine):
             login = node.login
         elif self.wanted is Transport.OPENSSH:
@@ -41,7 +48,10 @@ class NewLogins:
         return login
 
     def _declared(self, machine: RecordedMachine) -> Node | None:
-        """Return its node. At another address, that is another machine until an update says so."""
+        """Return the inventory's node for a recorded machine, if the address is the same.
+
+        A node at another address is another machine until an update has moved the member.
+        """
         if self.configuration is None or not machine.is_in_use:
             return None
         named = filter(None, [self.configuration.nodes.get(machine.name)])
@@ -60,7 +70,8 @@ class NewLogins:
             if own_values.resolved(aliased)[0] == recorded.host:
                 login = replace(login, host=machine.address)
         login = own_values.left_open(login)
-        # What the stack names for its other machines must hold for colleagues on this one too.
+        # Take the key file, bastion and user that the stack sets for its other machines, so that
+        # this login also works for colleagues.
         declared = self.configuration.nodes.values() if self.configuration else ()
         if like := next((each.login for each in declared if each.login.uses_openssh), None):
             bastion = (recorded.bastion and like.bastion) or login.bastion
@@ -109,7 +120,10 @@ def _existing(key_file: str) -> Path | None:
 
 
 def _with_key_file(login: Login, key_file: str) -> Login:
-    """Return a built-in login as one of OpenSSH that names all its parts, and no private key."""
+    """Convert a built-in login to an OpenSSH login with an explicit user and port.
+
+    The result names a key file, and holds no private key.
+    """
     return Login(
         login.host,
         login.port,
@@ -124,7 +138,11 @@ def _with_key_file(login: Login, key_file: str) -> Login:
 
 
 def _with_agent(login: Login) -> Login:
-    """Return a login of OpenSSH as a built-in one without a key. An unusable pin admits nobody."""
+    """Convert an OpenSSH login to a built-in login that uses the SSH agent.
+
+    The pinned host key is kept even if the built-in transport cannot use it: the login then fails
+    instead of trusting any host.
+    """
     host, port, user = own_values.resolved(login)
     bastion = _with_agent(login.bastion) if login.bastion else None
     sudo = login.sudo and user != DEFAULT_USER
