@@ -1,8 +1,8 @@
 """Commands on machines, through the system's `ssh`.
 
-A login of the built-in transport gets a configuration of ours, and no other. One of OpenSSH's goes
-through the launcher, as its steps do. Keys are written to a private temporary directory,
-never to an argument list or the environment.
+For a login of the built-in transport, `ssh` reads only a generated configuration. A login of
+OpenSSH's transport goes through the launcher, as its steps do. Keys are written to a private
+temporary directory, never to an argument list or the environment.
 """
 
 import contextlib
@@ -40,16 +40,19 @@ UNREACHABLE = 255
 """Exit status of `ssh` if it cannot log in."""
 _DIAL_SECONDS = 4
 _START_SECONDS = 1
-"""A shared connection that starts no command in this time is tested."""
+"""If a command does not start in this time, its shared connection is tested."""
 
 _NODE, _BASTION = "node", "bastion"
 _Stream = BinaryIO | socket.socket | int
 
 _STARTED = "etcd-command-begins"
-"""Printed before each command. It ends the output of start files, and proves the login."""
+"""The mark that is printed before each command.
+
+It proves the login, and separates the command's output from that of the shell's startup files.
+"""
 _SUDO = "sudo -n "
 _SUDO_WITH_MARK = f"""{_SUDO}sh -c 'echo {_STARTED}; exec "$@"' sh """
-"""Prints it a second time, which ends the output of PAM, and proves that sudo has worked."""
+"""A sudo that prints the mark again, which ends PAM's output and proves that sudo has worked."""
 WENT_AWAY = (
     "the machine went away during the command, or only the connection did; `etcd-cluster status`"
     " shows which. Repeat the command once the login works"
@@ -57,7 +60,7 @@ WENT_AWAY = (
 """The last line of the log if the connection has ended after the start of a command."""
 
 _OTHER_USER = re.compile(r'^Please login as the user "([\w.-]+)" rather than.*', re.MULTILINE)
-"""What the forced command prints that cloud-init gives root's key. It then sleeps for 10 s."""
+"""The output of the forced command that cloud-init puts on root's key. It then sleeps for 10 s."""
 
 _NO_CAUSE = re.compile(r"(\s|\w+_exchange_identification: .*\n|stdio forwarding failed)*")
 """All that `ssh` logs as an error when a server or a forwarder closes the connection."""
@@ -69,7 +72,10 @@ _CAUSE = re.compile(
 
 
 def _without_prompts() -> dict[str, str]:
-    """The environment for OpenSSH. Before 8.4, it runs ssh-askpass even if DISPLAY is empty."""
+    """Return an environment in which OpenSSH runs no askpass program.
+
+    DISPLAY is removed, because releases before 8.4 run ssh-askpass even if it is empty.
+    """
     kept = {name: value for name, value in os.environ.items() if name != "DISPLAY"}
     return kept | {"SSH_ASKPASS_REQUIRE": "never"}
 
@@ -84,7 +90,7 @@ class SshClient:
 
     @property
     def shares(self) -> bool:
-        """Whether its commands use a shared connection."""
+        """Whether the client's commands use a shared connection."""
         return self.login.uses_openssh and not self.login.lacks_host_key
 
     def start(
@@ -98,8 +104,8 @@ class SshClient:
     ) -> subprocess.Popen[bytes]:
         """Start `ssh` with these options, to run `before` and then the command line.
 
-        With OpenSSH's transport it first opens the shared connection, for which `seconds` is the
-        limit, and raises NoLoginError or InspectionError.
+        With OpenSSH's transport, first open the shared connection within `seconds`. That may raise
+        NoLoginError or InspectionError.
         """
         label = children.ssh_label(self.login, children.name_of(line))
         if not self.login.uses_openssh:
@@ -124,9 +130,9 @@ class SshClient:
             )
 
     def with_host_keys(self, login: Login, alias: str = _NODE) -> Login:
-        """The login with the host keys that a successful connection has learned on first use."""
+        """Return the login with the host keys that a connection has learned on first use."""
         if login.first_use and not login.host_key:
-            # `ssh` goes on if it cannot store the key.
+            # `ssh` continues even if it cannot store the key, so check that it could.
             local_failures.require_writable(self.directory.parent)
             known = (self.directory / f"{alias}.known").read_text(encoding="utf-8")
             line = next((each for each in known.splitlines() if each.startswith(alias)), "")
@@ -140,10 +146,11 @@ def prepare(
 ) -> SshClient:
     """Write ssh's configuration, keys and known hosts to a new directory.
 
-    The keys of an agent are offered first. `dial_seconds` is the time limit of a connection.
-    A first use prefers a host key of `key_type`.
-    Raises InspectionError if `ssh` or the agent is missing, or if the login has an obstacle,
-    and WorkstationError if the files cannot be written.
+    The keys of an agent are offered first. `dial_seconds` is the connection timeout. On first use,
+    a host key of `key_type` is preferred.
+
+    Raises InspectionError if `ssh` or the agent is missing, or if the login has an obstacle, and
+    WorkstationError if the files cannot be written.
     """
     if login.obstacle:
         problem, fix = login.obstacle
@@ -180,7 +187,7 @@ def _write_client(
 
 @contextlib.contextmanager
 def prepared(login: Login, parent: Path | None = None, **options: Any) -> Iterator[SshClient]:
-    """As `prepare`, in a temporary directory that only its owner can read."""
+    """Yield a client that is prepared in a private temporary directory; see `prepare`."""
     with local_failures.reported(local_failures.temporary_directory()):
         directory = tempfile.TemporaryDirectory(prefix="etcd-login-", dir=parent)
     with directory as name:
@@ -190,18 +197,21 @@ def prepared(login: Login, parent: Path | None = None, **options: Any) -> Iterat
 def run_once(
     login: Login, line: str, stdin: bytes | exchange.ProgramOffer, seconds: float
 ) -> tuple[int, str, str]:
-    """As `run_command`, for a login that is used once."""
+    """Prepare a temporary client, and run one command with it; see `run_command`."""
     with prepared(login) as client:
         return run_command(client, line, stdin, seconds)
 
 
 def key_file(directory: Path, number: int = 0, alias: str = _NODE) -> Path:
-    """The file that `prepare` writes a private key to; `number` is the login's, from 0."""
+    """Return the file to which `prepare` writes a private key.
+
+    `number` is 0 for the login's own key, and counts its alternatives from 1.
+    """
     return directory / (f"{alias}-{number}.key" if number else f"{alias}.key")
 
 
 def _host_section(alias: str, logins: Sequence[Login], directory: Path, key_type: str) -> str:
-    """The section of a host in ssh's configuration. Writes its keys and known hosts."""
+    """Write a host's keys and known hosts, and return its section of ssh's configuration."""
     login = logins[0]
     known_hosts = directory / f"{alias}.known"
     options = {
@@ -235,7 +245,7 @@ def _host_section(alias: str, logins: Sequence[Login], directory: Path, key_type
 
 
 def _quoted(path: Path) -> str:
-    """A path for ssh_config(5), which may have blanks and `%`."""
+    """Quote a path for ssh_config(5). The path may have blanks and `%`."""
     return '"' + str(path).replace("%", "%%") + '"'
 
 
@@ -250,17 +260,18 @@ def _write_keys(alias: str, logins: Sequence[Login], directory: Path) -> Iterato
 
 
 def unlocks(passphrase: str, key: str) -> bool:
-    """Whether this is the passphrase of a private key. Raises InspectionError."""
+    """Return whether the passphrase decrypts the private key. Raises InspectionError."""
     with tempfile.TemporaryDirectory(prefix="etcd-login-") as directory:
         _write(file := Path(directory, "key"), key)
         return _decrypt(file, passphrase)
 
 
 def _decrypt(key: Path, passphrase: str) -> bool:
-    """Remove the passphrase from a copy of a key; False for a wrong one, and `ssh` skips it.
+    """Remove the passphrase from a copy of a key; return False if the passphrase is wrong.
 
-    `ssh` takes a passphrase only from a terminal or from a program, and a program of ours could not
-    run where the temporary directory is mounted with noexec.
+    The copy then stays encrypted, and `ssh` skips it. `ssh` itself takes a passphrase only from a
+    terminal or from a program, and a program of ours could not run where the temporary directory is
+    mounted with noexec.
     """
     if shutil.which("ssh-keygen") is None:
         raise InspectionError("`ssh-keygen` is not installed on this machine")
@@ -302,20 +313,20 @@ def run_command(
     *,
     verbose: bool = False,
 ) -> tuple[int, str, str]:
-    """As `session`; returns exit status, stdout and stderr."""
+    """Run a command like `session`, and return its exit status, stdout and stderr."""
     done = session(client, command, stdin, seconds, verbose=verbose)
     return done.status, done.stdout, done.stderr
 
 
 @dataclass(frozen=True, slots=True)
 class SshSession:
-    """How a command on a node has ended."""
+    """The result of a command on a node."""
 
     status: int
     stdout: str
     stderr: str
     greeting: str = ""
-    """What the start files of the login have printed before `stdout`."""
+    """What the shell's startup files have printed before `stdout`."""
 
 
 def session(
@@ -328,8 +339,9 @@ def session(
 ) -> SshSession:
     """Run a command on a node.
 
-    Raises InspectionError if it takes longer than `seconds`. A machine that asks for another user
-    has refused the login; see `other_user`. Raises WorkstationError if this machine has failed.
+    If the machine asks for another user, the login counts as refused; see `other_user`. Raises
+    InspectionError if the command takes longer than `seconds`, and WorkstationError if this machine
+    has failed.
     """
     has_sudo = command.startswith(_SUDO)
     line = _SUDO_WITH_MARK + command.removeprefix(_SUDO) if has_sudo else command
@@ -348,7 +360,8 @@ def session(
         denials.raise_recent(client.login)
         process = start()
         if client.shares and _is_stuck(client, process):
-            # Its input is not sent yet, and no command changes anything without that.
+            # Restarting is safe: the input is not sent yet, and no command changes anything without
+            # its input.
             end(process)
             process = start()
     except NoLoginError as failed:
@@ -378,7 +391,8 @@ def session(
             denials.note(client.login, log)
             log += _cause(client, deadline - time.monotonic()) if _NO_CAUSE.fullmatch(log) else ""
         elif client.shares:
-            # A connection keeps its forced command and its login shell after they are corrected.
+            # An open connection keeps its forced command and its login shell even after they are
+            # corrected, so log in again next time.
             sharing.drop(client.login)
         return SshSession(process.returncode, output, log)
     if process.returncode == UNREACHABLE:
@@ -395,7 +409,7 @@ def _raise_if_local(login: Login, ended: SshSession, *, has_sudo: bool) -> None:
 
 
 def _stalled(login: Login, seconds: float, *, has_sudo: bool, starts: int) -> Failure:
-    """Return the failure of a command that timed out after printing `_STARTED` so many times."""
+    """Return the failure of a command that timed out after printing `starts` marks."""
     if has_sudo and starts == 1:
         problem = Coded(
             "sudo-is-slow",
@@ -421,7 +435,7 @@ def _stalled(login: Login, seconds: float, *, has_sudo: bool, starts: int) -> Fa
 
 
 def _is_stuck(client: SshClient, process: subprocess.Popen[bytes]) -> bool:
-    """Return whether a command waits for a shared connection that some run has dropped."""
+    """Return whether a command still waits on a shared connection that was dropped as dead."""
     assert process.stdout
     used = sharing.identity(client.login)
     with selectors.DefaultSelector() as output:
@@ -433,9 +447,10 @@ def _is_stuck(client: SshClient, process: subprocess.Popen[bytes]) -> bool:
 
 
 def _cause(client: SshClient, seconds: float) -> str:
-    """Return the lines by which a second connection shows who has closed the first. It has no key.
+    """Connect again without a key, and return the log lines that show who closes the connection.
 
-    A command cannot run at that level of logging, which adds sshd's `Banner` to its errors.
+    The command itself cannot run with `-v`, because that adds sshd's `Banner` to its standard
+    error.
     """
     process = client.start(
         "exit 0",
@@ -458,10 +473,10 @@ def _cause(client: SshClient, seconds: float) -> str:
 
 
 def try_sftp(client: SshClient, seconds: float) -> tuple[bool, str]:
-    """Whether the node has an SFTP server, and the text that the login prints before it starts.
+    """Return whether the node has an SFTP server, and what the login prints before it starts.
 
-    Without input, a server sends nothing and ends. Raises InspectionError after `seconds`.
-    It is only for the built-in transport, because the other one uploads without SFTP.
+    Without input, an SFTP server sends nothing and exits. Only the built-in transport needs this,
+    because OpenSSH's transport uploads without SFTP. Raises InspectionError after `seconds`.
     """
     process = client.start(
         "sftp",
@@ -479,7 +494,7 @@ def try_sftp(client: SshClient, seconds: float) -> tuple[bool, str]:
 
 
 def other_user(log: str) -> str:
-    """The problem and its fix if a cloud image has asked for another user in `log`; else empty."""
+    """Return the problem and its fix if a cloud image asks for another user; else empty."""
     refusal = _OTHER_USER.search(log)
     if refusal is None:
         return ""
@@ -493,13 +508,13 @@ def other_user(log: str) -> str:
 
 def kill(process: subprocess.Popen[bytes]) -> None:
     """Kill an `ssh` process, with the one that it may have started for a bastion."""
-    # It may have ended by itself. Until it is reaped, macOS answers EPERM then.
+    # The process may have exited already. macOS then answers EPERM until it is reaped.
     with ignoring(ProcessLookupError, PermissionError):
         os.killpg(process.pid, signal.SIGKILL)
 
 
 def end(process: subprocess.Popen[bytes]) -> None:
-    """As `kill`, and wait for it."""
+    """Kill an `ssh` process like `kill`, and wait for it."""
     kill(process)
     # A shared connection holds the pipes until its machine answers, so they are not read.
     for pipe in filter(None, (process.stdin, process.stdout, process.stderr)):

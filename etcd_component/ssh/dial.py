@@ -1,7 +1,8 @@
-"""The probes that connect to an SSH port without a login. No other module dials one.
+"""The probes that connect to an SSH port without a login. No other module dials that port.
 
-Each answer is false or empty if the probe has found out nothing, and callers then go on without it.
-That is always so for OpenSSH's transport: only `ssh` knows the way, and it limits its waits.
+A probe returns a false or empty value if it has found out nothing, and callers then continue
+without the answer. That is always the case for OpenSSH's transport: only `ssh` knows the route, and
+`ssh` has its own timeouts.
 """
 
 import socket
@@ -107,7 +108,7 @@ class _Port:
     silent: bool = False
 
     def check(self, deadline: float) -> None:
-        """Set `silent`; other problems are not detected here."""
+        """Set `silent` if the port accepts a connection but sends no banner in time."""
         with (
             ignoring(OSError, host=self.hop[0]),
             socket.create_connection(self.hop, _CONNECT_SECONDS) as connected,
@@ -117,7 +118,7 @@ class _Port:
 
 
 def _sends_banner(connected: socket.socket, deadline: float) -> bool:
-    """Whether the banner arrives in time; a closed connection counts as an answer, too."""
+    """Return whether the banner arrives in time. A closed connection also counts."""
     # With a client banner, sshd logs a closed connection and no error.
     with ignoring(OSError):
         connected.sendall(_GREETING)

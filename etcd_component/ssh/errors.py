@@ -13,7 +13,7 @@ USE_OPENSSH = Coded(
     "set {setting}, so that your own `ssh` connects",
     setting=parameter("etcd:sshTransport", Transport.OPENSSH.value),
 )
-"""The fix for all that the SSH client of Pulumi's plugin lacks."""
+"""The fix for every feature that the SSH client of Pulumi's plugin lacks."""
 
 
 class LoginError(Exception):
@@ -40,9 +40,9 @@ class StalledError(InspectionError):
 
 
 class WorkstationError(ReportedError):
-    """The machine that runs this program has failed, so nothing is known about the other one.
+    """A failure of the machine that runs this program, which says nothing about the remote one.
 
-    It is no InspectionError, because a machine with such an error may be skipped or left out.
+    It is not an InspectionError, because callers may skip a machine after an InspectionError.
     """
 
 

@@ -20,9 +20,9 @@ _CHUNK = 64 * 1024
 class ProgramOffer:
     """An input that starts with a program which the machine may already have.
 
-    If the command declines the program, a newline replaces it. This takes no second login, which a
-    firewall might count. Without an answer the program is sent after a while, because a forced
-    command may hold back the output, or wait for the end of its input.
+    If the command declines the program, a newline is sent instead. The offer needs no second login,
+    which a firewall might count. Without an answer, the program is sent after a while, because a
+    forced command may hold back the output, or wait for the end of its input.
     """
 
     program: bytes
@@ -32,7 +32,10 @@ class ProgramOffer:
 def communicate(
     process: subprocess.Popen[bytes], stdin: bytes | ProgramOffer, seconds: float
 ) -> tuple[bytes, bytes]:
-    """As `Popen.communicate`. The answer to an offer is removed from the output."""
+    """Send the input and return stdout and stderr, like `Popen.communicate`.
+
+    The answer to an offer is removed from the output.
+    """
     if isinstance(stdin, bytes):
         return process.communicate(stdin, timeout=seconds)
     with selectors.DefaultSelector() as selector:
@@ -91,7 +94,7 @@ class _Pipes:
         return _ANSWER.sub(b"", bytes(self._stdout), count=1), bytes(self._stderr)
 
     def _wait(self, until: float) -> bool:
-        """Wait for any pipe, and read what has arrived. Return whether the input has room."""
+        """Wait for any pipe, and read what has arrived. Return whether stdin is writable."""
         if time.monotonic() >= self._deadline:
             raise subprocess.TimeoutExpired("ssh", self._seconds, *self._output())
         has_room = False

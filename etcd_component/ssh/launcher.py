@@ -45,9 +45,9 @@ from etcd_component.ssh.workstation import local_failures
 NAME: Final = "etcd-ssh"
 """The launcher's `$0`, which marks a step in the state, and begins its own messages."""
 SCRIPT_INDEX: Final = 2
-"""The place of the launcher's text in an `interpreter`."""
+"""The index of the launcher's text in an `interpreter`."""
 NO_FILE: Final = "0" * 64
-"""As `upload`, the SHA-256 of no file."""
+"""A value for `upload` that matches no file."""
 _BASTION: Final = "via"
 _FIRST_ARGUMENT: Final = 4
 
@@ -61,9 +61,13 @@ def script() -> str:
 
 
 def interpreter(login: Login, **more: str) -> list[str]:
-    """Return the program that runs its next argument on the machine, with further arguments."""
+    """Return the launcher's argument list for a login, without the final command line.
+
+    `more` adds further NAME=VALUE words.
+    """
     values = dict(_words(login, "host", ""))
-    # Empty words stay, because a saved plan fixes their number before it knows the login.
+    # Keep words with empty values, because a saved plan fixes the number of words before the login
+    # is known.
     values |= _words(login.bastion or Login("", OWN_PORT, OWN_USER), _BASTION, f"{_BASTION}_")
     words = [f"{name}={value}" for name, value in values.items()]
     return ["/bin/sh", "-c", script(), NAME, *words, *(f"{k}={v}" for k, v in more.items())]
@@ -76,7 +80,10 @@ def for_command(
     options: Sequence[str] = (),
     learn: Path | None = None,
 ) -> list[str]:
-    """Return the same for one of our own commands, which does not wait for a machine to boot."""
+    """Return the `interpreter` for one of our own commands.
+
+    Unlike a step, such a command does not wait for a machine to boot.
+    """
     return interpreter(
         login,
         seconds=str(seconds),
@@ -104,7 +111,10 @@ def _known_hosts_line(key: str) -> str:
 
 
 def arguments(program: Sequence[str]) -> Mapping[str, str] | None:
-    """Return the arguments of an `interpreter` of any release; None if it is no launcher."""
+    """Return the non-empty arguments in an `interpreter` of any release.
+
+    Return None if the program is not a launcher.
+    """
     if tuple(program[_FIRST_ARGUMENT - 1 : _FIRST_ARGUMENT]) != (NAME,):
         return None
     pairs = (word.partition("=")[::2] for word in program[_FIRST_ARGUMENT:])
@@ -141,7 +151,7 @@ def _hop(
 
 
 def own_directory() -> Path:
-    """Return the launcher's private directory, which it creates. Raises WorkstationError."""
+    """Return the launcher's private directory, creating it if needed. Raises WorkstationError."""
     path = Path(f"/tmp/{NAME}-{os.geteuid()}")  # noqa: S108 - its owner is checked
     try:
         path.mkdir(0o700, exist_ok=True)
@@ -157,9 +167,9 @@ def own_directory() -> Path:
 
 
 def require_own_directory(log: str = "") -> None:
-    """Raise WorkstationError if the launcher cannot write its files, or a `log` of it says so."""
+    """Raise WorkstationError if the launcher cannot write its files, now or in its `log`."""
     local_failures.require_writable(own_directory())
-    # Another program may have freed the space since.
+    # Check the log too, because space may have been freed since the launcher failed.
     if directory := launcher_log.unwritable_directory(log):
         raise local_failures.unwritable_error(Path(directory))
 

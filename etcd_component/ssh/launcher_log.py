@@ -16,11 +16,13 @@ _CLOSINGS: Final = (
     re.compile(r"Connection (?:closed|reset) by UNKNOWN port|UNKNOWN port \d+: Broken pipe"),
     re.compile(r"(kex|ssh)_exchange_identification: "),
 )
-"""What an `ssh` prints when its proxy ends. Depending on its version, it prints either or both.
-The pipe is broken if the proxy ends before `ssh` has written its first line."""
+"""The lines that `ssh` prints when its proxy ends; either or both, depending on its version.
+
+The pipe is broken if the proxy ends before `ssh` has written its first line.
+"""
 _NO_FORWARDING: Final = re.compile(r"stdio forwarding (request )?failed", re.IGNORECASE)
 GREETED: Final = "debug1: Authenticating to "
-"""How the line begins that shows that an sshd has answered. Release 0.7 does not print it."""
+"""The start of the log line that shows that an sshd has answered. Release 0.7 does not print it."""
 _NOISE: Final = re.compile(
     r"UNKNOWN port|_exchange_identification: |^debug\d: |^Warning: Perm|^\*\* "
     r"| line \d+: (Unsupported|Deprecated) option"
@@ -34,16 +36,16 @@ _LONGEST_QUOTE: Final = 300
 
 @dataclass(frozen=True, slots=True)
 class LauncherLog:
-    """A failed connection, with the user and the port of the person who has tried it."""
+    """A failed connection, with the user and the port that `ssh` actually used."""
 
     user: str
     host: str
     port: int
     is_proxied: bool
     is_lost: bool
-    """The login had worked, so the command may have started."""
+    """Whether the connection was lost after the login, so that the command may have started."""
     before: str
-    """The lines of `ssh`, its hops and its proxy."""
+    """The output of `ssh`, its hops and its proxy, before the launcher's last line."""
 
     @property
     def closed_tunnels(self) -> int:
@@ -57,7 +59,7 @@ class LauncherLog:
 
     @property
     def ends_at_last_hop(self) -> bool:
-        """Whether that next host is the machine itself."""
+        """Whether the last hop has accepted the login, but has not connected to the machine."""
         return self.is_not_forwarded and self.closed_tunnels <= 1
 
     @property
@@ -83,7 +85,7 @@ def read(log: str) -> LauncherLog | None:
 
 
 def own_error(log: str) -> str:
-    """Return why the launcher has not even tried to connect; empty if it has."""
+    """Return why the launcher has not even tried to connect; empty if it has tried."""
     *before, last = log.strip().splitlines() or [""]
     if not last.startswith(_OWN) or read(log):
         return ""
@@ -98,7 +100,7 @@ def unwritable_directory(log: str) -> str:
 
 
 def password_error(log: str) -> tuple[str, str] | None:
-    """Return the problem and its fix if sudo has asked, and has not got a right password."""
+    """Return the problem and its fix if sudo asked for a password and got no right one."""
     found = _OF_PASSWORD.search(log)
     return (found[1], found[2]) if found else None
 
@@ -109,5 +111,5 @@ def starts_no_python(log: str) -> bool:
 
 
 def lacks_python(log: str) -> bool:
-    """Return whether the agent or the guest, installed or sent along, asks for a newer Python."""
+    """Return whether the log has the agent's or the guest's advice to install Python."""
     return _INSTALL_PYTHON in log

@@ -27,16 +27,19 @@ _FILE: Final = re.compile(r"launcher-[0-9a-f]{16}")
 
 
 def for_step(*, has_delete: bool) -> str:
-    """Return the script that a step records. A deletion has only the state, so it gets no stub."""
+    """Return the script that a step records: the launcher, or a stub that sources it.
+
+    A step with a `delete` gets the whole launcher, because a deletion may run without the program.
+    """
     script = launcher.script()
     return script if has_delete else _STUB.format(file=_file_name(script.encode()))
 
 
 def install_launcher(recorded: str) -> None:
-    """Write the file that a step's script needs, unless it is intact or the script is no stub.
+    """Write the launcher file that a step's stub needs, unless the file is intact.
 
-    The stub of an earlier release gets the current launcher, which reads the same arguments.
-    Raises WorkstationError or OSError.
+    Do nothing if the script is not a stub. The stub of an earlier release gets the current
+    launcher, which reads the same arguments. Raises WorkstationError or OSError.
     """
     if not (name := _FILE.search(recorded)):
         return

@@ -1,7 +1,8 @@
-"""A refused login answers the other checks of the same run, so that they do not repeat it.
+"""A short-lived cache of refused logins, so that other checks of the same run do not repeat them.
 
 From 9.8 on, sshd blocks an address after about four quick refusals, and then refuses the right key
-too (PerSourcePenalties). Another process always tries, because the key may have been added.
+too (PerSourcePenalties). Another process ignores the cache, because the key may have been added
+meanwhile.
 """
 
 import hashlib
@@ -22,7 +23,7 @@ SECONDS: Final = 5
 
 
 def note(login: Login, log: str) -> None:
-    """Keep the log of a failed login, if that is a refusal."""
+    """Cache the log of a failed login, if the login was refused."""
     # A first use must connect in any case, to learn the host key.
     if failures.is_denial(log) and not login.lacks_host_key:
         with ignoring(OSError, WorkstationError):

@@ -27,12 +27,14 @@ def opened(
 ) -> Iterator[subprocess.Popen[bytes]]:
     """Run `ssh -L forwarding` while the context is open. Raises InspectionError.
 
-    The port opens after the login, unless that lasts beyond `limit`, a monotonic time.
+    The port opens after the login. With OpenSSH's transport it stays closed if the login lasts
+    beyond `limit`, a monotonic time.
     """
     with contextlib.ExitStack() as cleanup:
         line, options, control = "", ["-L", forwarding], None
         if node.login.uses_openssh:
-            # The launcher clears all forwardings because of the person's, so ours comes later.
+            # The launcher clears all forwardings, to disable those of the user's configuration. So
+            # ours is added after the login, through a control socket.
             control = launcher.own_directory() / f"run-{secrets.token_hex(8)}"
             cleanup.callback(control.unlink, missing_ok=True)
             line, options = "true", ["-oControlMaster=yes", f"-oControlPath={control}"]

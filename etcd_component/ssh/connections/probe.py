@@ -1,4 +1,4 @@
-"""Logs in to a machine that may still boot, and learns its host key on first use."""
+"""A login on a machine that may still be booting, which learns its host key on first use."""
 
 import contextlib
 from dataclasses import dataclass
@@ -28,32 +28,32 @@ class Answer:
     """The result of one attempt."""
 
     login: Login
-    """After a success, with the host keys and the private keys that were used."""
+    """The login. After a success it has the host keys and the private keys that were used."""
     output: str = ""
     problem: str = ""
-    """Why it failed; empty after a success."""
+    """Why the attempt failed; empty after a success."""
     mismatch: Login | None = None
-    """The machine or its bastion, if that has another host key than expected."""
+    """The machine or bastion whose host key differs from the expected one, if any."""
     is_denied: bool = False
     """Whether the server has refused the login."""
     remedy: Remedy = NO_REMEDY
-    """What cures the problem, if that is known."""
+    """The fix for the problem, if it is known."""
     answered_by: str = ""
     """After a mismatch, the name of the machine whose host key was offered, if that is known."""
     is_of_sudo: bool = False
-    """Whether the login has worked, and its sudo has not."""
+    """Whether the login has worked, but sudo has failed."""
 
     @property
     def is_of_password(self) -> bool:
-        """Whether sudo did not get a right password, which no further attempt of the run mends."""
+        """Whether sudo lacks the right password, so that retries in this run cannot help."""
         return sudoers.is_of_password(self.problem)
 
 
 def offered_key(hop: Login, key_type: str = "") -> str:
-    """The host key of whatever answers, which is offered no key of ours. Raises InspectionError.
+    """Return the host key that a machine offers, without sending it any of our keys.
 
     Unlike `ssh-keyscan`, this works through a bastion that gives no shell, and through every proxy
-    of OpenSSH's transport. It prefers a key of `key_type`.
+    of OpenSSH's transport. A key of `key_type` is preferred. Raises InspectionError.
     """
     if hop.uses_openssh:
         login, (key, log) = hop, handshake.offered(hop, key_type)
@@ -74,11 +74,11 @@ def offered_key(hop: Login, key_type: str = "") -> str:
 
 
 def attempt(login: Login, command: str, stdin: str, directory: Path) -> Answer:
-    """Run a command that may be repeated. Keys are kept below `directory` meanwhile.
+    """Log in and run a command, which must be safe to repeat.
 
-    A host key is learned from a successful login, and confirmed by a second one: cloud-init may
-    replace the image's key until it has installed the user's. Raises InspectionError if `ssh`
-    cannot be run.
+    A host key is learned from a successful login, and confirmed by a second one, because cloud-init
+    may replace the image's host key until it has installed the user's key. Private keys are kept
+    below `directory` during the attempt. Raises InspectionError if `ssh` cannot be run.
     """
     answer = _run(login, command, stdin, directory)
     if answer.problem or not login.lacks_host_key:

@@ -22,7 +22,8 @@ def settled(
 ) -> Node:
     """Return the server with a pinned host key and its accepted key first, or with an obstacle.
 
-    It connects only if the server may boot, or if none of the `known` logins has the answers.
+    Both keys are taken from a matching login in `known` if there is one. Otherwise connect, but
+    only if the server may be booting, lacks a host key, or has several private keys to choose from.
     """
     login = server.login
     if login.obstacle and not login.lacks_host_key:
@@ -43,7 +44,10 @@ def settled(
 
 
 def _recalled(login: Login, known: Login | None) -> Login | None:
-    """Return the login with what another one on the same account has learned; None for others."""
+    """Return the login with the host key and the accepted private key of `known`.
+
+    Return None if `known` is for another account, or does not settle both keys.
+    """
     if not known or (login.host, login.port, login.user) != (known.host, known.port, known.user):
         return None
     bastion = _recalled(login.bastion, known.bastion) if login.bastion else None

@@ -1,7 +1,8 @@
-"""One login for each machine, which the launcher's later runs share.
+"""One SSH connection for each machine, which the launcher's later runs share.
 
-The launcher alone would log in twice for two commands that start at once, so ours take turns. The
-file that they lock has the result of the last login, which spares the others a run of the launcher.
+Left alone, the launcher would log in twice for two commands that start at once, so our commands
+take turns through a lock file. That file also stores the result of the last login, so that waiting
+commands need not run the launcher to log in.
 """
 
 import contextlib
@@ -31,16 +32,16 @@ from etcd_component.ssh.settings import route
 from etcd_component.ssh.workstation import paths, processes
 
 LOGIN_SECONDS: Final = 9
-"""Limit of a login, for callers that have none of their own."""
+"""The default timeout of a login."""
 _PROXY_SECONDS: Final = 15
-"""What the launcher adds to its limit for a proxy."""
+"""The time that the launcher adds to its login timeout for a proxy."""
 _GRACE_SECONDS: Final = 3
-"""What a direct login gets in addition. The forced command of a cloud image sleeps for 10 s."""
+"""Extra time for a direct login, because the forced command of a cloud image sleeps for 10 s."""
 _BASTION_SECONDS: Final = 5
 """How long a login waits for another one to open their bastion's shared connection."""
 _POLL_SECONDS: Final = 0.01
 _LEFTOVER_SECONDS: Final = 3600
-"""The age from which no run needs its lock or its working directory any more."""
+"""The age after which no run needs its lock or its working directory any more."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,7 +71,8 @@ def log_in(login: Login, dial_seconds: int, seconds: float = LOGIN_SECONDS) -> P
         deadline = began + seconds + (_PROXY_SECONDS if proxy else _GRACE_SECONDS)
         has_lock = _acquire(file, fcntl.LOCK_EX, deadline - time.monotonic())
         result = _read(file)
-        # Otherwise each command that has waited for a silent machine would wait once more.
+        # Reuse a failure that happened while this command waited for the lock. Otherwise each
+        # waiting command would wait for the same unresponsive machine again.
         has_just_failed = result.ended >= asked and result.dial_seconds >= dial_seconds
         if not (_is_open(result.socket) or (has_just_failed and not result.socket)):
             denials.raise_recent(login)
@@ -98,7 +100,10 @@ def log_in(login: Login, dial_seconds: int, seconds: float = LOGIN_SECONDS) -> P
 
 @launcher.using_own_directory()
 def identity(login: Login) -> int | None:
-    """Return what tells the shared connection from its successor; None if there is none."""
+    """Return the inode of the shared connection's socket; None if there is none.
+
+    The inode tells a connection from the one that replaces it.
+    """
     with _file_of(login) as file, ignoring(OSError):
         return os.stat(_read(file).socket).st_ino  # noqa: PTH116 - an empty Path would exist
     return None
@@ -106,7 +111,7 @@ def identity(login: Login) -> int | None:
 
 @launcher.using_own_directory()
 def drop(login: Login) -> None:
-    """Make later runs log in again. Those that use the shared connection already go on."""
+    """Make later runs log in again. Runs that already use the shared connection continue."""
     with _file_of(login) as file:
         if path := _read(file).socket:
             Path(path).unlink(missing_ok=True)
@@ -114,10 +119,10 @@ def drop(login: Login) -> None:
 
 @launcher.using_own_directory()
 def drop_if_dead(login: Login, seconds: float) -> None:
-    """Keep later runs from a shared connection, and those of its hops, if it does not answer.
+    """Drop a shared connection, and the connections of its hops, if it does not answer.
 
-    `ssh` needs a minute to notice that, as after a change of the network. The runs that use the
-    connection already go on, because it may only be slow.
+    `ssh` needs a minute to notice a dead connection, as after a change of the network. Runs that
+    already use the connection continue, because it may only be slow.
     """
     asked = identity(login)
     with _file_of(login) as file:
@@ -130,7 +135,7 @@ def drop_if_dead(login: Login, seconds: float) -> None:
 
 
 def _answers(path: str, seconds: float) -> bool:
-    """Return False if sshd neither opens nor refuses a session in time."""
+    """Return whether sshd opens or refuses a session on the connection in time."""
     # The ProxyCommand keeps `ssh` from falling back to a connection of its own.
     argv = ["ssh", "-vTF", os.devnull, "-S", path, "-oProxyCommand=false", "node", "exit 0"]
     try:
@@ -143,15 +148,15 @@ def _answers(path: str, seconds: float) -> bool:
             timeout=seconds,
         )
     except subprocess.TimeoutExpired as expired:
-        # With a session, only the start files of the login are slow.
+        # If a session was opened, the connection works and only the shell's startup files are slow.
         return b"master session id" in (expired.stderr or b"")
     return True
 
 
 def kept_open(path: Path) -> socket.socket:
-    """Return a socket that keeps a shared connection until it is closed. Raises OSError.
+    """Return a socket that keeps a shared connection open until the socket is closed.
 
-    `ssh` counts it as a client, and it takes none of the machine's sessions.
+    `ssh` counts the socket as a client, but it uses none of the machine's sessions. Raises OSError.
     """
     client = socket.socket(socket.AF_UNIX)
     try:
@@ -194,7 +199,7 @@ def _run(login: Login, argv: Sequence[str], seconds: float) -> tuple[int, str, s
 
 @contextlib.contextmanager
 def _after_first(proxy: str) -> Iterator[None]:
-    """Let one login through a proxy go ahead, and the others follow it together."""
+    """Let the first login through a proxy go ahead, and the others follow it together."""
     if not proxy:
         yield
         return
@@ -226,7 +231,10 @@ def _read(file: TextIO) -> _Result:
 
 
 def _acquire(file: TextIO, kind: int, seconds: float) -> bool:
-    """Return whether the lock was taken in time. Going on without it costs only a login."""
+    """Take the lock; return whether that succeeded in time.
+
+    Continuing without the lock costs only an extra login.
+    """
     deadline = time.monotonic() + seconds
     while True:
         with contextlib.suppress(BlockingIOError):
@@ -251,7 +259,7 @@ def _remove_leftovers() -> None:
 
 
 def _is_in_use(path: Path) -> bool:
-    """Return whether it links to an upload, or concerns the sudo of a run that goes on."""
+    """Return whether a path is a link to an existing upload, or a sudo file of a live run."""
     if path.is_symlink():
         return path.exists()
     run = re.match(r"sudo-(\d+)-", path.name)

@@ -11,7 +11,7 @@ from etcd_component.ssh.trust import host_keys
 
 @dataclass(frozen=True, slots=True)
 class Candidates:
-    """What the settings and files of this machine say about a login, before any connection."""
+    """What this machine's settings and files say about a login, before any connection."""
 
     account: Login
     """The login with the preferred host key, and without a private key."""
@@ -22,7 +22,7 @@ class Candidates:
     may_boot: bool
 
     def untried(self) -> Login:
-        """Return the login with all private keys and host keys. Nothing is contacted."""
+        """Return the login with all candidate private keys and host keys, without connecting."""
         login = self._login(self.account.host_key)
         others = (key for key in host_keys.usable_keys(self.known) if key != login.host_key)
         return replace(login, other_host_keys=tuple(others))

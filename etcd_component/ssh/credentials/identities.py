@@ -18,13 +18,16 @@ DEFAULT_IDENTITIES = ("id_ed25519", "id_ecdsa", "id_rsa")
 
 
 def files(host_config: HostConfig, home: Path) -> tuple[Path, ...]:
-    """Return the configured key files of a host, or else the default ones. They need not exist."""
+    """Return a host's configured key files, or else the default ones. They need not exist."""
     folder = config.home_with(home, *DEFAULT_IDENTITIES) / ".ssh"
     return host_config.identity_files or tuple(folder / name for name in DEFAULT_IDENTITIES)
 
 
 def of_stack(login: Login) -> Path:
-    """Return where the launcher looks for the stack's key file; without one, a directory."""
+    """Return the path at which the launcher looks for the stack's key file.
+
+    If the stack names no key file, the path is a directory.
+    """
     return paths.program_directory() / os.path.expanduser(login.key_file)  # noqa: PTH111 - never raises
 
 
@@ -36,7 +39,10 @@ def running_agent(host_config: HostConfig) -> str:
 
 
 def locked(login: Login, host_config: HostConfig) -> Path | None:
-    """Return the first key file that a login would offer if it had the passphrase."""
+    """Return the first encrypted key file that the login cannot offer, if there is one.
+
+    A key that the agent holds does not count.
+    """
     candidates = of_stack(login), *files(host_config, Path.home())
     texts = {file: _read(file) for file in filter(paths.is_file, candidates)}
     # The built-in transport looks at these files only if the stack gives it no other key.
@@ -59,7 +65,7 @@ def _read(file: Path) -> str:
 
 
 def agent_answers(path: str) -> bool:
-    """Whether an agent listens on the socket."""
+    """Return whether an agent listens on the socket."""
     with socket.socket(socket.AF_UNIX) as agent:
         agent.settimeout(1)
         try:
@@ -71,13 +77,13 @@ def agent_answers(path: str) -> bool:
 
 
 def agent_keys(path: str) -> tuple[str, ...]:
-    """The fingerprints of an agent's keys, in its order."""
+    """Return the fingerprints of an agent's keys, in the agent's order."""
     result = tools.run("ssh-add", "-l", purpose="keys of the agent", SSH_AUTH_SOCK=path)
     return tuple(_fingerprints(result.stdout) if result.returncode == 0 else ())
 
 
 def fingerprint(file: Path) -> str | None:
-    """The fingerprint of a key file, if that shows without its passphrase."""
+    """Return a key file's fingerprint; None if it cannot be read without the passphrase."""
     public = file.with_name(f"{file.name}.pub")
     source = str(public if paths.exists(public) else file)
     result = tools.run("ssh-keygen", "-l", "-f", source, purpose=f"fingerprint of {file}")
@@ -85,5 +91,5 @@ def fingerprint(file: Path) -> str | None:
 
 
 def _fingerprints(output: str) -> Iterator[str]:
-    """The fingerprints in lines such as `256 SHA256:… comment (ED25519)`."""
+    """Yield the fingerprints in lines such as `256 SHA256:… comment (ED25519)`."""
     return (fields[1] for fields in map(str.split, output.splitlines()) if len(fields) > 1)

@@ -12,7 +12,7 @@ _MAGIC = b"openssh-key-v1\0"
 
 
 def fingerprint(public_key: str) -> str:
-    """The fingerprint of `ssh-ed25519 AAAA…` or a pinned CA, as `ssh-keygen -l` prints it."""
+    """Return the fingerprint of a public key or a pinned CA, as `ssh-keygen -l` prints it."""
     return _digest(base64.b64decode(public_key.removeprefix(AUTHORITY).split()[1]))
 
 
@@ -30,19 +30,25 @@ def is_on_hardware(text: str) -> bool:
 
 
 def fingerprint_of_private(text: str) -> str | None:
-    """The same for a private key in OpenSSH's format. PEM has no readable public part."""
+    """Return the fingerprint of a private key in OpenSSH's format.
+
+    Return None for PEM, which has no readable public part.
+    """
     header = _header(text)
     return _digest(header[1]) if header else None
 
 
 def is_encrypted(text: str) -> bool:
-    """Whether a private key has a passphrase: PEM has ENCRYPTED, OpenSSH's format a cipher."""
+    """Return whether a private key has a passphrase.
+
+    Such a key names a cipher in OpenSSH's format, and has the word ENCRYPTED in PEM.
+    """
     header = _header(text)
     return header[0] != b"none" if header else "ENCRYPTED" in text
 
 
 def _header(text: str) -> tuple[bytes, bytes] | None:
-    """The cipher and the public key of a private key in OpenSSH's format."""
+    """Return the cipher and the public key of a private key in OpenSSH's format."""
     body = re.search(r"BEGIN OPENSSH PRIVATE KEY-----(.+?)-----END", text, re.DOTALL)
     try:
         raw = base64.b64decode("".join(body[1].split())) if body else b""

@@ -33,18 +33,18 @@ class Key:
     passphrase: str | None = field(default=None, repr=False)
     name: str = "the agent's keys"
     certificate: Path | None = None
-    """The certificate for the key. The command provider supports only certificates of an agent."""
+    """The key's certificate file. The command provider can use a certificate only from an agent."""
     if_refused: str = ""
-    """The fix if a machine refuses the key. It is set if only a login shows whether it works."""
+    """The fix if a machine refuses the key. Set if only a login can show whether the key works."""
 
 
 def named_keys(
     source: Path | str, host_config: HostConfig, agent_socket: str | None, passphrase: str | None
 ) -> list[Key]:
-    """The keys to try for a key that is given as a file or a text. Raises LoginError.
+    """Return the keys to try for a key that is given as a file or a text. Raises LoginError.
 
     As in `ssh`, the agent stands in for an encrypted key. The command provider fails on a key that
-    it cannot decrypt, so that key is then left out.
+    it cannot decrypt, so such a key is then left out.
     """
     if isinstance(source, Path):
         file, key = source, read_key(source, passphrase, host_config.certificate_files)
@@ -69,7 +69,7 @@ def named_keys(
 
 
 def _in_agent(text: str, file: Path | None, agent_socket: str | None) -> Key | None:
-    """The keys of the agent, unless this private key is known not to be among them."""
+    """Return a `Key` for the agent; None if the agent is known to lack this private key."""
     held = identities.agent_keys(agent_socket) if agent_socket else ()
     if not held:
         return None
@@ -99,10 +99,10 @@ def _unlock(file: Path | None, agent_socket: str | None) -> str:
 def default_keys(
     host_config: HostConfig, agent_socket: str | None, home: Path, passphrase: str | None
 ) -> list[Key]:
-    """The keys that `ssh` would try for a host, in the same order.
+    """Return the keys that `ssh` would try for a host, in the same order.
 
-    `agent_socket` is that of the command provider's agent, `passphrase` is for encrypted files.
-    Raises LoginError if there is no key.
+    `agent_socket` is the socket of the command provider's agent. `passphrase` is for encrypted
+    files. Raises LoginError if there is no key.
     """
     configured = host_config.identity_files
     files = identities.files(host_config, home)
@@ -146,7 +146,10 @@ def default_keys(
 
 
 def _agent_of(host_config: HostConfig, agent_socket: str | None) -> str | None:
-    """The agent for a host. Raises LoginError if the command provider uses another one."""
+    """Return the socket of a host's agent, if it has one.
+
+    Raises LoginError if the host's IdentityAgent runs, but is not the command provider's agent.
+    """
     configured = host_config.identity_agent
     if configured in {None, AGENT_VARIABLE, agent_socket}:
         return agent_socket
@@ -165,9 +168,10 @@ def _hardware_error(name: str) -> LoginError:
 
 
 def read_key(file: Path, passphrase: str | None, certificates: Iterable[Path] = ()) -> Key:
-    """Read a private key file; `certificates` are those with another name than the default one.
+    """Read a private key file, and find its certificate.
 
-    Raises LoginError, which never contains a part of the key.
+    `certificates` are files to try after the default `KEY-cert.pub`. Raises LoginError, which never
+    contains a part of the key.
     """
     try:
         text = decode(file.read_bytes())

@@ -1,4 +1,4 @@
-"""Finds the one of several keys that a machine accepts, by logging in."""
+"""A trial login that finds which of several private keys a machine accepts."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -14,9 +14,10 @@ _ACCEPTED = "debug1: Server accepts key: "
 
 
 def accepted_login(login: Login, keys: Sequence[Key]) -> Login:
-    """The login with the key that the machine accepts; the first if the machine is unreachable.
+    """Return the login with the key that the machine accepts.
 
-    `keys` are those of the login and its alternatives. Raises LoginError if all are refused.
+    If the machine is unreachable, the first key is used. `keys` are the keys of the login and of
+    its alternatives. Raises LoginError if all are refused.
     """
     if accepted := _accepted(login):
         return accepted
@@ -30,13 +31,17 @@ def accepted_login(login: Login, keys: Sequence[Key]) -> Login:
 
 
 def settled(login: Login) -> Login:
-    """A login that works, with only the keys that the machine and its bastion accept."""
+    """Reduce a working login to the keys that the machine and its bastion accept."""
     login = replace(login, bastion=settled(login.bastion) if login.bastion else None)
     return (_accepted(login) or login) if login.alternatives else login
 
 
 def _accepted(login: Login) -> Login | None:
-    """All keys are offered in one connection: sshd may block clients after failed logins."""
+    """Return the login with the accepted key; None if the machine refuses all keys.
+
+    The first key is used if the attempt shows nothing. All keys are offered in one connection,
+    because sshd may block a client after failed logins.
+    """
     logins = [
         replace(
             login,

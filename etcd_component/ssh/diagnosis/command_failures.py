@@ -16,11 +16,14 @@ from etcd_component.ssh.sudo import sudoers
 _COMMAND_NOT_FOUND = 127
 """Exit status of a shell."""
 _OWN_ERROR = re.compile(r"etcd-node: |^sh: .*python3.*not found", re.MULTILINE)
-"""Where the agent's error begins, or its shell's. The login may print more lines after it."""
+"""The start of the agent's error, or of its shell's. The login may print more lines after it."""
 
 
 def failure_reason(login: Login, status: int, stderr: str, stdout: str = "") -> str:
-    """Why a command on a node failed, in one line: a `Failure`, unless the machine may be down."""
+    """Return why a command on a node failed, in one line.
+
+    The result is a `Failure`, unless the machine may be down.
+    """
     if advice := client.other_user(stderr):
         return failure(advice)
     if status != client.UNREACHABLE:

@@ -23,12 +23,12 @@ class MachineFailure(NamedTuple):
 
 
 class SharedFailure(NamedTuple):
-    """What has failed on one or more machines, in the words of the first."""
+    """A failure of one or more machines, with the message of the first."""
 
     names: list[str]
     words: str
     likewise: str
-    """A remark for the end, if those words name only the first machine."""
+    """A suffix that lists the other machines, if the message names only the first."""
 
     @property
     def place(self) -> str:
@@ -48,7 +48,11 @@ def merged(failures: Iterable[MachineFailure]) -> list[SharedFailure]:
 
 
 def quoted(line: str, host: str) -> Text:
-    """Return another program's output or command line, with host and commands as values."""
+    """Return another program's output or command line as a `Text`.
+
+    The host and any commands become values, so that `merged` can recognise the same line from other
+    machines.
+    """
     whole_host = rf"(?<![\w.-]){re.escape(host)}(?!\.?[\w-])"
     pieces = re.split(whole_host, line) if host else [line]
     return join(host, map(node_output.with_commands, pieces))

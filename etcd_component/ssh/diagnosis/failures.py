@@ -1,4 +1,4 @@
-"""Why a login has failed and what cures that, from the words of OpenSSH."""
+"""The cause of a failed login and its fix, derived from OpenSSH's log."""
 
 import re
 import shlex
@@ -28,7 +28,7 @@ _NO_CONNECTION = re.compile(r"^ssh: (connect to host|Could not resolve).*", re.M
 _REJECTED = re.compile(r"port \d+: Connection refused|^Connection (closed|reset) by ")
 _CLOSED = re.compile(r"^Connection (closed|reset) by (?P<peer>\S+)", re.MULTILINE)
 _BROKEN = re.compile(r"Connection to \S+ port \d+: Broken pipe")
-"""The same, if `ssh` writes before it has seen the close."""
+"""What `ssh` logs instead of `_CLOSED` if it writes before it has seen the close."""
 _THROTTLED = re.compile(r"banner line 0: (Not allowed at this time|Exceeded MaxStartups)")
 _NO_ALGORITHM = re.compile(r"no matching (.+?) found\. Their offer: \S*")
 _ALGORITHM_KEYWORDS = {
@@ -42,7 +42,7 @@ _NO_SIGNATURE = re.compile(r"signing failed[^\r\n]*")
 UNRESOLVED = "Could not resolve hostname"
 CHECK_NAME = "check your DNS, your VPN and the `Host` lines of ~/.ssh/config"
 PROHIBITED = "administratively prohibited"
-"""The reason of an sshd that forbids a forwarding, in the words of OpenSSH and of Go."""
+"""The reason that OpenSSH and Go's SSH library report if an sshd forbids a forwarding."""
 _CLOSED_TUNNEL = re.compile(r"_exchange_identification|UNKNOWN port")
 _UNTRUSTED = "Host key verification failed"
 _UNTRUSTED_NAME = re.compile(r"for (\S+) (?:has changed|and you have requested strict checking)")
@@ -64,15 +64,19 @@ class Kind(Enum):
     SLOW = auto()
     """The login has worked, and the command has timed out. A step waits longer, and may succeed."""
     UNCLEAR = auto()
-    """A proxy has made no connection, and only other machines can show whose fault that is."""
+    """A proxy has made no connection.
+
+    Only other machines can show whether the proxy is at fault.
+    """
     OTHER = auto()
 
 
 class Failure(Text):
-    """The reason of a failure that is no sign of a machine being down. It reads with its remedy.
+    """The reason for a failure that does not suggest that the machine is down.
 
-    Either the machine has answered, or the attempt has ended before it, as at the bastion. One of
-    `Kind.UNCLEAR` is no sign by itself.
+    Either the machine has answered, or the attempt has ended earlier, as at the bastion. With
+    `Kind.UNCLEAR` the machine may be down, but the failure alone does not show that. The text
+    includes the remedy.
     """
 
     kind: Kind
@@ -86,14 +90,14 @@ class Failure(Text):
 def failure(
     problem: str, remedy: Remedy = NO_REMEDY, kind: Kind = Kind.OTHER, *, at_bastion: bool = False
 ) -> Failure:
-    """A failure, with its remedy if that is known."""
+    """Return a `Failure`, with its remedy if that is known."""
     made = Failure("{problem}; {remedy}" if remedy else "{problem}", problem=problem, remedy=remedy)
     made.kind, made.problem, made.remedy, made.at_bastion = kind, problem, remedy, at_bastion
     return made
 
 
 def kind_of(reason: str) -> Kind | None:
-    """None if nothing has failed, or if the machine may be down."""
+    """Return a failure's kind; None if nothing has failed, or if the machine may be down."""
     return reason.kind if isinstance(reason, Failure) else None
 
 
@@ -109,7 +113,7 @@ NOT_ROOT = failure(
 
 
 def open_port(port: int) -> str:
-    """Return what to do about the SSH port of a machine that runs, but cannot be reached."""
+    """Return the advice for a machine that runs, but whose SSH port cannot be reached."""
     return (
         "check its sshd, its firewall and the route to it. If it has `ufw limit`, which rejects the"
         " sixth connection within 30 s, run `ufw prepend allow proto tcp from ADDRESS to any port"
@@ -118,7 +122,7 @@ def open_port(port: int) -> str:
 
 
 def with_hint(log: str) -> str:
-    """Add to an error of `ssh` what else rejects connections than a machine that is down."""
+    """Return an error of `ssh` with a hint at other causes than a machine that is down."""
     if UNRESOLVED in log:
         return log + f" ({CHECK_NAME})"
     if not _REJECTED.search(log):
@@ -127,12 +131,13 @@ def with_hint(log: str) -> str:
 
 
 def of_login(login: Login, log: str) -> Failure | None:
-    """Why `ssh` did not log in, from its log; None if the machine may be down."""
+    """Return why `ssh` did not log in, from its log; None if the machine may be down."""
     if problem := launcher_log.own_error(log):
         return failure(quoted(problem, login.host), _try_by_hand(login))
     if ended := launcher_log.read(log):
         return _of_launcher(login, ended)
-    # Without a line of the launcher, OpenSSH's transport had started the command.
+    # With OpenSSH's transport, a log without a launcher line means that the command had started, so
+    # the login has worked.
     return None if login.uses_openssh else _of_builtin(login, log)
 
 
@@ -148,7 +153,7 @@ def _of_builtin(login: Login, log: str) -> Failure | None:
         problem: str = "the bastion refuses the login: " + said if bastion else said
         remedy = (_no_password if _ONLY_PASSWORDS.search(said) else _other_key)(bastion or login)
         failed = failure(problem, remedy, Kind.DENIED, at_bastion=bool(bastion))
-        # Its log names only our copies of the keys.
+        # Pass no log, because it names only our temporary copies of the keys.
         return _with_unusable_key(failed, [bastion or login], "")
     if offer := _ONLY_RSA.search(log):
         problem = f"the built-in SSH client supports none of its host keys ({offer[1]})"
@@ -165,7 +170,7 @@ def _of_builtin(login: Login, log: str) -> Failure | None:
 
 
 def _no_answer(log: str) -> str:
-    """Return the line by which a direct connection has failed, or was closed as by a forwarder."""
+    """Return the log line that shows a direct connection failing or being closed, if any."""
     closed = (each for each in _CLOSED.finditer(log) if each["peer"] != "UNKNOWN")
     found = _NO_CONNECTION.search(log) or next(closed, None)
     return found[0].strip() if found else ""
@@ -204,12 +209,12 @@ def is_denial(log: str) -> bool:
 
 
 def is_from_sshd(log: str) -> bool:
-    """Return whether an sshd has seen the failed login, so that it may count it against us."""
+    """Return whether an sshd has seen the failed login, and so may penalise our address."""
     return GREETED in log or bool(_THROTTLED.search(log))
 
 
 def of_prohibition(hop: str, host: str, port: int) -> Failure:
-    """Return the failure of a hop whose sshd forbids the way to a machine."""
+    """Return the failure for a hop whose sshd forbids forwarding to a machine."""
     words = (
         f"on {hop}, set `AllowTcpForwarding local` for your user in sshd_config, and reload sshd."
         " DisableForwarding and PermitOpen there, and `restrict`, `no-port-forwarding` and"
@@ -234,7 +239,7 @@ def _no_password(hop: Login) -> Remedy:
 
 
 def of_silent_proxy(login: Login, said: str) -> Failure:
-    """Return the failure of a proxy that has ended or hangs, and does not show why."""
+    """Return the failure for a proxy that has exited or hangs without a clear reason."""
     problem = Text("the proxy makes no connection to {address} ", address=login.host) + (
         "(" + quoted(said, login.host) + ")" if said else "and prints no reason"
     )
@@ -270,7 +275,10 @@ def _of_launcher(login: Login, ended: LauncherLog) -> Failure | None:
 
 
 def _with_unusable_key(denied: Failure, hops: Sequence[Login], log: str) -> Failure:
-    """Add to a denial which key `ssh` could not use. The server may not accept that one either."""
+    """Add to a denial the first key that `ssh` could not use, if there is one.
+
+    The usual remedy stays as a fallback, because the server may not accept that key either.
+    """
     for cause, fix in _unusable_keys(hops, log):
         remedy = by_hand(Action.OTHER, fix).otherwise(
             Text("only if the login still fails, {usual}", usual=denied.remedy)
@@ -353,7 +361,7 @@ def _try_by_hand(login: Login, first: str = "correct your SSH configuration or p
 
 
 def _destination(login: Login, user: str, port: int) -> list[str]:
-    """Return the arguments by which `ssh` and `ssh-copy-id` take the stack's way to a machine."""
+    """Return the arguments that make `ssh` or `ssh-copy-id` take the stack's route."""
     words = ["-p", str(port)] if port else []
     if login.bastion:
         words += ["-o", login.bastion.as_proxy]
@@ -417,7 +425,7 @@ def _changed_host_key(hop: Login, port: int, log: str, *, at_bastion: bool) -> F
 
 
 def of_other_machine(login: Login, offered: str) -> Failure | None:
-    """Return the failure if the stack knows this fingerprint, but only at other addresses."""
+    """Return a failure if the stack knows this fingerprint, but only at other addresses."""
     keyed = (each for each in login.known_machines if not each.host_key.startswith(AUTHORITY))
     owners = [each for each in keyed if fingerprint(each.host_key) == offered]
     if not owners or any((each.host, each.port) == (login.host, login.port) for each in owners):

@@ -1,4 +1,4 @@
-"""Explanations for the errors of Pulumi's plugin when it gets or keeps no connection."""
+"""Explanations for the errors of Pulumi's plugin when it cannot connect or loses the connection."""
 
 import re
 from collections.abc import Callable
@@ -26,12 +26,12 @@ _REFUSED: Final = re.compile(
     r"handshake failed: ssh: host key mismatch|sudo: (sorry|(command )?not found)"
 )
 _NO_LOGIN: Final = re.compile(r"failed attempts: ")
-"""The words of Go's libraries for SSH, SFTP and TCP, which the plugin passes on."""
+"""This and the patterns above match errors of Go's SSH, SFTP and TCP libraries in the plugin."""
 _NO_DESCRIPTOR: Final = "too many open files"
 _CLOSED: Final = "does not answer over SSH"
 _DIALLED: Final = re.compile(r"dial tcp \[?(\S+?)\]?:(\d+): ")
 KILLED: Final = "signal: killed"
-"""The error of a launcher that the plugin has ended, as it does at the first Ctrl-C."""
+"""The error of a launcher that the plugin has killed, as it does at the first Ctrl-C."""
 _LAUNCHER_FAILED: Final = "exit status 255"
 _AGAIN: Final = Text("Then run {pulumi:up} again, which repeats the step safely")
 _MEND_PROXY: Final = "check the proxy, and that it reaches the sshd of that machine. " + _AGAIN
@@ -48,12 +48,12 @@ _NO_EXEC: Final = Text(
 def explanation(
     step: str, address: str, port: int, error: str, sign_of_life: Callable[[str], str]
 ) -> str:
-    """Explain an error; return nothing unless the connection or the login has failed.
+    """Explain a failed connection or login, or an interrupted step; empty for other errors.
 
-    `address` is empty if it is unknown, and `port` is that of SSH. `sign_of_life` returns what
-    shows that the machine at an address runs, if anything does.
+    `address` is empty if it is unknown, and `port` is the SSH port. `sign_of_life` returns any
+    evidence that the machine at an address runs.
     """
-    # The command line and its output follow, which may have any words.
+    # Cut off the command line and its output, which could match any pattern.
     own = re.split(r': running "|\n', error)[0]
     if own.endswith(KILLED):
         return Text(
@@ -83,7 +83,7 @@ def _cause(
         return ""
     if dialled := _DIALLED.search(own):
         address, port = address or dialled[1], int(dialled[2])
-    # A bastion that rejects the way to a machine has answered.
+    # A bastion that rejects the forwarding has answered.
     if _BASTION.search(own) and "ssh: rejected: " not in own:
         mend = f"{open_port(port)}. " + _AGAIN
         return f"the bastion {_CLOSED}. Fix: start it if it is off; otherwise " + mend
@@ -104,7 +104,7 @@ def _of_login(error: str) -> str:
         )
     if _REFUSED.search(error):
         return _PREVIEW
-    # The installed agent takes a Python that it may not start for a missing one.
+    # If the installed agent is not allowed to start Python, it reports Python as missing.
     is_stopped = sudoers.NO_EXEC.search(error) or launcher_log.starts_no_python(error)
     return _NO_EXEC if is_stopped and 'running "sudo ' in error else ""
 
@@ -128,7 +128,7 @@ def _of_launcher(address: str, log: str, sign_of_life: Callable[[str], str]) -> 
         if failures.UNRESOLVED in log:
             return f"{ended.host} cannot be resolved: {failures.CHECK_NAME}. Otherwise " + text
         return text + f". {_MAY_FORBID}" if ended.ends_at_last_hop else text
-    # Only a preview knows the pins, of which the stack's bastion has one too.
+    # Only a preview knows the pinned host keys, including that of the stack's bastion.
     if failed.kind is Kind.HOST_KEY or " for bastion " in log:
         return _PREVIEW
     if failed.kind is Kind.UNCLEAR and (sign := sign_of_life(address)):

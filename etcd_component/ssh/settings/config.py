@@ -30,7 +30,7 @@ SYSTEM_FILE = Path("/etc/ssh/ssh_config")
 GLOBAL_KNOWN_HOSTS = (Path("/etc/ssh/ssh_known_hosts"), Path("/etc/ssh/ssh_known_hosts2"))
 
 _UNSET = "unset"
-"""Set as the default of some keywords, since `ssh -G` prints defaults like configured values."""
+"""A placeholder default for some keywords, as `ssh -G` prints defaults like configured values."""
 
 _RELEVANT = frozenset(
     {
@@ -61,7 +61,10 @@ _OTHER_TRUST = ("KnownHostsCommand", "VerifyHostKeyDNS")
 _NO_FILE = (_UNSET, "none")
 _DEFAULTS = f"  User {_UNSET}\n  IdentityFile {_UNSET}\n  UserKnownHostsFile {_UNSET}\n"
 _IF_READ_AGAIN = "Match canonical all\n"
-"""Applies in the second pass over the configuration and, unlike `Match final`, causes none."""
+"""A block that applies only in a second pass over the configuration.
+
+Unlike `Match final`, it does not cause that pass.
+"""
 _MARK = "ETCD_READ_AGAIN"
 _JUMP_TOKENS = "%hnpr"
 _JUMP = re.compile(r"(?:(?P<user>.+)@)?(?P<host>\[[^]]+\]|[^:]+)(?::(?P<port>\d+))?")
@@ -69,7 +72,10 @@ _JUMP = re.compile(r"(?:(?P<user>.+)@)?(?P<host>\[[^]]+\]|[^:]+)(?::(?P<port>\d+
 
 @dataclass(frozen=True, slots=True)
 class Bastion:
-    """The bastion of a stack, or one in a ProxyJump. None: the value of its own configuration."""
+    """The bastion of a stack, or a hop of a ProxyJump.
+
+    A field that is None takes its value from the bastion's own SSH configuration.
+    """
 
     user: str | None
     host: str
@@ -79,7 +85,10 @@ class Bastion:
 
 @dataclass(frozen=True, slots=True)
 class HostConfig:
-    """The SSH configuration of a host. None and empty tuples: not configured."""
+    """The SSH configuration of a host.
+
+    None and empty tuples mean that a value is not configured.
+    """
 
     name: str
     """The name that the configuration was looked up for."""
@@ -111,7 +120,10 @@ class HostConfig:
 
 
 def passwd_home() -> Path | None:
-    """Return the home in which `ssh` looks for its files. A container job may have another HOME."""
+    """Return the home directory in /etc/passwd, which `ssh` uses instead of HOME.
+
+    The two may differ, as in a container job.
+    """
     try:
         return Path(pwd.getpwuid(os.getuid()).pw_dir)
     except KeyError:
@@ -120,23 +132,23 @@ def passwd_home() -> Path | None:
 
 
 def home_with(home: Path, *names: str) -> Path:
-    """Return `home`, unless only the home of `ssh` has one of these files in its `.ssh`."""
+    """Return `home`, unless only `passwd_home` has one of these files in its `.ssh`."""
     homes = filter(None, (home, passwd_home()))
     return next((each for each in homes for name in names if is_file(each / ".ssh" / name)), home)
 
 
 def default_known_hosts(home: Path) -> list[Path]:
-    """Return the known_hosts in `home`, and that of `ssh` if it is another file."""
+    """Return the known_hosts in `home`, and the one in `passwd_home` if that differs."""
     homes = dict.fromkeys((home, passwd_home() or home))
     return [each / ".ssh" / "known_hosts" for each in homes]
 
 
 def read_host_config(host: str, *, port: int | None, user: str | None, home: Path) -> HostConfig:
-    """The configuration of a host; `port` and `user` override it.
+    """Return the configuration of a host; `port` and `user` override it.
 
-    A name with capitals is looked up in lower case, unless a `Host` has it as written.
-    Only defaults if `ssh` is missing or nothing is configured. Raises LoginError if `ssh` refuses
-    the configuration.
+    A name with capitals is looked up in lower case, unless a `Host` pattern matches it as written.
+    The result has only defaults if `ssh` is missing or nothing is configured. Raises LoginError if
+    `ssh` rejects the configuration.
     """
     home = home_with(home, "config")
     files = tuple(file for file in (home / ".ssh" / "config", SYSTEM_FILE) if is_file(file))
@@ -183,7 +195,7 @@ def read_host_config(host: str, *, port: int | None, user: str | None, home: Pat
 
 
 def own_config(login: Login) -> HostConfig:
-    """Return what this person's configuration makes of a login of OpenSSH's transport.
+    """Return the local user's SSH configuration for a login of OpenSSH's transport.
 
     Raises LoginError.
     """
@@ -192,9 +204,10 @@ def own_config(login: Login) -> HostConfig:
 
 
 def _is_relevant(file: Path, directory: Path, depth: int = 0) -> bool:
-    """Whether a file, or one that it includes from a directory, has a relevant keyword.
+    """Return whether a file, or a file that it includes, may have a relevant keyword.
 
-    The files of most systems have none. Then `ssh` is not run for each of many hosts.
+    Relative includes start from `directory`. The files of most systems have no such keyword, which
+    saves running `ssh` for each host.
     """
     if depth > _MAX_INCLUDE_DEPTH:
         return True
@@ -213,23 +226,25 @@ def _is_relevant(file: Path, directory: Path, depth: int = 0) -> bool:
                 included = [path for pattern in patterns for path in Path("/").glob(pattern)]
             except (OSError, ValueError):
                 log_ignored()
-                return True  # `ssh` reports what is wrong with it.
+                return True  # Let `ssh` report the invalid pattern.
             if any(_is_relevant(path, directory, depth + 1) for path in included):
                 return True
     return False
 
 
 def _has_own_block(files: tuple[Path, ...], host: str) -> bool:
-    """Whether a `Host` pattern with capitals matches. `ssh` compares them case-sensitively."""
+    """Return whether a `Host` pattern with capitals matches. `ssh` is case-sensitive there."""
     log = _ssh_g(files, "-v", host).stderr
     patterns = re.findall(r": Applying options for (\S+)", log)
     return any(pattern != pattern.lower() for pattern in patterns)
 
 
 def _ssh_g(files: tuple[Path, ...], *arguments: str) -> subprocess.CompletedProcess[str]:
-    """Run `ssh -G` with `_DEFAULTS` at the end of its last pass, since the first value wins.
+    """Run `ssh -G` so that `_DEFAULTS` apply only at the end of its last pass.
 
-    `Match final` and `CanonicalizeHostname` make it read all files again, with the `HostName`.
+    The first value of a keyword wins. `Match final` and `CanonicalizeHostname` make `ssh` read all
+    files again with the `HostName`, so defaults set in the first pass would hide the values of the
+    second.
     """
     result = _ssh_g_with(
         files, f"Host *\n{_DEFAULTS}{_IF_READ_AGAIN}  SendEnv {_MARK}\n", arguments
@@ -256,7 +271,7 @@ def _ssh_g_with(
 def _run_ssh_g(
     files: tuple[Path, ...], host: str, port: int | None, user: str | None
 ) -> Mapping[str, list[str]]:
-    """The values that `ssh -G` prints, by keyword."""
+    """Return the values that `ssh -G` prints, by keyword."""
     options = [*(["-p", str(port)] if port else []), *(["-l", user] if user else [])]
     result = _ssh_g(files, *options, host)
     if result.returncode != 0:
@@ -278,7 +293,7 @@ def _run_ssh_g(
 
 
 def _tokens(home: Path, settings: Mapping[str, list[str]], name: str) -> Mapping[str, str]:
-    """The value of each token `%LETTER`, see ssh_config(5)."""
+    """Return the value of each token `%LETTER`; see ssh_config(5)."""
     user, local_host = settings["user"][0], socket.gethostname()
     return {
         "%": "%",

@@ -31,11 +31,11 @@ class Hop:
 
     config: HostConfig
     known_hosts: Sequence[Path]
-    """A new key is to be added to the first."""
+    """The known_hosts files. A new key is added to the first."""
     login: Login
-    """The way to it, with its bastion."""
+    """The login that reaches this hop, including any bastion before it."""
     trust: PersonalTrust | None = None
-    """With OpenSSH's transport, all that may vouch for its host key."""
+    """The sources that may vouch for the host key. Only for OpenSSH's transport."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,22 +43,25 @@ class LoginSettings:
     """The stack's settings for SSH. The inventory can override them for a machine."""
 
     user: str | None = None
-    """None: that of `~/.ssh/config`, else root."""
+    """The login name. None means the user in `~/.ssh/config`, or else root."""
     port: int | None = None
-    """None: that of `~/.ssh/config`, else 22."""
+    """The SSH port. None means the port in `~/.ssh/config`, or else 22."""
     sudo: bool | None = None
-    """None: unless the user is root."""
+    """Whether to use sudo. None means yes, unless the user is root."""
     private_key: str | None = field(default=None, repr=False)
     private_key_file: Path | None = None
-    """Overrides `private_key`. Without both, the keys that `ssh` would use."""
+    """A key file that overrides `private_key`. Without both, `ssh`'s usual keys are used."""
     passphrase: str | None = field(default=None, repr=False)
     agent_socket: str | None = None
     home: Path = field(default_factory=Path.home)
     known_hosts: Path | None = None
-    """None: the files of `~/.ssh/config`, else `~/.ssh/known_hosts`; and the system's."""
+    """The only known_hosts file to read.
+
+    None means the files in `~/.ssh/config` or else `~/.ssh/known_hosts`, plus the system's files.
+    """
     check_host_keys: bool = True
     bastion: Bastion | None = None
-    """None: the ProxyJump of `~/.ssh/config`, if there is one."""
+    """The stack's bastion. None means the ProxyJump in `~/.ssh/config`, if there is one."""
     trust_on_first_use: bool = False
     boot_seconds: int = 0
     is_personal: bool = True
@@ -66,12 +69,12 @@ class LoginSettings:
         default_factory=dict, init=False, repr=False, compare=False
     )
     bastion_host_key: str | None = None
-    """None: that of known_hosts."""
+    """The bastion's host key. None means the key in known_hosts."""
     bastion_private_key: str | None = field(default=None, repr=False)
     init_command: str = ""
     """The command that asks for unknown host keys, if the project has one."""
     transport: Transport = Transport.BUILTIN
-    """With OPENSSH, key files are as a `Login` has them, and there is no key as text."""
+    """The SSH client. With OPENSSH, key files are paths as in a `Login`, and no key is text."""
 
     @property
     def uses_openssh(self) -> bool:
@@ -91,11 +94,14 @@ class LoginSettings:
         history: History | None = None,
         may_dial: bool = True,
     ) -> Login:
-        """The login on a machine. Arguments override the stack's settings.
+        """Return the login on a machine. Arguments override the stack's settings.
 
-        Without `may_dial`, it keeps all candidates among keys and host keys, and tries none. That
-        is not for OpenSSH's transport, which has to choose one pin for everyone.
-        Raises LoginError with all findings about keys and host keys, the bastion's included.
+        Without `may_dial`, the login keeps all candidate private keys and host keys, and none is
+        tried. OpenSSH's transport ignores `may_dial`, because it must choose one pinned host key
+        for all users.
+
+        Raises LoginError with all findings about private keys and host keys, including the
+        bastion's.
         """
         history = history or History()
         if self.uses_openssh:
@@ -132,7 +138,10 @@ class LoginSettings:
         )
 
     def as_given(self, options: Mapping[str, Any]) -> Login:
-        """The login for the arguments `options` of `login`, with nothing read or looked up."""
+        """Return a login from the settings and `options` alone, without any lookup.
+
+        `options` are the arguments of `login`.
+        """
         user = options.get("user") or self.user or DEFAULT_USER
         key = options.get("private_key") or self.private_key
         bastion = None
@@ -170,9 +179,9 @@ class LoginSettings:
         return self._host_config(login.host, login.port or None, login.user or None).host
 
     def hops(self, host: str, port: int | None, user: str | None) -> Iterator[Hop]:
-        """The bastion of a machine if it has one, then the machine. Raises LoginError.
+        """Yield a machine's bastion if it has one, then the machine. Raises LoginError.
 
-        The bastion's host key must be known by the time the machine is asked for.
+        The caller must make the bastion's host key known before it takes the next hop.
         """
         if self.uses_openssh:
             yield from self._openssh_hops(self.as_given({"host": host, "port": port, "user": user}))
@@ -189,20 +198,20 @@ class LoginSettings:
         return Hop(host, self._known_hosts(host), login)
 
     def _openssh_hops(self, login: Login, passed: tuple[str, ...] = ()) -> Iterator[Hop]:
-        """Yield the stack's bastion or the first of the person's jumps, and then the machine."""
+        """Yield the stack's bastion or the first hop of the ProxyJump, then the machine."""
         trust = self._trust(login)
         if login.bastion:
             yield from self._openssh_hops(login.bastion)
             login = replace(login, bastion=self._pinned(login.bastion, History()))
         elif (jumps := trust.config.jumps) and login.host not in passed:
             jump = openssh_logins.declared(jumps[0].host, jumps[0].port, jumps[0].user, None, None)
-            # The stack's known_hosts does not apply to a jump of the person's own.
+            # The stack's known_hosts does not apply to a hop from the user's own configuration.
             own = replace(self, known_hosts=None)
             yield from own._openssh_hops(jump, (*passed, login.host))  # noqa: SLF001
         yield Hop(trust.config, trust.files, login, trust)
 
     def _require_no_own_key(self, text: str | None, file: Path | None) -> None:
-        """Refuse the keys of a machine or bastion that OpenSSH's transport cannot take."""
+        """Raise LoginError for a machine's or bastion's key that OpenSSH cannot take."""
         findings = [openssh_logins.secret_refusal("`ssh_private_key`")] if text else []
         if self.bastion_private_key:
             findings.append(openssh_logins.secret_refusal("`ssh.bastion_private_key`"))
@@ -213,10 +222,10 @@ class LoginSettings:
             raise LoginError(*findings[0], *findings[1:])
 
     def _pinned(self, login: Login, history: History) -> Login:
-        """Return a login of OpenSSH's transport with its pin and its bastion's."""
+        """Return an OpenSSH login with the pinned host keys of the machine and its bastion."""
         login = replace(login, first_use=self.trust_on_first_use, boot_seconds=self.boot_seconds)
         if bastion := login.bastion:
-            # The built-in transport has recorded its HostName.
+            # Also look for the bastion under its HostName, which the built-in transport records.
             own = self._trust(bastion).config
             of_bastion = history.of_bastion((bastion.host, bastion.port), (own.host, own.port))
             pinned = self._once((bastion, of_bastion), partial(self._pinned, bastion, of_bastion))
@@ -235,10 +244,10 @@ class LoginSettings:
         return self._once((host, port, user), read)
 
     def _bastion_config(self, host_config: HostConfig) -> HostConfig | None:
-        """The bastion of the stack, else that of `~/.ssh/config`.
+        """Return the configuration of the stack's bastion, or else of the ProxyJump.
 
-        Raises LoginError for several bastions and for a ProxyCommand: the command provider supports
-        a single bastion.
+        Raises LoginError for several bastions and for a ProxyCommand, because the command provider
+        supports only a single bastion.
         """
         jumps = host_config.jumps
         if self.bastion:
@@ -267,7 +276,7 @@ class LoginSettings:
         return self._candidates(bastion, private_keys, expected, history)
 
     def _keys(self, host_config: HostConfig, file: Path | None, text: str | None) -> list[Key]:
-        """The configured key, else those that `ssh` would try."""
+        """Return the configured key, or else the keys that `ssh` would try."""
         if source := file or text:
             named = partial(
                 keys.named_keys, source, host_config, self.agent_socket, self.passphrase
@@ -277,7 +286,7 @@ class LoginSettings:
         look_up = partial(
             keys.default_keys, host_config, self.agent_socket, self.home, self.passphrase
         )
-        # With an agent, this runs several programs.
+        # With an agent the lookup runs several programs, so share its result among hosts.
         if self.agent_socket and not host_config.identity_agent:
             return self._once(replace(host_config, name="", host=""), look_up)
         return look_up()
@@ -304,13 +313,14 @@ class LoginSettings:
     def _known_hosts(
         self, host_config: HostConfig, history: History | None = None
     ) -> Sequence[Path]:
-        """Files with host keys. New ones are to be added to the first."""
+        """Return the known_hosts files of a host. A new key is added to the first."""
         if self.known_hosts:
             return [self.known_hosts]
         configured = host_config.known_hosts
         is_pinned = history and history.host_key and self.uses_openssh
         may_learn = history and history.is_complete and self.trust_on_first_use
-        # These need no file in place of /dev/null, and one that `ssh` ignores may be outdated.
+        # Replace /dev/null by the default file, unless the key is pinned or may be learned. Such a
+        # login needs no file, and a file that `ssh` ignores may be outdated.
         if not (is_pinned or may_learn):
             configured = tuple(file for file in configured if file != Path(os.devnull))
         user_files = configured or config.default_known_hosts(self.home)
@@ -338,7 +348,7 @@ class LoginSettings:
         return Candidates(account, private_keys, known, host_keys.name_of(host_config), may_boot)
 
     def _once(self, key: Hashable, look_up: Callable[[], _T]) -> _T:
-        """What many machines share, looked up for the first one. Raises LoginError."""
+        """Call `look_up` once for each key, and share its result or error among threads."""
         own = Future[_T]()
         shared: Future[_T] = self._shared.setdefault(key, own)
         if shared is own:

@@ -1,4 +1,4 @@
-"""The logins of OpenSSH's transport, which have only what the stack says, and a pin."""
+"""The logins of OpenSSH's transport, which hold only the stack's settings and a pinned host key."""
 
 import re
 from collections.abc import Iterator
@@ -32,12 +32,12 @@ def declared(
 
 
 def without_pin(login: Login) -> Login:
-    """Return the login before its own host key is known."""
+    """Return the login without its pinned host key. A bastion keeps its own."""
     return replace(login, host_key=None, other_host_keys=(), principal="")
 
 
 def secret_refusal(name: str) -> tuple[str, str]:
-    """Return the problem and fix for the setting `name`, which is a private key or a passphrase."""
+    """Return the problem and fix for the setting `name`, a private key or a passphrase."""
     return (
         Coded(
             "secret-with-openssh",
@@ -54,7 +54,7 @@ def secret_refusal(name: str) -> tuple[str, str]:
 
 
 def key_file_refusals(name: str, file: Path) -> Iterator[tuple[str, str]]:
-    """Yield the problem and fix if the launcher cannot get this key file of the setting `name`."""
+    """Yield the problem and fix if `ssh` would misread the path in the setting `name`."""
     if found := re.search(r'["%\\]|\$\{', str(file)):
         yield (
             Coded(

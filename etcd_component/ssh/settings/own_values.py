@@ -1,4 +1,4 @@
-"""The parts of an OpenSSH login that can be left to this person's configuration."""
+"""The parts of an OpenSSH login that can be left to each user's SSH configuration."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -11,10 +11,10 @@ from etcd_component.ssh.workstation import paths
 
 
 def left_open(login: Login) -> Login:
-    """Return the login without its user, port and bastion, as far as `ssh` would choose the same.
+    """Return the login without the user, port and bastion that `ssh` would choose anyway.
 
-    A user that is left open may be another one for a colleague, so root gets sudo then.
-    A key file in the home or the project is named from there on.
+    An omitted user may be a different one for a colleague, so a login as root then gets sudo. A key
+    file in the project or in the home directory gets a portable path.
     """
     try:
         own = config.own_config(replace(login, user=OWN_USER, port=OWN_PORT))
@@ -37,7 +37,10 @@ def left_open(login: Login) -> Login:
 
 
 def resolved(login: Login) -> tuple[str, int, str]:
-    """Return the host, port and user with which this person logs in; the login's if unknown."""
+    """Return the host, port and user after the local SSH configuration is applied.
+
+    If that configuration is invalid, the login's own values are used.
+    """
     own = route.own_or_declared(login)
     return own.host, own.port, own.user or config.DEFAULT_USER
 

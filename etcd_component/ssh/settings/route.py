@@ -1,4 +1,4 @@
-"""How a login reaches its machine from here. For OpenSSH, the person's configuration decides."""
+"""The route from here to a login's machine. For OpenSSH, the user's configuration decides it."""
 
 from dataclasses import replace
 
@@ -10,9 +10,9 @@ from etcd_component.ssh.settings.config import DEFAULT_PORT, DEFAULT_USER, HostC
 
 
 def is_proxied(login: Login) -> bool:
-    """Return whether a bastion or a proxy lies between, so that its address may mean nothing here.
+    """Return whether a login goes through a bastion or a proxy.
 
-    There may be no route to the address, or it may be that of another machine.
+    The machine's address may then be unreachable from here, or belong to another machine.
     """
     return bool(first_proxy(login))
 
@@ -28,7 +28,7 @@ def first_proxy(login: Login) -> str:
 
 
 def hops(login: Login) -> list[Login]:
-    """Return the stack's bastion, or else the hops of this person's ProxyJump."""
+    """Return the stack's bastion, or else the hops of the local user's ProxyJump."""
     if login.bastion:
         return [login.bastion]
     return [
@@ -38,7 +38,7 @@ def hops(login: Login) -> list[Login]:
 
 
 def effective(login: Login) -> Login:
-    """Return the login with this person's user and port. It is only for messages."""
+    """Return the login with the user and port that `ssh` will use. Only for messages."""
     if not login.uses_openssh or (login.user and login.port):
         return login
     own = own_or_declared(login)
@@ -46,7 +46,7 @@ def effective(login: Login) -> Login:
 
 
 def own_or_declared(login: Login) -> HostConfig:
-    """Return this person's configuration for a login; what it declares if that is invalid."""
+    """Return the local SSH configuration for a login; its declared values if that is invalid."""
     try:
         return config.own_config(login)
     except LoginError:  # The launcher reports an invalid configuration.

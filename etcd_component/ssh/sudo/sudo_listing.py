@@ -10,9 +10,9 @@ from etcd_component.model.login import Login
 from etcd_component.ssh.sudo import sudoers
 
 SCRIPT: Final = b"LC_ALL=C sudo -n -l </dev/null | cat\n"
-"""For the login's own shell. sudo wraps its lines unless it writes to a pipe."""
+"""The script for the login's own shell. sudo wraps its lines unless it writes to a pipe."""
 SCRIPT_AS_ROOT: Final = "LC_ALL=C sudo -n -l -U {user} </dev/null | cat\n"
-"""The same through sudo, for a login that would be asked for its password."""
+"""The script to run as root, for a login whose `sudo -l` would ask for its password."""
 
 _SHELL: Final = ("/bin/sh", "/usr/bin/sh")
 _AGENT: Final = ("/usr/local/sbin/etcd-node", "/usr/local/sbin/etcd-monitor")
@@ -28,7 +28,10 @@ _LEAKS: Final = {
 
 
 def warnings(login: Login, listing: str) -> Iterator[str]:
-    """Yield one for each setting that does harm although sudo works. The login has its user."""
+    """Yield a warning for each sudo setting that does harm although sudo works.
+
+    The login must have its user; see `route.effective`.
+    """
     matching = ", ".join(_MATCHING.findall(listing))
     programs = [_SHELL] if login.uses_openssh else [_SHELL, _AGENT]
     overrides = {each: {_override(listing, paths, each) for paths in programs} for each in _LEAKS}
@@ -65,7 +68,7 @@ def warnings(login: Login, listing: str) -> Iterator[str]:
 
 
 def _is_on(names: str, settings: str) -> bool | None:
-    """Return the last value of some settings in a list; None if it has none of them."""
+    """Return whether the last of the named settings in a list is on; None if there is none."""
     found = re.findall(rf"(?:^|,)\s*(!?)(?:{names})\b(=(?:0|\\?\*)(?![^\s,]))?", settings)
     return not any(found[-1]) if found else None
 
@@ -81,7 +84,7 @@ def _override(listing: str, paths: tuple[str, ...], stream: str) -> bool | None:
         elif kind == "!" and is_on is not None and any(_matches(each, paths) for each in items):
             by_default = is_on
     for users, commands in _RULE.findall(listing):
-        tag = None  # It holds for the following commands of its rule too.
+        tag = None  # A tag also applies to the following commands of its rule.
         for command in (
             commands.split(", ") if _ROOT.intersection(users.strip().split(", ")) else ()
         ):

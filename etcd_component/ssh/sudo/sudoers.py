@@ -1,4 +1,4 @@
-"""Why sudo has not run a command, and the password or the lines of sudoers that cure it."""
+"""Why sudo has not run a command, and the password or the lines of sudoers that fix it."""
 
 import re
 import shlex
@@ -24,7 +24,7 @@ SWITCH_AND_GIVE_PASSWORD = Text(
     setting=parameter("etcd:sshTransport", Transport.OPENSSH.value),
     give=GIVE_PASSWORD,
 )
-"""The built-in transport cannot give a password."""
+"""The advice for the built-in transport, which cannot give a password."""
 PASSWORD_HELP = "see `etcd-cluster help nodes/sudo-passwords`"  # noqa: S105 - a topic
 ASKS = re.compile(r"sudo(-rs)?: (a password|interactive authentication) is required")
 """The error of `sudo -n` in English."""
@@ -37,31 +37,33 @@ _FROM_SUDO = re.compile(
     r"|\S+ is not (in the sudoers|allowed to run sudo)|Sorry, user ).*",
     re.MULTILINE,
 )
-"""Its errors, without the warnings after which it runs the command."""
+"""sudo's errors, except the warnings after which it still runs the command."""
 _OUT_OF_ORDER = re.compile(
     r"setuid|nosuid|new privileges|container|PAM|plugin|unable to change|command not found"
 )
-"""Its errors that no rule cures, as from an unusable runcwd, runchroot or secure_path."""
+"""sudo's errors that no rule fixes, as from an unusable runcwd, runchroot or secure_path."""
 BAD_ACCOUNT = re.compile(
     r"^(sudo(-rs)?: .*(expired|account (is )?locked|account management"
     r"|incorrect (password|authentication) attempt)|Password change required but no TTY).*",
     re.MULTILINE | re.IGNORECASE,
 )
-"""The words of sudo and sshd on a locked or expired account, after which sudo may still say `ASKS`.
-With a locked account, PAM may fail all attempts without a prompt."""
+"""The errors of sudo and sshd for a locked or expired account. `ASKS` may follow them.
+
+With a locked account, PAM may fail all attempts without a prompt.
+"""
 _FROM_A_COMMAND = re.compile(r"^(etcd-node|Traceback|sh: )", re.MULTILINE)
 NO_EXEC = re.compile(
     r"^(\S*/)?sh: (line )?\d+: (exec: )?(\S*/)?"
     r"(sh|id|python3[.\d]*|etcd-node|etcd-monitor): Permission denied",
     re.MULTILINE,
 )
-"""Root's shell on the first program that it starts for us. sudo itself says nothing of noexec."""
+"""The error of root's shell under noexec, on its first program. sudo itself reports nothing."""
 _OTHER_USER = re.compile(r"^sh: .*\bcd: .*/root\b", re.MULTILINE)
-"""The launcher's first command fails for anybody but root."""
+"""The error of the launcher's first command, a `cd` to root's home, for any other user."""
 
 
 def refusal(login: Login, log: str) -> Failure | None:
-    """Why sudo did not let a command work that has failed with this log; None if it did.
+    """Return the failure if the log shows that sudo made the command fail; else None.
 
     The login must have its user; see `route.effective`.
     """
@@ -90,7 +92,7 @@ def refusal(login: Login, log: str) -> Failure | None:
 
 
 def _own_error(log: str) -> str:
-    """Return the line that says why the command has not started; empty if it has started."""
+    """Return sudo's line that says why the command has not started; empty if it started."""
     errors = [*_FROM_SUDO.finditer(log)]
     found = BAD_ACCOUNT.search(log) or (errors[-1] if errors else None)
     return found[0].strip().rstrip(".")[:200] if found and not _FROM_A_COMMAND.search(log) else ""
@@ -137,7 +139,7 @@ def _of_password(login: Login, log: str) -> Failure | None:
 
 
 def is_of_password(reason: str) -> bool:
-    """Return whether a login has failed only because its sudo did not get the given password."""
+    """Return whether a login has failed only because sudo did not get the right password."""
     return code_of(reason) in {"sudo-password-fails", "sudo-needs-relogin"}
 
 
@@ -147,12 +149,19 @@ def lacks_password(reason: str) -> bool:
 
 
 def first_of_password(reasons: Iterable[str]) -> str:
-    """Return the first such reason, if any. After a refusal, the other machines repeat it."""
+    """Return the first reason for which `is_of_password` holds, if any.
+
+    One is enough: after a refused password, the other machines report the same.
+    """
     return next(filter(is_of_password, reasons), "")
 
 
 def _ways_to_root(login: Login, log: str) -> str:
-    """Return the advice for a login without a password. sudo may have answered in any language."""
+    """Return the advice for a login without a password.
+
+    The advice is conditional unless `ASKS` matches, because sudo may have answered in another
+    language.
+    """
     way = GIVE_PASSWORD if login.uses_openssh else SWITCH_AND_GIVE_PASSWORD
     condition = "" if ASKS.search(log) else "if sudo asks for a password, "
     return condition + way + f" ({PASSWORD_HELP}). Or " + addition(login, rule(login))
@@ -168,17 +177,23 @@ def not_root(login: Login) -> Failure:
 
 
 def defaults(login: Login, settings: str) -> str:
-    """Return the line with settings for this login alone."""
+    """Return the sudoers line that applies these settings to this login alone."""
     return f"Defaults:{_name(login)} {settings}"
 
 
 def rule(login: Login, tags: str = "") -> str:
-    """Return the line that allows the login every command. Its tags outrank all `Defaults`."""
+    """Return the sudoers line that allows the login every command.
+
+    Its tags override all `Defaults`.
+    """
     return f"{_name(login)} ALL=(ALL) NOPASSWD:{tags} ALL"
 
 
 def addition(login: Login, *lines: str, first: str = "") -> str:
-    """Return the advice to add lines. The last match counts, and sudoers ends with inclusions."""
+    """Return the advice to add lines at the very end of sudoers.
+
+    They must follow the file's final includes, because the last match wins.
+    """
     named = " and then ".join(f"the line `{line}`" for line in lines)
     advice = _as_root(login) + f", {first}run `visudo` and add {named} at the very end"
     if sudo_password.is_usable(login) and "NOPASSWD:" in named:

@@ -1,6 +1,6 @@
-"""A connection through the launcher that ends after the host key, without an authentication.
+"""A connection through the launcher that ends after the host key, without authenticating.
 
-It takes the same way as a login, so it works through every proxy. All functions take a login of
+It takes the same route as a login, so it works through every proxy. All functions take a login of
 OpenSSH's transport, and raise InspectionError if `ssh` takes too long.
 """
 
@@ -31,7 +31,7 @@ _PRESENTED: Final = re.compile(
 )
 _BY_CERTIFICATE: Final = re.compile(r"^debug1: Host .* matches .* certificate\.", re.MULTILINE)
 _VERIFIED: Final = "debug1: SSH2_MSG_NEWKEYS received"
-"""`ssh` ends the exchange of keys only if it has accepted the host key."""
+"""The log line of a finished key exchange, which proves that `ssh` has accepted the host key."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,15 +41,15 @@ class Verified:
     key_type: str
     fingerprint: str
     authority: str = ""
-    """The fingerprint of the CA, if it was accepted for its certificate."""
+    """The fingerprint of the CA, if the key was accepted for its certificate."""
 
 
 def verified(login: Login) -> Verified | None:
-    """Return the machine's host key; None if it does not answer, or if its key is not trusted.
+    """Return the machine's host key; None if it does not answer, or its key is not trusted.
 
-    The login's host keys are trusted. If it has none, the person's configuration decides.
+    The login's host keys are trusted. If it has none, the user's SSH configuration decides.
     """
-    # With a file of its own, the log of a proxy cannot pass for that of the machine.
+    # Log to a separate file, so that a proxy's log cannot be mistaken for the machine's.
     with tempfile.NamedTemporaryFile(dir=launcher.own_directory()) as file:
         _connect(login, "-oLogLevel=DEBUG1", f"-E{file.name}", own_trust=not login.host_key)
         log = _read(Path(file.name))
@@ -60,9 +60,10 @@ def verified(login: Login) -> Verified | None:
 
 
 def offered(login: Login, key_type: str = "") -> tuple[str, str]:
-    """Return the host key of whatever answers, and the log of `ssh`. The key is empty on failure.
+    """Return the host key that the machine offers, and the log of `ssh`.
 
-    It is the key that a login with a pin of `key_type` is shown.
+    It is the key that a login with a pinned key of `key_type` would be shown, or empty after a
+    failure.
     """
     # With an Ed25519 key in known_hosts, or with none, `ssh` keeps its default order.
     # SHA-1 comes last, and a login accepts it only if the person allows it.

@@ -10,24 +10,27 @@ class History:
     """What the state knows of a machine."""
 
     is_complete: bool = False
-    """False if it may have a pinned host key that cannot be read: then no use is the first."""
+    """False if the state may hold a pinned host key that cannot be read.
+
+    Trust on first use is then disabled, because it could accept a key other than the pinned one.
+    """
     is_new: bool = False
-    """Whether the update installs it from scratch, so that it may still boot."""
+    """Whether the update installs the machine from scratch, so that it may still be booting."""
     host_key: str | None = None
     bastions: tuple[Login, ...] = ()
-    """All recorded bastions, its own first."""
+    """All recorded bastions, beginning with this machine's."""
     has_moved: bool = False
-    """Whether it had another address before, for which its host key was accepted."""
+    """Whether the machine had another address when its host key was accepted."""
     principal: str = ""
-    """The name that its certificate must have, if `host_key` is that of a CA."""
+    """The name that the host certificate must have, if `host_key` is a CA."""
 
     def pinning(self, login: Login | None) -> "History":
-        """Return the same with the host key of a recorded login, or without one."""
+        """Return a copy with the host key of a recorded login, or with none."""
         if login is None:
             return replace(self, host_key=None, principal="")
         return replace(self, host_key=login.host_key, principal=login.principal)
 
     def of_bastion(self, *places: tuple[str, int]) -> "History":
-        """Return the same for its bastion, which may be recorded under several hosts and ports."""
+        """Return the history of the bastion, which may be recorded under any of `places`."""
         pinned = (e for e in self.bastions if e.host_key and (e.host, e.port) in places)
         return replace(self, bastions=(), has_moved=False).pinning(next(pinned, None))

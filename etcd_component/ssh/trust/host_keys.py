@@ -78,7 +78,8 @@ def unknown(
 ) -> LoginError:
     """Return the error for a host that has no usable line among `known`.
 
-    It advises adding one to `file`: with `init_command` if there is one, and otherwise `by_hand`.
+    The error advises adding a key to `file`: with `init_command` if there is one, and otherwise as
+    `by_hand` says.
     """
     problem = _why_unusable(known, host_config, known[0].file if known else file)
     fix = _init_fix(init_command) if init_command else by_hand
@@ -95,10 +96,11 @@ def refusals(given: str) -> Iterator[tuple[str, str]]:
 
 
 def narrowed(login: Login, known: Sequence[KnownKey]) -> str:
-    """Return the one of the usable keys to expect, because the command provider supports only one.
+    """Return the one host key to expect, because the command provider accepts only one.
 
-    As in `ssh`, it is of the preferred type that is known and that the host has. If several keys of
-    that type are known, it is the one that the host offers. The host is asked only if in doubt.
+    As in `ssh`, choose the preferred type among those that are known and that the host has. If
+    several keys of that type are known, choose the key that the host offers. The host is contacted
+    only if there is a choice.
     """
     usable = usable_keys(known)
     key_types = {key.key_type for key in usable.values()}
@@ -120,13 +122,13 @@ def usable_keys(known: Sequence[KnownKey]) -> dict[str, KnownKey]:
 
 
 def name_of(host_config: HostConfig) -> str:
-    """The name of a host in known_hosts."""
+    """Return the name of a host in known_hosts."""
     host, port = host_config.host, host_config.port
     return host_config.host_key_alias or (host if port == DEFAULT_PORT else f"[{host}]:{port}")
 
 
 def known_keys(host_config: HostConfig, file: Path) -> list[KnownKey]:
-    """The lines of a known_hosts file for a host; none if the file is missing."""
+    """Return a host's lines in a known_hosts file; none if the file is missing."""
     if not paths.exists(file):
         return []
     known = []
@@ -141,9 +143,9 @@ def known_keys(host_config: HostConfig, file: Path) -> list[KnownKey]:
 
 
 def replace_keys(name: str, file: Path, key: str) -> None:
-    """Make `key` the only one of a host in a file. Raises LoginError.
+    """Make `key` the host's only key in a known_hosts file. Raises LoginError.
 
-    `ssh-keygen` keeps the former file with the suffix `.old`.
+    `ssh-keygen` keeps the previous file with the suffix `.old`.
     """
     file = file.resolve()  # `ssh-keygen` would replace a symbolic link.
     lines = _find(name, file).splitlines()
@@ -162,7 +164,10 @@ def replace_keys(name: str, file: Path, key: str) -> None:
 
 
 def _find(name: str, file: Path) -> str:
-    """What `ssh-keygen` finds for a name. It cannot read byte order marks or UTF-16."""
+    """Return the output of `ssh-keygen -F` for a name.
+
+    `ssh-keygen` cannot read byte order marks or UTF-16, so it gets an ASCII copy of such a file.
+    """
     try:
         content = file.read_bytes()
     except OSError:

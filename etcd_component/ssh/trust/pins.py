@@ -1,7 +1,7 @@
 """The host key or CA that a login of OpenSSH's transport pins.
 
-It is the stack's, else the state's, else one that the person trusts. The state comes before the
-person, because a login must be the same for everyone who runs an update.
+The pin comes from the stack, else from the state, else from what the local user trusts. The state
+comes before the user, because a login must be the same for everyone who runs an update.
 """
 
 import shlex
@@ -21,24 +21,28 @@ from etcd_component.ssh.trust.history import History
 from etcd_component.ssh.trust.host_keys import KnownKey
 
 _PREFERRED = (*host_keys.HOST_KEY_TYPES, host_keys.RSA, AUTHORITY.strip())
-"""The kinds of pins. A CA is last, because its pattern may cover hosts without a certificate."""
+"""The kinds of pins, in order of preference.
+
+A CA is last, because its pattern may cover hosts that have no certificate.
+"""
 
 
 @dataclass(frozen=True, slots=True)
 class PersonalTrust:
-    """What one person trusts for one machine or bastion."""
+    """What the local user trusts for one machine or bastion."""
 
     config: HostConfig
     files: Sequence[Path]
     """The known_hosts files. A new key is to be added to the first."""
     is_own: bool
-    """False if the stack names the file, so that no other source of the person counts."""
+    """False if the stack names the file, so that the user's other sources do not count."""
     init_command: str = ""
 
     def pinned(self, login: Login, history: History) -> Login:
-        """Return the login with its pin, or without one before a first use. Raises LoginError.
+        """Return the login with its pin, or without one before a first use.
 
-        It connects only if neither the state nor a single line of known_hosts decides.
+        The machine is contacted only if neither the state nor a single line of known_hosts decides.
+        Raises LoginError.
         """
         known = self._lines(self.config)
         usable, revoked = _usable(known), _revoked(known)
@@ -60,7 +64,8 @@ class PersonalTrust:
         if pin and key not in revoked and (pin in rivals or not rivals):
             return self._with(login, pin, known, history)
         if pin and key not in revoked and pin.startswith(AUTHORITY):
-            # Another CA's pattern may cover the host by chance, so it must have certified it.
+            # Another CA's pattern may cover the host by chance, so switch to that CA only if it has
+            # signed the host's certificate.
             return self._with(login, self._vouching(login, rivals) or pin, known, history)
         candidates = [*dict.fromkeys([*rivals, *usable])]
         if chosen := self._chosen(login, candidates):
@@ -72,7 +77,7 @@ class PersonalTrust:
         raise host_keys.unknown(self.config, known, self.files[0], fix, self.init_command)
 
     def has(self, login: Login) -> bool:
-        """Return whether the person trusts a host key of the machine already."""
+        """Return whether the user already trusts a host key of the machine."""
         return bool(_usable(self._lines(self.config)) or self._chosen(login, ()))
 
     def _lines(self, config: HostConfig) -> list[KnownKey]:
@@ -80,7 +85,7 @@ class PersonalTrust:
 
     @property
     def _principal(self) -> str:
-        """The name for which this person's `ssh` checks a certificate."""
+        """The name for which the user's `ssh` checks a certificate."""
         return self.config.host_key_alias or self.config.host
 
     def _with(self, login: Login, pin: str, known: Sequence[KnownKey], history: History) -> Login:
@@ -94,14 +99,14 @@ class PersonalTrust:
         return replace(login, host_key=pin, principal="", known_in=files, known_as=name)
 
     def _chosen(self, login: Login, candidates: Sequence[str]) -> str | None:
-        """Return what vouches for the machine; the first candidate if it does not answer."""
+        """Return the pin that verifies the machine, or else the first candidate."""
         first = next(iter(candidates), None)
         if len(candidates) == 1 or not (candidates or self.is_own):
             return first
         return self._vouching(login, candidates) or first
 
     def _vouching(self, login: Login, candidates: Sequence[str]) -> str:
-        """Return what vouches for the machine's host key; empty if that does not show."""
+        """Connect, and return the pin that verifies the host key; empty if none is found."""
         first = next(iter(candidates), None)
         offer = replace(
             login, host_key=first, other_host_keys=tuple(candidates[1:]), principal=self._principal
@@ -113,14 +118,16 @@ class PersonalTrust:
 
     def _text_of(self, seen: handshake.Verified, login: Login, candidates: Sequence[str]) -> str:
         """Return the pin for a key of which `ssh` has logged only the fingerprint."""
-        # A proxy may have filled the files by now, and `ssh` also tries a name without its port.
+        # Read the files again, because a proxy may have added keys by now. `ssh` also tries the
+        # name without its port.
         configs = self.config, replace(self.config, port=DEFAULT_PORT)
         lines = candidates or _usable([key for each in configs for key in self._lines(each)])
         wanted = bool(seen.authority), seen.authority or seen.fingerprint
         for line in lines:
             if (line.startswith(AUTHORITY), fingerprint(line)) == wanted:
                 return line
-        # KnownHostsCommand or DNS has vouched for it, so only the machine has the whole key.
+        # KnownHostsCommand or DNS has verified the key, so it is in no file. Fetch it from the
+        # machine.
         key, _ = handshake.offered(login, seen.key_type)
         return key if key and fingerprint(key) == seen.fingerprint else ""
 
@@ -148,7 +155,7 @@ def _revoked(known: Sequence[KnownKey]) -> dict[str, Path]:
 
 
 def _usable(known: Sequence[KnownKey]) -> list[str]:
-    """Return the lines that are not revoked as pins, the preferred one first."""
+    """Return the lines that are not revoked, as pins, with the preferred one first."""
     revoked = _revoked(known)
     pins = (
         f"{key.marker} {key.text}" if key.marker else key.text

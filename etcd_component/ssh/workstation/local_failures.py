@@ -1,7 +1,8 @@
 """Failures of the machine that runs this program: no space, no inodes, or too many open files.
 
-They make `ssh` fail as if the other machine were down. So callers look for one before they blame
-that machine, and raise a WorkstationError, which no observer turns into a result.
+They make `ssh` fail as if the remote machine were down. So callers check for them before they blame
+that machine, and raise a WorkstationError, which is not recorded as a finding about the remote
+machine.
 """
 
 import contextlib
@@ -21,9 +22,9 @@ _OF_OPEN_FILES: Final = frozenset({errno.EMFILE, errno.ENFILE})
 _FREE_SPACE: Final = "free space and inodes there (see `df -h` and `df -i`)"
 _PROBE_FILES: Final = 12
 _PROBE_BYTES: Final = 8192
-"""Together, these are more than one run of the launcher writes."""
+"""The size of each probe file. Together they exceed what one run of the launcher writes."""
 _PROBING: Final = threading.Lock()
-"""Parallel probes could use up the space or the descriptors themselves."""
+"""Serialises probes, which in parallel could use up the space or the descriptors themselves."""
 
 TOO_MANY_FILES: Final = (
     "this machine cannot open any more files. Fix: raise the limit, as with `ulimit -n 4096`, or"
@@ -72,7 +73,10 @@ def temporary_directory() -> Path:
 
 
 def raise_if_local(error: OSError, directory: Path | None = None) -> None:
-    """Raise WorkstationError if this machine has caused an error. `directory` was in use."""
+    """Raise WorkstationError if this machine has caused the error.
+
+    `directory` is where the failed operation was writing, if that is known.
+    """
     if isinstance(error, socket.gaierror):
         # A resolver that can open neither a file nor a socket says that the name is not known.
         with reported():
@@ -85,7 +89,7 @@ def raise_if_local(error: OSError, directory: Path | None = None) -> None:
         if directory:
             require_writable(directory)
         elif error.errno == errno.ENOENT and not error.filename:
-            temporary_directory()  # `tempfile` reports in this way that it has found none.
+            temporary_directory()  # This is how `tempfile` reports that it has no usable directory.
         return
     if place := directory or _find_directory(error):
         raise unwritable_error(place, error) from None
@@ -99,7 +103,10 @@ def raise_if_local(error: OSError, directory: Path | None = None) -> None:
 
 
 def _find_directory(error: OSError) -> Path | None:
-    """Return the nearest directory of an error's file that exists. A temporary one is gone."""
+    """Return the nearest existing directory above an error's file.
+
+    The file's own directory may have been temporary, and removed by now.
+    """
     if not isinstance(error.filename, str | Path):
         return None
     return next(filter(os.path.isdir, Path(error.filename).absolute().parents), None)

@@ -1,4 +1,4 @@
-"""Configured paths: checks that never raise an error, and what relative ones start from."""
+"""Configured paths: checks that never raise an error, and the base of relative paths."""
 
 import os
 import re
@@ -10,12 +10,12 @@ from etcd_component.debug_log.errors import ignoring
 
 
 def exists(path: Path) -> bool:
-    """Whether the path exists; False also without permission to look, or if it is too long."""
+    """Return whether the path exists; False also if access is denied or it is too long."""
     return os.path.exists(path)  # noqa: PTH110 - Path.exists raises OSError for these two
 
 
 def is_file(path: Path) -> bool:
-    """Whether the path is a file; False also without permission to look, or if it is too long."""
+    """Return whether the path is a file; False also if access is denied or it is too long."""
     return os.path.isfile(path)  # noqa: PTH113 - Path.is_file raises OSError for these two
 
 
@@ -27,7 +27,10 @@ def project_file() -> Path | None:
 
 
 def program_directory() -> Path:
-    """Return where Pulumi runs the program and its plugins; outside a project, the current one."""
+    """Return the directory in which Pulumi runs the program and its plugins.
+
+    Outside a project, return the current directory.
+    """
     if not (file := project_file()):
         return Path.cwd()
     # Pulumi reports a project file that is not valid.
@@ -39,7 +42,7 @@ def program_directory() -> Path:
 
 
 def portable(file: Path, project: Path, home: Path) -> Path:
-    """Return an absolute path from the project on, or with `~/`; outside both, as it is."""
+    """Return an absolute path relative to the project, or with `~/`, or else unchanged."""
     if file.is_relative_to(project):
         return file.relative_to(project)  # This keeps a `..`, which may follow a symbolic link.
     if file.is_relative_to(home):
@@ -48,8 +51,8 @@ def portable(file: Path, project: Path, home: Path) -> Path:
 
 
 def as_written(key: Path) -> str:
-    """Return the absolute path of `--ssh-key` as a stack with OpenSSH's transport writes it."""
+    """Convert the absolute path of `--ssh-key` to its form in an OpenSSH stack's settings."""
     project, home = program_directory(), Path.home()
     if project == home and key.is_relative_to(home):
-        return f"~/{key.relative_to(home)}"  # A command that is typed there is in no project.
+        return f"~/{key.relative_to(home)}"  # The command was typed at home, outside any project.
     return str(portable(key, project, home))

@@ -1,4 +1,4 @@
-"""The processes around this one, among which is the `pulumi` of its run."""
+"""The parent and child processes of this one, and the `pulumi` process among them."""
 
 import os
 import subprocess
@@ -11,7 +11,10 @@ from etcd_component.model.pulumi_command_line import PulumiCommandLine
 
 
 def engine() -> int | None:
-    """Return the ID of the `pulumi` that runs this program. An inline program is its parent."""
+    """Return the process ID of the `pulumi` that runs this program, if any.
+
+    For an inline program of the Automation API, `pulumi` is a child instead of a parent.
+    """
     above = dict(parents())
     if found := nearest_pulumi(above.values()):
         return next(pid for pid, line in above.items() if line is found)
@@ -28,7 +31,7 @@ def has_ended(pid: int) -> bool:
 
 
 def nearest_pulumi(command_lines: Iterable[Sequence[str]]) -> Sequence[str]:
-    """The first command line of `pulumi`: by its name, or as the language host's parent."""
+    """Return the first command line that is `pulumi` or the language host's parent."""
     child = ""
     for command_line in command_lines:
         name = Path(command_line[0]).stem if command_line else ""
@@ -39,7 +42,7 @@ def nearest_pulumi(command_lines: Iterable[Sequence[str]]) -> Sequence[str]:
 
 
 def parents() -> Iterator[tuple[int, Sequence[str]]]:
-    """ID and command line of the parent processes, the nearest first."""
+    """Yield the ID and the command line of each ancestor process, the nearest first."""
     pid = os.getppid()
     while pid > 1 and (process := _process(pid)):
         parent, arguments = process
@@ -48,7 +51,7 @@ def parents() -> Iterator[tuple[int, Sequence[str]]]:
 
 
 def children() -> Iterator[tuple[int, Sequence[str]]]:
-    """ID and command line of the child processes."""
+    """Yield the ID and the command line of each child process."""
     own, candidates = os.getpid(), [path.name for path in Path("/proc").glob("[0-9]*")]
     if not candidates:
         command = ["pgrep", "-P", str(own)]
@@ -60,7 +63,7 @@ def children() -> Iterator[tuple[int, Sequence[str]]]:
 
 
 def _process(pid: int) -> tuple[int, Sequence[str]] | None:
-    """Its parent's ID and its own command line; None if it cannot be read."""
+    """Return a process's parent ID and command line; None if they cannot be read."""
     try:
         arguments = Path(f"/proc/{pid}/cmdline").read_text(errors="replace").split("\0")
         status = Path(f"/proc/{pid}/stat").read_text(errors="replace")
@@ -71,7 +74,10 @@ def _process(pid: int) -> tuple[int, Sequence[str]] | None:
 
 
 def _process_by_ps(pid: int) -> tuple[int, Sequence[str]] | None:
-    """Without /proc, as on macOS. An argument with blanks, such as a message, is split."""
+    """Read a process with `ps`, for systems without /proc, such as macOS.
+
+    An argument with blanks, such as a message, is split into several.
+    """
     command = ["ps", "-ww", "-o", "ppid=", "-o", "args=", "-p", str(pid)]
     try:
         printed = run(command, capture_output=True, text=True, check=True).stdout
