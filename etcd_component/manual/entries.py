@@ -14,10 +14,10 @@ from etcd_component.manual.topics import ManualPlace
 
 _LINK_MARKUP: Final = re.compile(r"\[([^][]*)\]\(([^)]*)\)")
 _HEADING, _QUESTION, _CONTEXT, _LINK, _OPENING = 3, 5.5, 1, 1.5, 1.5
-"""What a term counts in each field, if it counts 1 in a body of the usual length."""
+"""The weight of a term in each field, relative to 1 in a body of the usual length."""
 _USUAL_LENGTH: Final = 80
 _PRIORS: Final = {"move-in": 0.75, "programs": 0.75, "reference": 0.65, "alerts": 0.55}
-"""What the parts and pages count that are no guides to everyday tasks."""
+"""The lower weights of the parts and pages that are not guides to everyday tasks."""
 
 
 @dataclass(frozen=True)
@@ -27,17 +27,17 @@ class ManualEntry:
     place: ManualPlace
     title: str
     topics: frozenset[str]
-    """The topics of `etcd-cluster help` that lead to it."""
+    """The topics of `etcd-cluster help` that lead to the section."""
     names: list[Passage]
-    """Its heading, and the questions of the index, or their parts, that link to it."""
+    """The section's heading, then the index's questions, or their parts, that link to it."""
     context: list[Passage]
-    """Its page's topic and questions, and the headings above it."""
+    """The page's topic and questions, and the headings above the section."""
     links: list[Passage]
-    """The words of each link that leads to it."""
+    """The text of each link to the section."""
     body: list[Passage]
 
     def frequencies(self) -> dict[str, float]:
-        """Return how often it has each term and pair of terms, weighted by field as in BM25F."""
+        """Return the frequency of each term and pair of terms, weighted as in BM25F."""
         length = max(sum(len(each.terms) for each in self.body) / _USUAL_LENGTH, 0.5)
         counts = Counter(term for each in self.body for term in words.with_pairs(each.terms))
         found = {term: round(count * 2 / (1 + length), 2) for term, count in counts.items()}
@@ -54,7 +54,7 @@ class ManualEntry:
 
     @functools.cached_property
     def prior(self) -> float:
-        """What it counts whatever the question is."""
+        """The factor for the section's score, whatever the question is."""
         page = self.place.page
         part = "reference" if page.path in pages.GENERAL else page.part
         return _PRIORS.get(part) or _PRIORS.get(page.topic, 1)
@@ -62,14 +62,14 @@ class ManualEntry:
 
 @dataclass(frozen=True)
 class SearchIndex:
-    """All that a search reads. The site has the same as JSON."""
+    """All data that a search reads. The site has the same data as JSON."""
 
     entries: list[ManualEntry]
     messages: list[str]
 
     @functools.cached_property
     def postings(self) -> dict[str, dict[int, float]]:
-        """By each term, its frequency in the entries that have it, by their positions."""
+        """The inverted index: each term's frequency, by the position of the entry."""
         found: dict[str, dict[int, float]] = {}
         for position, entry in enumerate(self.entries):
             for term, frequency in entry.frequencies().items():

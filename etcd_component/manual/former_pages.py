@@ -1,4 +1,4 @@
-"""Where the links and topics lead that releases have printed, or written into users' files."""
+"""Redirects for the links and topics that earlier releases have printed or written into files."""
 
 import tomllib
 from pathlib import Path
@@ -34,7 +34,10 @@ PATHS: Final = (
     "docs/upgrading.md",
     "docs/zones.md",
 )
-"""The released paths that no page has today. The site forwards them; `help` ignores folders."""
+"""The released paths that no longer have a page.
+
+The site redirects them; `help` ignores folders.
+"""
 
 _TABLES: Final = tomllib.loads(Path(__file__).with_name("former_topics.toml").read_text("utf-8"))
 TOPICS: Final[dict[str, str]] = _TABLES["pages"] | {
@@ -42,11 +45,11 @@ TOPICS: Final[dict[str, str]] = _TABLES["pages"] | {
     for page, sections in _TABLES["sections"].items()
     for section, present in sections.items()
 }
-"""The present topic of each released page or section that has another name."""
+"""The current topic of each released page or section that was renamed."""
 
 
 def today(page: str, section: str) -> str:
-    """Return the present topic of a page, or of its section if one is given."""
+    """Return the current topic of a page, or of its section if one is given."""
     present = TOPICS.get(page, page)
     if not section:
         return present

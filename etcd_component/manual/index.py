@@ -25,12 +25,12 @@ def _rows(markdown: str) -> list[tuple[str, str]]:
 
 
 def questions() -> list[tuple[str, str]]:
-    """Each question of the index, and the path of its answer, with the anchor if it has one."""
+    """Return each question of the index, with the path and any anchor of its answer."""
     return _rows(pages.by_path()[pages.INDEX].text)
 
 
 def parts() -> list[IndexPart]:
-    """The parts, in the order of the index."""
+    """Return the parts of the manual, in the order of the index."""
     known, found = pages.by_path(), []
     for section in known[pages.INDEX].sections:
         paths = dict.fromkeys(link.partition("#")[0] for _, link in _rows(section.text))

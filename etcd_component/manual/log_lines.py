@@ -16,13 +16,14 @@ FIELD: Final = re.compile(r'"(?:msg|error)": ?"((?:[^"\\]|\\.)*)')
 VALUE: Final = re.compile(
     r"\w+://\S+|\d+(?:\.\d+){3}[:\d]*|\d+[-:/]\d[\d:.,tz/+-]*|\b(?=[a-f]*\d)[\da-f]{8,}\b", re.ASCII
 )
-"""URLs, addresses, times and IDs. Those of the manual's examples must not attract a log line."""
+"""URLs, addresses, times and IDs, which must not match those in the manual's examples."""
 
 
 def messages() -> list[str]:
-    """Return the words of each message that the page on troubleshooting explains, longest first.
+    """Return the messages that the troubleshooting page explains, as words, longest first.
 
-    Its parts count on their own, because values differ and readers omit a prefix such as `x509:`.
+    A message is split into its parts, because values differ and readers omit a prefix such as
+    `x509:`.
     """
     page = pages.by_path().get(_PAGE)
     quotes = map("".join, _QUOTE_OR_HEADING.findall(page.text if page else ""))
@@ -32,7 +33,7 @@ def messages() -> list[str]:
 
 
 def essence(line: str) -> str:
-    """Return what a line in lower case says, without the values that differ in each log."""
+    """Return the message of a lower-case log line, without values that differ in each log."""
     return VALUE.sub(" ", " ".join(FIELD.findall(line)) or line)
 
 

@@ -25,7 +25,7 @@ GENERAL: Final = {
 _NOT_SEARCHED: Final = (INDEX, "CHANGELOG.md", "CONTRIBUTING.md")
 
 _OUTSIDE_ITS_FOLDER: Final = {"docs/alerts.md": "monitoring"}
-"""The alert rules of users link to this path."""
+"""The parts of pages that cannot move into their folder. Users' alert rules link to this path."""
 
 _ATTACHMENTS: Final = ("docs/schema/*.json", "examples/*/*.*", "examples/*.yml", "stacks/*.txt")
 # A block of code is matched too, so that its comments are not taken for headings.
@@ -42,7 +42,7 @@ class PageSection:
     text: str
 
     def has(self, anchor: str) -> bool:
-        """Whether this is the anchor of its heading, or one that it keeps from a former heading."""
+        """Return whether an anchor is this section's, now or from an earlier heading."""
         return anchor == self.anchor or f'<a id="{anchor}">' in self.text
 
 
@@ -54,32 +54,32 @@ class Page:
 
     @property
     def part(self) -> str:
-        """The name of its folder, which is also the anchor of its section in the index."""
+        """The name of the page's folder, which is also the anchor of its section in the index."""
         return _OUTSIDE_ITS_FOLDER.get(self.path, PurePosixPath(self.path).parent.name)
 
     @property
     def is_searched(self) -> bool:
-        """Whether it can answer an operator's question."""
+        """Whether the search includes the page, which it does for operators' pages."""
         return self.part != "contributing" and self.path not in _NOT_SEARCHED
 
     @property
     def topic(self) -> str:
-        """Its name for `etcd-cluster help`."""
+        """The page's name for `etcd-cluster help`."""
         return GENERAL.get(self.path, PurePosixPath(self.path).stem)
 
     @property
     def title(self) -> str:
-        """Its first heading."""
+        """The page's first heading."""
         return self.sections[0].title
 
     @functools.cached_property
     def text(self) -> str:
-        """All of its Markdown."""
+        """The page's Markdown."""
         return (ROOT / self.path).read_text("utf-8")
 
     @functools.cached_property
     def sections(self) -> list[PageSection]:
-        """Its sections, with the anchors that GitHub gives them."""
+        """The page's sections, with the anchors that GitHub gives them."""
         headings = [found for found in _HEADING.finditer(self.text) if found[1]]
         ends = [*(found.start() for found in headings[1:]), None]
         sections, seen = [], Counter[str]()
@@ -94,7 +94,7 @@ class Page:
         return sections
 
     def excerpt(self, anchor: str) -> str:
-        """The Markdown of a section and its subsections; empty if there is no such section."""
+        """Return the Markdown of a section and its subsections; empty if there is none."""
         taken: list[PageSection] = []
         for section in self.sections:
             if taken and section.level <= taken[0].level:
@@ -104,14 +104,14 @@ class Page:
         return "".join(section.text for section in taken)
 
     def resolve(self, link: str) -> str:
-        """A relative link of this page as a path in the repository, with its anchor."""
+        """Return a relative link of this page as a path in the repository, with its anchor."""
         if link.startswith("#"):
             return self.path + link
         return posixpath.normpath(posixpath.join(posixpath.dirname(self.path), link))
 
 
 def anchor_of(title: str) -> str:
-    """The anchor of a heading, by the rule of GitHub."""
+    """Return the anchor that GitHub gives a heading."""
     return re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-")
 
 
@@ -127,16 +127,16 @@ def _paths(*patterns: str) -> list[str]:
 
 @functools.cache
 def by_path() -> dict[str, Page]:
-    """Return all pages."""
+    """Return all pages, by path."""
     return {path: Page(path) for path in _paths(*GENERAL, "docs/**/*.md")}
 
 
 @functools.cache
 def attachments() -> list[str]:
-    """The paths of the schemas and examples."""
+    """Return the paths of the schemas and examples."""
     return _paths(*_ATTACHMENTS)
 
 
 def general() -> list[Page]:
-    """The pages that belong to no part, the README first."""
+    """Return the pages that belong to no part, the README first."""
     return [page for page in by_path().values() if page.path in GENERAL]

@@ -1,4 +1,4 @@
-"""Splits a section into the passages that a search compares, and of which a hit shows one."""
+"""The passages of a section, which a search compares. A hit shows one of them."""
 
 import functools
 import re
@@ -32,16 +32,16 @@ class Passage:
 
     text: str
     excerpt: str = ""
-    """What it says in whole sentences; empty if it has none."""
+    """The passage in whole sentences, for display; empty if it has none."""
 
     @functools.cached_property
     def terms(self) -> list[str]:
-        """Its terms, in their order."""
+        """The passage's search terms, in order."""
         return words.terms(self.text) + words.terms_inside_names(self.text)
 
     @functools.cached_property
     def phrase(self) -> str:
-        """Its words, each between blanks."""
+        """The passage's words, with a blank before and after each."""
         return f" {' '.join(words.words(self.text))} "
 
 
@@ -56,7 +56,10 @@ def _sentence(text: str, *, is_before_code: bool) -> Passage:
 
 
 def _row(cells: list[str]) -> Passage:
-    """Give a row an excerpt only if it explains a message or a name in whole sentences."""
+    """Return a table row as a passage.
+
+    It gets an excerpt only if it explains a message or a name in whole sentences.
+    """
     explains = cells[0].startswith(('"', "`")) and _WHOLE.fullmatch(cells[-1])
     return Passage("; ".join(cells), f"{cells[0]}: {cells[-1]}" if explains else "")
 

@@ -30,7 +30,7 @@ def fill(text: str, width: int, first: str = "", further: str = "") -> str:
 
 
 def render(markdown: str, page: Page, width: int) -> str:
-    """A part of this page. Only blocks of code and single words exceed the width."""
+    """Render a part of a page. Only blocks of code and single words exceed the width."""
     tree = Node(MarkdownIt().enable("table").parse(markdown))
     return _Renderer(page, width).blocks(tree, "")
 
@@ -69,7 +69,7 @@ class _Renderer:
         return marker + self.blocks(node, " " * len(marker)).lstrip()
 
     def table(self, node: Node, indent: str) -> str:
-        """Columns if they fit, and otherwise a paragraph for each row."""
+        """Render a table as columns if they fit, and otherwise as a paragraph for each row."""
         head, *rows = (
             [self.inline(cell) for cell in row.children] for row in node.walk() if row.type == "tr"
         )

@@ -28,21 +28,21 @@ class Weights:
     saturation: float = 6
     """BM25's k1: the frequency at which a section earns half of a term's weight."""
     synonym: float = 0.35
-    """What a synonym counts, if the word itself counts 1."""
+    """The weight of a synonym, relative to 1 for the word itself."""
     pair: float = 0.3
-    """What two terms count in addition if they are neighbours in the section too."""
+    """The extra weight of two terms that are also adjacent in the section."""
     rarest: float = 2.7
-    """The most that a term weighs, so that an incidental rare one does not outweigh the subject."""
+    """The cap on a term's weight, so that an incidental rare term does not outweigh the subject."""
     heading: float = 0.5
     """By how much the score grows if the question contains the whole heading."""
     least_coverage: float = 0.3
-    """A section with less of the question is no answer."""
+    """The share of the question that a section must contain to be a hit."""
     quote: int = 6
-    """From so many words on, a section that has exactly these words comes first."""
+    """The number of words from which a section with exactly these words ranks first."""
     same_page: float = 0.85
-    """What is left of a score for each better hit on the same page."""
+    """The factor applied to a score for each better hit on the same page."""
     precision: int = 10**6
-    """Scores are rounded to its inverse, because Python and JavaScript differ in the last digit."""
+    """Scores are rounded to 1/precision, because Python and JavaScript differ in the last digit."""
     hits: int = 5
 
 
@@ -51,7 +51,7 @@ WEIGHTS: Final = Weights()
 
 @dataclass(frozen=True)
 class Hit:
-    """A section, and its sentence that fits best; empty if it has only tables or code."""
+    """A section, and its best-matching sentence, which is empty if it has only tables or code."""
 
     place: ManualPlace
     title: str
@@ -77,7 +77,7 @@ class _Term:
         self.weight = capped * (WEIGHTS.pair if self.is_pair else 1)
 
     def score(self, at: int) -> float:
-        """Return what the entry at this position earns for it."""
+        """Return this term's score for the entry at this position."""
         return self.weight * self.frequencies[at] / (self.frequencies[at] + WEIGHTS.saturation)
 
 
@@ -100,11 +100,11 @@ class _Question:
         self.forms = {form for term in self.singles for form in term.forms}
 
     def is_topic_of(self, entry: ManualEntry) -> bool:
-        """Whether it is a topic that leads to the section, or names the alert of this runbook."""
+        """Return whether the question is a topic of the section, or names its alert."""
         return self.topic in entry.topics or entry.place.anchor in self.names
 
     def is_quoted_in(self, passage: Passage) -> bool:
-        """Whether the passage has the message or the key that the reader has pasted."""
+        """Return whether the passage has the message or the key that the reader pasted."""
         if self.key:
             return self.key in passage.text
         return bool(self.quote) and f" {self.quote} " in passage.phrase
@@ -114,7 +114,7 @@ class _Question:
         return sum(term.weight / self.total for term in self.singles if term.frequencies[at])
 
     def score(self, at: int, entry: ManualEntry) -> float:
-        """Return how well an entry answers."""
+        """Return how well an entry answers the question."""
         named = max(
             sum(term in self.forms for term in name.terms) / (len(name.terms) + 1)
             for name in entry.names
@@ -123,7 +123,11 @@ class _Question:
         return bm25 * math.sqrt(self.coverage(at)) * (1 + WEIGHTS.heading * named) * entry.prior
 
     def excerpt(self, entry: ManualEntry) -> str:
-        """Return the first sentence, unless another has much of what the headings lack."""
+        """Return the sentence to show for an entry.
+
+        Prefer a sentence that quotes the question, then one with many of the question's terms that
+        the headings lack, then the first.
+        """
         named = {term for each in entry.context + entry.names for term in each.terms}
         lacking = [term for term in self.singles if not term.forms & named]
 
@@ -141,7 +145,11 @@ def _rounded(score: float) -> float:
 
 
 def search(typed: str, index: SearchIndex) -> list[Hit]:
-    """Return the sections that answer a question: its topic, those that quote it, and the best."""
+    """Return the sections that answer a question.
+
+    A section whose topic is the question comes first, then those that quote it, then the others by
+    score.
+    """
     question = _Question(typed, index)
     scored = [
         (_rounded(question.score(at, entry)), entry)
@@ -159,7 +167,7 @@ def search(typed: str, index: SearchIndex) -> list[Hit]:
 
 
 def definitions(name: str) -> list[tuple[Page, str]]:
-    """The reference's rows for a parameter, output or finding, each as a table in Markdown."""
+    """Return the reference's rows for a parameter, output or finding, as Markdown tables."""
     found = []
     for page in pages.by_path().values():
         if page.part == "reference":

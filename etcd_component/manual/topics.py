@@ -1,4 +1,4 @@
-"""From what a reader types to a place in the manual, and from a link to what a reader can type."""
+"""Lookups from what a reader types to a place in the manual, and from a link to its topic."""
 
 import posixpath
 import re
@@ -19,17 +19,17 @@ class ManualPlace:
 
     @property
     def topic(self) -> str:
-        """Such as `destroy/the-final-snapshot`. With `#`, some shells would need quotes."""
+        """A topic such as `destroy/the-final-snapshot`. A `#` would need quotes in some shells."""
         return f"{self.page.topic}/{self.anchor}" if self.anchor else self.page.topic
 
     @property
     def text(self) -> str:
-        """Its Markdown; empty if the page has no such section."""
+        """The place's Markdown; empty if the page has no such section."""
         return self.page.excerpt(self.anchor) if self.anchor else self.page.text
 
     @property
     def link(self) -> str:
-        """Its path in the repository, with its anchor."""
+        """The place's path in the repository, with its anchor."""
         return f"{self.page.path}#{self.anchor}" if self.anchor else self.page.path
 
     def at(self, anchor: str) -> "ManualPlace":
@@ -62,7 +62,7 @@ def by_link() -> defaultdict[str, list[str]]:
 
 
 def of_link(link: str) -> str:
-    """The topic of a page, given as a path in the repository, with or without an anchor."""
+    """Return the topic for a path in the repository, with or without an anchor."""
     path, _, anchor = posixpath.normpath(link).partition("#")
     return ManualPlace(Page(path), anchor).topic
 
@@ -90,7 +90,7 @@ def _trimmed(typed: str) -> str:
 
 
 def find(typed: str) -> ManualPlace | None:
-    """The place for a topic, or for a path as messages of any release have it."""
+    """Return the place for a topic, or for a path that any release's messages print."""
     typed = _trimmed(typed)
     name, _, anchor = typed.partition("#")
     page, _, section = typed.rpartition("/")
@@ -98,7 +98,7 @@ def find(typed: str) -> ManualPlace | None:
 
 
 def attachment(typed: str) -> str | None:
-    """The path of the one schema or example whose path ends like this."""
+    """Return the path of the only schema or example that ends with the typed path."""
     end = PurePosixPath(_trimmed(typed)).parts
     found = [path for path in pages.attachments() if PurePosixPath(path).parts[-len(end) :] == end]
     return found[0] if len(found) == 1 else None

@@ -9,11 +9,15 @@ from etcd_component.manual import words
 CHECKED: Final = re.compile(rf"{words.SPELLING.pattern}|\b[a-z]{{4,}}\b", re.ASCII)
 """A known phrase, or a word that may be corrected. A shorter word is too close to many others."""
 ONLY_SWAPS: Final = 4
-"""For the same reason, a word of this length is corrected only by swapping two letters."""
+"""The word length at which only swapped letters are corrected, as other edits match too much."""
 
 
 def _with_one_typo(word: str) -> re.Pattern[str]:
-    """Match the words that differ by two swapped letters, or by one letter after the first."""
+    """Return a pattern for the words that are one typo away.
+
+    A typo is two swapped letters. In a word longer than `ONLY_SWAPS`, it may also be one missing,
+    extra or wrong letter after the first.
+    """
     forms = [
         word[: at - 1] + word[at] + word[at - 1] + word[at + 1 :] for at in range(1, len(word))
     ]
@@ -24,7 +28,7 @@ def _with_one_typo(word: str) -> re.Pattern[str]:
 
 
 def corrected(text: str, known_terms: Collection[str], vocabulary: Sequence[str]) -> str:
-    """Replace each unknown word by the first one of the vocabulary that is one typo away."""
+    """Replace each unknown word by the first word of the vocabulary that is one typo away."""
 
     def correct(found: re.Match[str]) -> str:
         word = found[0]

@@ -12,7 +12,7 @@ VAGUE: Final = re.compile(
 )
 """Terms that say little about the subject, however rare they are."""
 NAME: Final = re.compile(r"etcd(?!server$)\w{5,}")
-"""The term of an alert or a parameter, which is never incidental."""
+"""The name of an alert or a parameter. Such a term is never incidental to a question."""
 FILLERS: Final = re.compile(
     r"a|an|and|any|are|as|at|be|been|but|by|can|could|did|do|does|for|from|get|gets|got|has|have"
     r"|how|i|if|in|into|is|it|its|keeps|me|my|of|on|or|our|please|s|should|that|the|there|this|to"
@@ -205,18 +205,18 @@ SYNONYMS: Final = (
 
 
 def words(text: str) -> list[str]:
-    """The words as they are written, in lower case. A version is one word."""
+    """Return the words in lower case, without stemming. A version is one word."""
     return WORD.findall(text.lower())
 
 
 def terms(text: str) -> list[str]:
-    """The stems of the words that carry meaning, in their order."""
+    """Return the stems of the words that carry meaning, in order."""
     text = SPELLING.sub(lambda found: _usual(found[0]), text.lower())
     return list(filter(None, map(_stem, words(text))))
 
 
 def with_pairs(terms: list[str]) -> list[str]:
-    """Return the terms, and each two neighbours as one more term, whatever their order."""
+    """Return the terms, plus one term for each adjacent pair, regardless of its order."""
     return [*terms, *itertools.starmap(_pair, itertools.pairwise(terms))]
 
 
@@ -225,14 +225,17 @@ def _pair(a: str, b: str) -> str:
 
 
 def terms_inside_names(text: str) -> list[str]:
-    """The terms in names such as `etcd_election_timeout` and `EtcdNoLeader`."""
+    """Return the terms in names such as `etcd_election_timeout` and `EtcdNoLeader`."""
     names = " ".join(re.findall(r"\b(?:[a-z]+_|[A-Z][a-z]+[A-Z])\w+", text))
     return terms(re.sub(r"_|(?<=[a-z])(?=[A-Z])", " ", names))
 
 
 @functools.cache
 def synonyms(term: str) -> frozenset[str]:
-    """The other terms that may mean the same. Those of a pair differ in one of its terms."""
+    """Return the other terms that may mean the same.
+
+    The synonyms of a pair differ from it in one of its terms.
+    """
     if " " in term:
         a, b = term.split()
         return frozenset(_pair(x, y) for x, z in ((a, b), (b, a)) for y in synonyms(z))
