@@ -23,7 +23,7 @@ RULES = ("recording", "alerting")
 def files(
     clusters: Sequence[MonitoredCluster], directory: str, runbook_url: str = RUNBOOK_URL
 ) -> dict[str, str]:
-    """All files by their paths below `directory`, the one from which they will be read."""
+    """Return all files by relative path. `directory` is where they will be read."""
     return {
         **certificates(clusters),
         **config(clusters, directory, runbook_url),
@@ -33,7 +33,10 @@ def files(
 
 
 def monitor_files(monitor: Monitor, clusters: Sequence[MonitoredCluster]) -> dict[str, str]:
-    """Units, targets, rules and the monitor's URL by name; certificates may be empty here."""
+    """Return the monitor's units, URL, targets, scrape jobs and rules, by name.
+
+    The clusters' certificates are not used, so they may be empty.
+    """
     return {
         STORE: units.store(monitor),
         ALERTS: units.alerts(monitor),
@@ -43,7 +46,7 @@ def monitor_files(monitor: Monitor, clusters: Sequence[MonitoredCluster]) -> dic
 
 
 def certificates(clusters: Sequence[MonitoredCluster]) -> dict[str, str]:
-    """CA, client certificate and key for each cluster."""
+    """Return the CA, the client certificate and the key of each cluster, by path."""
     return {
         f"pki/{cluster.name}/{name}": text
         for cluster in clusters
@@ -54,7 +57,7 @@ def certificates(clusters: Sequence[MonitoredCluster]) -> dict[str, str]:
 def config(
     clusters: Sequence[MonitoredCluster], directory: str, runbook_url: str
 ) -> dict[str, str]:
-    """Targets, scrape jobs and rules; none holds a secret."""
+    """Return the targets, scrape jobs and rules, by path. None of them holds a secret."""
     target_lists = {}
     for cluster in clusters:
         target_lists[f"targets/{cluster.name}.yml"] = targets.targets(cluster)
@@ -68,27 +71,27 @@ def config(
 
 
 def vmui_dashboards(clusters: Sequence[MonitoredCluster]) -> dict[str, str]:
-    """Dashboards for vmui, VictoriaMetrics' own user interface."""
+    """Return the dashboards for vmui, VictoriaMetrics' own user interface, by path."""
     return {f"dashboards/vmui/{name}": text for name, text in vmui(clusters).items()}
 
 
 def is_secret(path: str) -> bool:
-    """Whether only the owner may read the file at this path."""
+    """Return whether only the owner may read the file at this path."""
     return path.endswith(f"/{KEY}")
 
 
 def rules(name: str, runbook_url: str = RUNBOOK_URL) -> str:
-    """The text of one of `RULES`; its alerts link to their sections of the page `runbook_url`."""
+    """Return the text of one of `RULES`, with its alerts linked to the page `runbook_url`."""
     directory = resources.files("etcd_component.monitoring") / "rules"
     text = (directory / f"{name}.yml").read_text(encoding="utf-8")
     return text.replace(f"runbook_url: {RUNBOOK_URL}#", f"runbook_url: {runbook_url}#")
 
 
 def output(cluster: MonitoredCluster) -> dict[str, Any]:
-    """The stack output of one cluster: the fields of `MonitoredCluster`, and texts for people.
+    """Return a cluster's stack output: the fields of `MonitoredCluster`, and rendered files.
 
-    The scrape jobs expect the files in `DIRECTORY`. `RULES` are the same for all stacks and left
-    out.
+    The scrape jobs expect the files in `DIRECTORY`. `RULES` are left out, because they are the same
+    for all stacks.
     """
     values = asdict(cluster)
     for member in values["members"]:

@@ -16,7 +16,7 @@ class MonitoredMember:
     """An instance that the stack declares."""
 
     ins: str
-    """`{cluster}-{seq}`."""
+    """The instance's name, `{cluster}-{seq}`."""
     ip: str
     """The address of its node, as in the inventory."""
     target: str
@@ -27,7 +27,7 @@ class MonitoredMember:
     zone: str | None = None
 
     def labels(self, cls: str, job: str = JOB) -> dict[str, str]:
-        """The labels of all its series; `cls` is its cluster."""
+        """Return the labels of all the member's series. `cls` is the cluster's name."""
         zone = {"zone": self.zone} if self.zone else {}
         return {"cls": cls, "ins": self.ins, "ip": self.ip, "job": job, **zone}
 
@@ -40,17 +40,17 @@ class MonitoredCluster:
     version: str
     """Release without the `v`: `3.6.14`."""
     members: tuple[MonitoredMember, ...]
-    """In the order of their numbers, without those on lost machines."""
+    """The members in the order of their numbers, without those on lost machines."""
     ca: str
     """PEM of all trusted CAs."""
     cert: str
-    """PEM."""
+    """The monitor's client certificate, as PEM."""
     key: str = field(repr=False)
-    """PEM."""
+    """The private key of `cert`, as PEM."""
 
     @classmethod
     def from_model(cls, cluster: Cluster, ca: str, cert: str, key: str) -> Self:
-        """The monitored side of a cluster; `cert` and `key` are the monitor's."""
+        """Return the monitor's view of a cluster; `cert` and `key` are the monitor's."""
         members = tuple(
             MonitoredMember(
                 instance.name,

@@ -18,12 +18,12 @@ NODE_JOB = "etcd-node"
 
 
 def targets(cluster: MonitoredCluster) -> str:
-    """The etcd endpoint of each instance with its labels, for `file_sd_configs`."""
+    """Return the `file_sd_configs` file with each instance's etcd endpoint and labels."""
     return _target_list((member.target, member.labels(cluster.name)) for member in cluster.members)
 
 
 def node_targets(cluster: MonitoredCluster) -> str:
-    """The node metrics endpoint of each instance; an empty list if no node exports any."""
+    """Return the `file_sd_configs` file for node metrics; an empty list if there are none."""
     return _target_list(
         (member.exporter, member.labels(cluster.name, NODE_JOB))
         for member in cluster.members
@@ -32,10 +32,10 @@ def node_targets(cluster: MonitoredCluster) -> str:
 
 
 def scrape(clusters: Sequence[MonitoredCluster], directory: str) -> str:
-    """The scrape jobs of all clusters, two for each: it has a CA and a certificate of its own.
+    """Return the scrape jobs: one for etcd and one for node metrics for each cluster.
 
-    Job names must be unique, so the label `job` comes from the targets. `directory` is where the
-    files will be read.
+    Clusters cannot share a job, because each has its own CA and certificate. Job names must be
+    unique, so the label `job` comes from the targets. `directory` is where the files will be read.
     """
     jobs = [job for cluster in clusters for job in _jobs(cluster.name, directory)]
     return yaml_text.dump({"scrape_configs": jobs})
@@ -53,8 +53,8 @@ def _jobs(cluster: str, directory: str) -> Iterator[dict[str, Any]]:
     }
     yield _job(f"{NODE_JOB}-{cluster}", f"{directory}/targets-node/{cluster}.yml") | {
         # This does not relabel `up`, so each instance has one `up` for etcd and one for its node.
-        # The node also writes cls, ins and ip, for textfile collectors. Here the target's win:
-        # over plain HTTP, a response could claim to be another instance.
+        # The node also writes cls, ins and ip, for textfile collectors. Here the target's labels
+        # win, because over plain HTTP a response could claim to be another instance.
         "metric_relabel_configs": [
             {"target_label": "job", "replacement": JOB},
             {"action": "labeldrop", "regex": "exported_(cls|ins|ip)"},
@@ -72,7 +72,10 @@ def _job(name: str, file: str) -> dict[str, Any]:
 
 
 def model_rules(clusters: Sequence[MonitoredCluster], runbook_url: str = RUNBOOK_URL) -> str:
-    """Rules that record each declared instance, for alerts to compare with, and those of zones."""
+    """Return the zone rules, and rules that record each declared instance.
+
+    Alerts compare the recorded instances with those that are up.
+    """
     groups = [
         {
             "name": f"etcd-model-{cluster.name}",

@@ -29,7 +29,10 @@ _TLS_FLAGS = (
 
 
 def store(monitor: Monitor) -> str:
-    """VictoriaMetrics: scrapes and stores metrics, serves queries, dashboards and alerts."""
+    """Return the unit of VictoriaMetrics, which scrapes and stores the metrics.
+
+    It also serves queries, dashboards and the pages of vmalert.
+    """
     flags = [
         f"-httpListenAddr={monitor.listen}",
         *([] if monitor.is_local else _TLS_FLAGS),
@@ -55,9 +58,10 @@ def store(monitor: Monitor) -> str:
 
 
 def alerts(monitor: Monitor) -> str:
-    """vmalert: evaluates the rules and writes the results to VictoriaMetrics.
+    """Return the unit of vmalert, which evaluates the rules.
 
-    After a restart it reads back from there how long each alert has been pending.
+    vmalert writes the results to VictoriaMetrics. After a restart it reads back from there how long
+    each alert has been pending.
     """
     flags = [
         f"-httpListenAddr=127.0.0.1:{monitor.alerts_port}",
@@ -118,7 +122,7 @@ WantedBy=multi-user.target
 
 
 def _quoted(flag: str) -> str:
-    """One word for systemd, where `%` begins a specifier and `$` a variable."""
+    """Quote one word for systemd, where `%` begins a specifier and `$` a variable."""
     for special, escaped in (("\\", "\\\\"), ('"', '\\"'), ("%", "%%"), ("$", "$$")):
         flag = flag.replace(special, escaped)
     return f'"{flag}"' if set(flag) & set("{};#'|*?& \\") else flag

@@ -1,4 +1,4 @@
-"""The rules about the zones of a cluster. One without zones has none."""
+"""The rules about the zones of a cluster. A cluster without zones has no such rules."""
 
 from collections.abc import Iterator
 from typing import Any
@@ -12,25 +12,34 @@ _ALERT = "EtcdNoFailureTolerance"
 
 
 def zone_rules(cluster: MonitoredCluster, runbook_url: str) -> Iterator[dict[str, Any]]:
-    """For each zone with voters, how many more could fail after its loss, and an alert below 0."""
+    """Yield a recording rule and an alert for each zone with voters.
+
+    The rule records how many more voters could fail after the zone's loss. The alert fires if that
+    is below 0.
+    """
     zones = Zones({each.ins: each.zone for each in cluster.members if each.zone})
     voters = [each.ins for each in cluster.members if each.role == "voter"]
     needed = quorum(len(voters) or 1)
     for zone in zones.names(voters):
-        # By name: for some minutes after a change of its zone, an instance has two series.
+        # Select instances by name, because for some minutes after a change of its zone an instance
+        # has two series.
         others = zones.outside(zone, voters)
         outside = f'cls="{cluster.name}", ins=~"{"|".join(others)}"'
         up = f'up{{job="{JOB}", {outside}}} == 1 unless on (cls, ins) etcd_server_is_learner == 1'
         margin = f"(count(max by (ins) ({up})) or vector(0)) - {needed}"
         labels = {"cls": cluster.name, "job": JOB, "zone": zone}
         yield {"record": _MARGIN, "expr": margin, "labels": labels}
-        # Previews warn of a zone that the cluster can never do without.
+        # Omit the alert if the cluster can never survive this zone's loss. Previews warn of that.
         if len(others) >= needed:
             yield _alert(outside, margin, labels, runbook_url)
 
 
 def _alert(outside: str, margin: str, labels: dict[str, str], runbook_url: str) -> dict[str, Any]:
-    """Return the alert. It leaves a cluster that tolerates no failure to the rule of that name."""
+    """Return the alert for a zone.
+
+    It stays silent if the cluster tolerates no failure at all, which the general alert of the same
+    name reports.
+    """
     return {
         "alert": _ALERT,
         "expr": (

@@ -98,7 +98,7 @@ _STYLES = {
 
 
 def grafana() -> dict[str, str]:
-    """File texts by name. Data source, cluster and instance are variables."""
+    """Return the dashboard files by name. Data source, cluster and instance are variables."""
     return {f"{board.name}.json": json.dumps(_board(board), indent=1) + "\n" for board in BOARDS}
 
 
@@ -137,7 +137,7 @@ def _variables(board: Board) -> Iterator[dict[str, Any]]:
 
 
 def _panels(board: Board) -> Iterator[dict[str, Any]]:
-    """Lines of panels, below the title of their row."""
+    """Yield each row's title and then its panels, with their grid positions."""
     matchers = ",".join(['job="etcd"', *(f'{label}=~"${label}"' for label in board.labels)])
     numbers, y = itertools.count(1), 0
     for title, row in board.rows.items():
@@ -223,7 +223,7 @@ def _mappings(value_names: tuple[str, ...], colours: Colours | None = None) -> l
 
 
 def _columns(panel: Panel) -> Iterator[dict[str, Any]]:
-    """Unit, texts and links of each column."""
+    """Yield the overrides that set the unit, texts and links of each table column."""
     for query in panel.queries:
         properties: dict[str, Any] = {"unit": (query.unit or panel.unit).grafana}
         if query.value_names:
@@ -247,7 +247,7 @@ def _override(column: str, properties: dict[str, Any]) -> dict[str, Any]:
 
 
 def _joined(panel: Panel) -> list[dict[str, Any]]:
-    """Join the tables of all queries by their labels."""
+    """Return the transformations that join the tables of all queries by their labels."""
     named = {f"Value #{chr(ord('A') + n)}": query.legend for n, query in enumerate(panel.queries)}
     return [
         {"id": "merge", "options": {}},

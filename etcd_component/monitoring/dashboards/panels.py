@@ -16,13 +16,13 @@ from etcd_component.monitoring.dashboards.shape import (
 
 _YES = ("no", "yes")
 _ONE_IS_GOOD = Colours(Colour.CRITICAL, ((1, Colour.OK),))
-"""A series named "up" or "has a leader" must be 1 when that is true."""
+"""The colours for a series such as "up" or "has a leader", which is 1 when all is well."""
 
 
 def _panel(
     title: str, description: str, *queries: PanelQuery | str, unit: PanelUnit = PanelUnit.COUNT
 ) -> Panel:
-    """A graph; a bare expression has one series for each instance."""
+    """Return a graph panel. A bare expression gets the instance's name as its legend."""
     named = (PanelQuery(query) if isinstance(query, str) else query for query in queries)
     return Panel(title, description, unit, tuple(named))
 
@@ -37,7 +37,7 @@ def _low_is_bad(*, warning: float, critical: float) -> Colours:
 
 
 def _of_members(metric: str) -> str:
-    """One series for each member, without other labels."""
+    """Return an expression with one series for each member, without other labels."""
     return f"max by (cls, ins) ({metric}{{$selector}})"
 
 
@@ -45,13 +45,13 @@ _ZERO = "sum by (cls, ins) (etcd_up{$selector} == 1) * 0"
 
 
 def _while_up(rule: str) -> str:
-    """A percentile of the last minutes, without the members that are down now."""
+    """Return an expression for a recent percentile, without the members that are down now."""
     return f"{_of_members(rule)} and on (cls, ins) etcd_up{{$selector}} == 1"
 
 
 def _or_zero(rule: str) -> str:
-    """A latency, or 0 while there are no requests to measure."""
-    # Neither side has a metric name: VictoriaMetrics would show two series for one member.
+    """Return an expression for a latency, which is 0 while there are no requests."""
+    # Neither side may have a metric name, or VictoriaMetrics would show two series for one member.
     return f"({_while_up(rule)}) or {_ZERO}"
 
 

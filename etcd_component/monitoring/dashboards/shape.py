@@ -20,12 +20,12 @@ class Colours(NamedTuple):
     """The colour of each range of values."""
 
     base: Colour = Colour.OK
-    """Below the first threshold."""
+    """The colour below the first threshold."""
     thresholds: tuple[tuple[float, Colour], ...] = ()
     """Lower bounds and their colours, ascending."""
 
     def of(self, value: float) -> Colour:
-        """The colour of a value."""
+        """Return the colour of a value."""
         return [self.base, *(colour for at, colour in self.thresholds if at <= value)][-1]
 
 
@@ -78,14 +78,14 @@ class PanelQuery(NamedTuple):
     expr: str
     legend: str = "{{ins}}"
     unit: PanelUnit | None = None
-    """If it differs from the panel's."""
+    """The query's unit, if it differs from the panel's."""
     value_names: tuple[str, ...] = ()
     """Texts for the values 0, 1 and so on."""
     range_names: tuple[str, ...] = ()
     """Texts for the ranges of colours, lowest first. vmui draws a line for each range."""
 
     def select(self, matchers: str) -> str:
-        """The expression for the series that these label matchers select."""
+        """Return the expression with these label matchers in place of `SELECTOR`."""
         return self.expr.replace(SELECTOR, matchers)
 
 
@@ -101,7 +101,7 @@ class Panel(NamedTuple):
     needs: Needs | None = None
 
     def by_cluster(self, aggregation: str) -> Self:
-        """A copy with one series for each cluster, such as the `max` of its members."""
+        """Return a copy with one series for each cluster, such as the `max` of its members."""
         queries = tuple(
             query._replace(
                 expr=f"{aggregation} by (cls) ({query.expr})",
@@ -123,6 +123,6 @@ class Board(NamedTuple):
     """File name, and uid in Grafana."""
     title: str
     rows: dict[str, Row]
-    """By title."""
+    """The rows, by title."""
     labels: tuple[str, ...]
     """Labels that a person can filter by, in programs with variables."""

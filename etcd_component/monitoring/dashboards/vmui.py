@@ -22,10 +22,10 @@ from etcd_component.monitoring.dashboards.shape import (
 from etcd_component.monitoring.monitored_cluster import JOB, MonitoredCluster, MonitoredMember
 
 _WIDTH = 12
-"""Of a dashboard, in columns."""
+"""The width of a dashboard, in columns."""
 
 COLOUR_LABEL = "colour"
-"""The label with a series' colour. The vmui of `etcd-cluster dashboards` follows it."""
+"""The label with a series' colour. The patched vmui of `etcd-cluster dashboards` uses it."""
 COLOURS = {
     Colour.OK: "#2e9e4f",
     Colour.WARNING: "#e8a013",
@@ -35,7 +35,10 @@ COLOURS = {
 
 
 def vmui(clusters: Sequence[MonitoredCluster]) -> dict[str, str]:
-    """File texts by name. vmui shows them sorted by name: all clusters first, then each."""
+    """Return the dashboard files by name.
+
+    vmui sorts them by name, so the overview comes first, then the clusters, then the instances.
+    """
     return {f"{name}.json": json.dumps(board, indent=1) + "\n" for name, board in _boards(clusters)}
 
 
@@ -68,7 +71,7 @@ def _board(
 
 
 def _fitted(row: Row, is_met: dict[Needs | None, bool]) -> Iterator[tuple[Panel, int]]:
-    """The panels that can show data, with widths that fill every line."""
+    """Yield the panels that can show data, with widths that fill every line."""
     left = [
         (panel, _WIDTH // len(line))
         for line in row
@@ -100,7 +103,7 @@ def _panel(panel: Panel, width: int, matchers: str) -> dict[str, Any]:
 
 
 def _by_state(panel: Panel, query: PanelQuery) -> PanelQuery:
-    """The query with a series for each range of values, since a line has one colour."""
+    """Split a query into one series for each range of values, since a line has one colour."""
     bounds = [at for at, _ in panel.colours.thresholds]
     names = query.range_names or query.value_names
     parts = []
@@ -110,7 +113,8 @@ def _by_state(panel: Panel, query: PanelQuery) -> PanelQuery:
         series = "shown" + "".join(tests)
         shows_health = panel.kind is PanelKind.TIMELINE and panel.colours.base is Colour.CRITICAL
         if shows_health and colour is Colour.OK:
-            # One line for all, or the legend would list a dead member as healthy too.
+            # Draw one healthy line for all members. Otherwise the legend would also list a dead
+            # member as healthy.
             series = f"max({series})"
         labels = f'"{COLOUR_LABEL}", "{COLOURS[colour]}"'
         if names:
