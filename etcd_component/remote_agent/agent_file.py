@@ -32,16 +32,16 @@ sys.exit(main())
 
 @cache
 def agent() -> bytes:
-    """The archive, for nodes and for the monitor's machine; its file name selects the role.
+    """Return the archive for nodes and for the monitor. Its file name selects the role.
 
-    Its bytes are the same on every colleague's machine. So it is not compressed, because the result
-    depends on the version of zlib, and line endings are normalised.
+    The bytes must be the same on every colleague's machine. So line endings are normalised, and the
+    archive is not compressed, because the result would depend on the version of zlib.
     """
     return packed(Path(__file__).parents[1])
 
 
 def packed(directory: Path) -> bytes:
-    """An archive of the agent's packages in `directory`."""
+    """Return an archive of the agent's packages in `directory`."""
     contents = {"__main__.py": _MAIN.encode(), "etcd_component/__init__.py": b""}
     for package in PACKAGES:
         for path in (directory / package).rglob("*.py"):
@@ -61,7 +61,7 @@ def packed(directory: Path) -> bytes:
 
 @cache
 def sha256() -> str:
-    """SHA-256 of the archive in hexadecimal."""
+    """Return the archive's SHA-256 in hexadecimal."""
     return hashlib.sha256(agent()).hexdigest()
 
 

@@ -1,4 +1,4 @@
-"""The commands that are called outside a Command, and what shows that each has run."""
+"""The agent's commands that are called outside a Pulumi Command, and how each proves its run."""
 
 from collections.abc import Callable, Mapping
 from functools import partial
@@ -13,13 +13,13 @@ class Call(NamedTuple):
     seconds: float
     """The timeout. `ssh` notices a dead node sooner."""
     key: str = ""
-    """A key of the JSON document that it must print, if any."""
+    """A key of the JSON document that the command must print, if any."""
     has_proof: bool = True
-    """Whether it must print the line that `command_line.proves` looks for."""
+    """Whether the command must print the line that `command_line.proves` looks for."""
     name_flag: str = "--name"
     """The option that takes the instance's name; empty if the command applies to any."""
     answers_despite_failure: Callable[[Mapping[str, Any]], bool] = lambda _: False
-    """Whether this document is an answer even with another exit status than 0."""
+    """A test of whether a document counts as an answer despite a non-zero exit status."""
 
 
 _report = partial(Call, has_proof=False, name_flag="")
@@ -58,5 +58,5 @@ CALLS: Final = {
     "stored-scopes": _report(9, "scopes"),
 }
 GUEST: Final = Call(9, "reports", has_proof=False, answers_despite_failure=bool)
-"""It prints its reports last, so they are true even if the connection then breaks."""
+"""The guest prints its reports last, so they are valid even if the connection then breaks."""
 UPLOADS: Final = _report(15, "home")

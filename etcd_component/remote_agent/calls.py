@@ -40,12 +40,12 @@ _Ended = tuple[int, str, str]
 
 
 class CallError(InspectionError):
-    """A call has no answer. The message is the reason, without the machine's name."""
+    """A call that got no answer. The message is the reason, without the machine's name."""
 
     def __init__(
         self, agent: "Agent", reason: str, status: int | None = None, *, is_lost: bool = False
     ) -> None:
-        """Take the exit status, if `ssh` has started and ended in time."""
+        """Store the reason. `status` is None unless `ssh` has started and ended in time."""
         super().__init__(reason)
         self.agent, self.reason, self.status = agent, reason, status
         self.is_lost = is_lost
@@ -53,7 +53,7 @@ class CallError(InspectionError):
 
     @property
     def named(self) -> str:
-        """The reason after the name of the instance."""
+        """The reason, prefixed with the instance's name."""
         return f"{self.agent.name}: " + self.reason
 
     @property
@@ -74,9 +74,9 @@ class CallAnswer:
 
     agent: "Agent"
     output: str = field(repr=False)
-    """All lines but the document."""
+    """All lines except the JSON document."""
     document: dict[str, Any] = field(repr=False)
-    """Empty for a command that prints none."""
+    """The JSON document; empty for a command that prints none."""
 
     def decoded(self, kind: type[_T]) -> _T:
         """Return the document as a dataclass. Raises CallError."""
@@ -91,7 +91,7 @@ class Agent:
     """The agent on a machine, and the instance that its commands apply to, if any."""
 
     node: Login | SshClient
-    """With a login, the files of `ssh` last for one call."""
+    """The way to the machine. For a `Login`, each call prepares its own files for `ssh`."""
     cluster: str = ""
     name: str = ""
     owner: str = ""
@@ -123,7 +123,7 @@ class Agent:
         return _answer(self, call, ended)
 
     def call_installed(self, command: str, line: str, stdin: str) -> CallAnswer:
-        """As `call`, but run whichever agent is installed, with the line of a step."""
+        """Run a step's command line with whichever agent is installed. Raises CallError."""
         call = CALLS[command]
         line = children.named(f"etcd-node {command}", line)
         with _connecting(self):
@@ -132,7 +132,7 @@ class Agent:
 
 
 def guest(login: Login, requests: str = "[]", seconds: float = GUEST.seconds) -> CallAnswer:
-    """Have the guest serve requests, which are JSON. Raises CallError."""
+    """Run the guest on a server with these JSON requests. Raises CallError."""
     server = Agent(login)
     line, program = command_line.guest(sudo=login.sudo)
     with _connecting(server):
@@ -143,7 +143,10 @@ def guest(login: Login, requests: str = "[]", seconds: float = GUEST.seconds) ->
 
 
 def uploads(node: SshClient, sizes: Sequence[int], stdin: str) -> tuple[str, CallAnswer]:
-    """Run `first_contact/uploads.py`; also return what start files print. Raises CallError."""
+    """Run `first_contact/uploads.py`; return the startup files' output and the answer.
+
+    Raises CallError.
+    """
     agent = Agent(node)
     line, script = command_line.script("uploads", [*map(str, sizes)], sudo=node.login.sudo)
     with _connecting(agent):
@@ -154,7 +157,10 @@ def uploads(node: SshClient, sizes: Sequence[int], stdin: str) -> tuple[str, Cal
 def first_answer(
     agents: Iterable[Agent], ask: Callable[[Agent], _T], problem: str = "", advice: str = ""
 ) -> _T:
-    """Ask the agents in turn until one answers. Raises InspectionError with the `summary`."""
+    """Ask the agents in turn, and return the first answer.
+
+    Raises InspectionError with the `summary` if none answers.
+    """
     errors = []
     for agent in agents:
         try:
@@ -166,9 +172,9 @@ def first_answer(
 
 
 def summary(errors: Sequence[CallError], problem: str = "", advice: str = "") -> str:
-    """Return each reason once; with a problem, as `PROBLEM (REASONS)ADVICE`.
+    """Return each distinct reason once; with a problem, as `PROBLEM (REASONS)ADVICE`.
 
-    A refused password for sudo stands alone, because the advice would mislead.
+    A refused password for sudo is returned alone, because the advice would mislead.
     """
     shared = merged(MachineFailure(e.agent.name, e.agent.login.host, e.reason) for e in errors)
     text = join("; ", (f"{join_words(e.names)}: " + e.words + e.likewise for e in shared))
@@ -206,7 +212,8 @@ def _answer(agent: Agent, call: Call, ended: _Ended) -> CallAnswer:
         return CallAnswer(agent, output, document)
     if status and document and call.answers_despite_failure(document):
         return CallAnswer(agent, output, document)
-    # A forced command may echo its input. Secrets are in JSON only, or after the program.
+    # A forced command may echo its input, so quote only the first line up to any `{`. Secrets are
+    # only in JSON, or follow the program.
     first = stdout.strip().partition("\n")[0].partition("{")[0].strip()[:200]
     reason = failure_reason(agent.login, status, stderr, first) if status else _not_run(first)
     raise CallError(agent, reason, status, is_lost=client.WENT_AWAY in stderr)

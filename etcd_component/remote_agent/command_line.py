@@ -1,7 +1,7 @@
 """Command lines that work in every login shell, and the first commands on a new machine.
 
-The SSH server passes a command line to the login shell, which may be fish or tcsh. So it only has
-plain words: no `&&`, no `$(...)`, no redirection. Scripts go to the standard input of `sh -s`.
+The SSH server passes a command line to the login shell, which may be fish or tcsh. So a line has
+only plain words: no `&&`, no `$(...)`, no redirection. Scripts go to the standard input of `sh -s`.
 """
 
 import json
@@ -47,8 +47,8 @@ exec "$python" -ISXutf8 -c {program} {name} "$@" </dev/null
 }}
 """
 
-# Steps record it, so a change uploads every file again. The agent's pattern for its own files does
-# not match the temporary one.
+# Steps record this script, so a change uploads every file again. The temporary file's name does not
+# match the agent's pattern for its own files.
 _RECEIVE = (
     'umask 077; d=$(dirname "$1") && mkdir -p "$d" && t=$(mktemp "$d/.upload-XXXXXX") || exit;'
     ' cat >"$t" && [ "$(sha256sum <"$t")" = "$2  -" ] && mv -fT "$t" "$1" && exit;'
@@ -72,7 +72,7 @@ def quoted(word: str) -> str:
 
 
 def command_line(argv: Sequence[str], options: Sequence[str | Sequence[str]] = ()) -> str:
-    """A command line with each option on its own line, so that previews show a readable diff.
+    """Return a command line with each option on its own line, for readable diffs in previews.
 
     Each of `options` is a flag, or a flag with its values.
     """
@@ -81,7 +81,7 @@ def command_line(argv: Sequence[str], options: Sequence[str | Sequence[str]] = (
 
 
 def with_option(line: str, *option: str) -> str:
-    """A command line with one more option, on a line of its own."""
+    """Return the command line with one more option, on a line of its own."""
     return line + command_line([], [option])
 
 
@@ -89,17 +89,17 @@ _SUDO = ("sudo", "-n")
 
 
 def as_root(*, sudo: bool) -> Sequence[str]:
-    """The prefix of a command line: sudo, unless the login is root."""
+    """Return the words that prefix a command line: `sudo -n` if `sudo`, else none."""
     return _SUDO if sudo else ()
 
 
 def without_sudo(line: str) -> str:
-    """The command line without a leading sudo."""
+    """Return the command line without a leading sudo."""
     return line.removeprefix(f"{' '.join(_SUDO)} ")
 
 
 def with_sudo(line: str, *, sudo: bool) -> str:
-    """The command line with a leading sudo if `sudo`, else without."""
+    """Return the command line with a leading sudo if `sudo`, else without."""
     return " ".join([*as_root(sudo=sudo), without_sudo(line)])
 
 
@@ -109,10 +109,10 @@ def receive(path: str, sha256: str, *, sudo: bool) -> str:
 
 
 def loaded(argv: Sequence[str], *, sudo: bool = False) -> tuple[str, bytes]:
-    """Run `etcd-node ARGV` of this checkout on a machine without installing it.
+    """Return the command line and the program that run `etcd-node ARGV` without installing it.
 
-    Returns the command line, and the program for a `ProgramOffer`. The loader is part of the line,
-    so that it can decline the program before any input has arrived.
+    The program is this package's agent, for a `ProgramOffer`. The loader is part of the line, so
+    that it can decline the program before any input has arrived.
     """
     program = agent_file.agent()
     installed = [str(paths.PROGRAM), str(monitor_paths.PROGRAM)]
@@ -127,7 +127,7 @@ def script(module: str, argv: Sequence[str], *, sudo: bool = False) -> tuple[str
 
 
 def guest(*, sudo: bool) -> tuple[str, bytes]:
-    """As `script`, for the program that visits a client's server."""
+    """Return the command line and the start of the input for the guest, like `script`."""
     return _piped("guest", guest_file.guest(), (), sudo=sudo)
 
 
@@ -137,29 +137,31 @@ def _piped(name: str, program: bytes, argv: Sequence[str], *, sudo: bool) -> tup
 
 
 def _python(code: str, argv: Sequence[str], *, sudo: bool) -> str:
-    # RHEL's sudo leaves /usr/local out.
+    # RHEL's sudo removes /usr/local from PATH.
     shell = f'PATH=/usr/local/bin:$PATH; {_CHOOSE_PYTHON}; exec "$python" -ISXutf8 -c "$@"'
     return command_line([*as_root(sudo=sudo), "sh", "-c", shell, "sh", code, *argv])
 
 
 def log_in(name: str) -> str:
-    """The script for `sh -s` that creates the directory for the file of program `name`."""
+    """Return the script for `sh -s` that creates the upload directory for program `name`."""
     return _start(name, "login")
 
 
 def start(name: str) -> str:
-    """The script for `sh -s -- STEP FILE CHECK OPTIONS...`, where program `name` may be missing.
+    """Return the script that claims or uninstalls, even if program `name` is not installed.
 
-    For `claim` it runs FILE, whose SHA-256 must be CHECK. For `uninstall` it runs the installed
-    program, else FILE; without both, CHECK is the path that exists if the machine is claimed.
+    It runs as `sh -s -- STEP FILE CHECK OPTIONS...`. For `claim` it runs FILE, whose SHA-256 must
+    be CHECK. For `uninstall` it runs the installed program, else FILE; without both, CHECK is the
+    path that exists if the machine is claimed.
     """
     return _start(name, "program")
 
 
 def if_present(instance: str) -> str:
-    """The script for `sh -s -- COMMAND OPTIONS...`, which succeeds on a wiped node too.
+    """Return the script for `sh -s -- COMMAND OPTIONS...` that succeeds on a wiped node too.
 
-    Like `uninstall`, it runs the installed agent, else the one that was uploaded for `instance`.
+    Like `uninstall`, it runs the installed agent, or else the agent that was uploaded for
+    `instance`.
     """
     return (
         "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\n"
@@ -172,9 +174,9 @@ def if_present(instance: str) -> str:
 
 
 def if_claimed() -> str:
-    """The script for `sh -s -- COMMAND OPTIONS...`, which succeeds also if the agent refuses.
+    """Return the script for `sh -s -- COMMAND OPTIONS...` that ignores the agent's failure.
 
-    For a step that precedes the claim, on a machine that may be wiped or new.
+    It is for a step that precedes the claim, on a machine that may be wiped or new.
     """
     return (
         "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\n"
@@ -194,7 +196,10 @@ def _source(module: str) -> str:
 
 
 def _condensed(source: str) -> str:
-    """A Python program without comments and with less space: the state has it often."""
+    """Strip comments, one-line docstrings and indentation width from a Python program.
+
+    The state holds many copies of the result.
+    """
     lines = [
         re.sub(r"^ +", lambda indent: " " * (len(indent[0]) // 4), line)
         for line in source.splitlines()
@@ -204,11 +209,11 @@ def _condensed(source: str) -> str:
 
 
 def proves(stdout: str) -> bool:
-    """Whether this output is from a completed run of the agent.
+    """Return whether this output is from a completed run of the agent.
 
     Exit status 0 is no proof: the key may have a forced command, or the login shell may ignore its
     arguments. Even a shell that echoes its input does not print the agent's last line. Other text
-    may follow that line: sudo flushes the messages of PAM only when it exits.
+    may follow that line, because sudo flushes the messages of PAM only when it exits.
     """
     return _SUCCESS.search(stdout) is not None
 
@@ -219,7 +224,10 @@ def labelled(stdout: str, label: str) -> str:
 
 
 def no_proof(name: str, where: str, output: str | None) -> str:
-    """The error when the agent did not run on a machine; `output` is None if it may be secret."""
+    """Return the error for a step that succeeded although the agent did not run.
+
+    `output` is None if it may be secret.
+    """
     if output is None:
         printed = "The output is hidden, because it may hold secrets"
     elif output.strip():

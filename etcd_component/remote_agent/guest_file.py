@@ -14,7 +14,11 @@ from etcd_component.shared.machine.python import INSTALL_PYTHON
 _ROOT = Path(__file__).parents[2]
 _IMPORT = re.compile(r"^ *from (etcd_component\S*) import (\([^)]*|.*)", re.MULTILINE)
 _YAML = "composer constructor error events loader nodes parser reader resolver scanner tokens"
-"""The modules of PyYAML that read. A server may have none, or only one that postgres can alter."""
+"""The modules of PyYAML that are needed for reading.
+
+They are sent along, because a server may have no PyYAML, or only a copy that the user postgres can
+alter.
+"""
 
 _MAIN = """\
 import sys

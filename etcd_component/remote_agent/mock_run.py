@@ -22,9 +22,10 @@ _PROGRAMS: Final = {program.name: program for program in (NODE, MONITOR)}
 
 
 def output(inputs: Mapping[str, Any]) -> str:
-    """The output of a Command that applied these inputs, and had nothing to do.
+    """Return the output of a Command that applied these inputs, and had nothing to do.
 
-    Raises the agent's Refusal if it does not accept one of the command lines, also the deletion.
+    Raises the agent's Refusal if it rejects one of the command lines, including that of the
+    deletion.
     """
     results = {
         name: _result(line)
@@ -44,7 +45,10 @@ def _result(line: str) -> str:
 
 
 def read(line: str) -> Run[Options] | None:
-    """The run that a command line starts; None if it does not call the agent. Raises Refusal."""
+    """Parse a command line into the agent's run; None if it does not call the agent.
+
+    Raises Refusal.
+    """
     words = shlex.split(without_sudo(line).replace("\\\n", " "))
     match words:
         # The forms of `command_line.start` and `command_line.if_present`.

@@ -7,7 +7,7 @@ from etcd_component.shared.protocol.timing import ELECTION_TIMEOUT, HEARTBEAT_IN
 
 
 def timing_flags(cluster: Cluster) -> Iterator[tuple[str, str]]:
-    """Each option with its value, unless that is the agent's default."""
+    """Yield each option with its value, unless the value is the agent's default."""
     settings = cluster.settings
     if settings.heartbeat_interval != HEARTBEAT_INTERVAL:
         yield "--heartbeat-interval", str(settings.heartbeat_interval)

@@ -1,6 +1,7 @@
 """The reader of the agent's output. `shared/io/output.py` writes the format.
 
-Agents of all releases write it, but those up to 0.8 mark no progress and annotate no warning.
+Agents of all releases write this format, but releases up to 0.8 mark no progress and annotate no
+warning.
 """
 
 import json
@@ -23,7 +24,10 @@ _REFUSAL: Final = ("etcd-node: ", "etcd-monitor: ")
 
 
 def for_people(lines: Iterable[str]) -> list[str]:
-    """Return the lines without results and without the proof, which repeats the last sentence."""
+    """Return the lines without the results and without the proof's mark.
+
+    The proof's sentence is kept only if no earlier line has it.
+    """
     kept: list[str] = []
     for line in lines:
         if proof := _PROOF.fullmatch(line):
@@ -35,7 +39,7 @@ def for_people(lines: Iterable[str]) -> list[str]:
 
 
 def sentences(lines: Iterable[str]) -> list[str]:
-    """Return the lines for people without warnings, and with a refusal only after its details."""
+    """Return the lines for people without warnings. Of a repeated refusal, keep the last."""
     kept = [line for line in for_people(lines) if not line.startswith(WARNING)]
     if starts := [number for number, line in enumerate(kept) if line.startswith(_REFUSAL)]:
         refusal = kept[starts[-1] :]
@@ -68,12 +72,12 @@ def without_progress(lines: Iterable[str]) -> list[str]:
 
 
 def subject(step: str) -> str:
-    """Return the name by which a person knows what a step works on, such as `etcd-1`."""
+    """Return the name of what a step works on, such as `etcd-1`."""
     return resource_names.subject_of(step, SERVICES)
 
 
 def of_step(step: str, line: str) -> str:
-    """Return a line after the step's subject, unless the agent has put its member's name first."""
+    """Prefix a line with the step's subject, unless it already begins with a member's name."""
     if member := _MEMBER.match(line):
         # The step for a lost member runs on another member of its cluster.
         owner = member["cluster" if member["colon"] else "name"]
@@ -97,7 +101,7 @@ def warnings(step: str, lines: Iterable[str]) -> Iterator[Message]:
 def _annotated(plain: Message, annotation: str) -> Message:
     if not annotation:
         return plain
-    # Another program of the login may have written into the annotation.
+    # Another program of the login may have written into the annotation's line and damaged it.
     with ignoring(ValueError, TypeError, KeyError):
         fields = json.loads(annotation)["warning"]
         down = tuple(map(str, fields["down"]))
