@@ -9,17 +9,17 @@ from etcd_component.plan.engine.replace_option import replaced_members
 from etcd_component.plan.types import StackPlan
 
 
-def observed(plan: StackPlan, *, may_connect: bool = True) -> StackPlan:
+def observe(plan: StackPlan, *, may_connect: bool = True) -> StackPlan:
     """Return the plan with the observations that the checks of `CheckStage.EDIT` read."""
     seen = plan.observed
     if plan.run.can_check_restores:
-        seen = replace(seen, snapshots=restore_file.observed(plan))
+        seen = replace(seen, snapshots=restore_file.observe(plan))
     if may_connect:
         seen = replace(
-            seen, occupants=installed_instances.observed(plan), patroni=patroni.observed(plan)
+            seen, occupants=installed_instances.observe(plan), patroni=patroni.observe(plan)
         )
         seen = replace(seen, endpoints=known_members.for_preview(plan, seen.patroni))
-        seen = replace(seen, clocks=clocks.observed(plan), servers=client_servers.observed(plan))
+        seen = replace(seen, clocks=clocks.observe(plan), servers=client_servers.observe(plan))
         replacing = (each for each in plan.clusters if replaced_members(plan) & {*each.members})
         listed = {each.cluster.name: unreachable.listed_members(each) for each in replacing}
         seen = replace(seen, before_replacement=listed)

@@ -60,14 +60,14 @@ def plan_cluster(previous: ClusterRecord, cluster: Cluster, now: float) -> Clust
 def _plan_cluster(
     previous: ClusterRecord, cluster: Cluster, now: float, postponed: Collection[str]
 ) -> ClusterPlan:
-    destroy = unfinished_destroy.planned(previous, cluster)
-    adopted = adopted_cluster.planned(previous, cluster, destroy)
-    restoring = progress.planned(previous, cluster)
+    destroy = unfinished_destroy.build_plan(previous, cluster)
+    adopted = adopted_cluster.build_plan(previous, cluster, destroy)
+    restoring = progress.build_plan(previous, cluster)
     restore_number = progress.last_number(previous, cluster, destroy)
     mode = _mode(previous, adopted)
-    founding = bootstrap.planned(previous, cluster, adopted, restore_number, destroy)
+    founding = bootstrap.build_plan(previous, cluster, adopted, restore_number, destroy)
     pki, access = _credentials(previous, cluster, now)
-    declared = membership.planned(
+    declared = membership.build_plan(
         previous, cluster, mode, pki, restoring, restore_number, destroy, postponed
     )
     plan = ClusterPlan(
@@ -85,23 +85,23 @@ def _plan_cluster(
         restore_number=restore_number,
         abandoned_restore=0 if restoring else previous.restoring,
         deletes_former_data=not restoring and progress.deletes_former_data(previous, cluster),
-        fencing=fencing.planned(previous, cluster, restoring),
+        fencing=fencing.build_plan(previous, cluster, restoring),
         unfinished_destroy=destroy,
         adoption=adopted,
         pki=pki,
         access=access,
-        settings=changed_settings.planned(previous, cluster),
-        zones=preferred_leaders.planned(previous, cluster),
-        timers=timers.planned(previous, cluster),
-        backup_first=backup_first.planned(previous, cluster, founding),
-        delivery=rotations.planned(previous, cluster, pki.revocations),
+        settings=changed_settings.build_plan(previous, cluster),
+        zones=preferred_leaders.build_plan(previous, cluster),
+        timers=timers.build_plan(previous, cluster),
+        backup_first=backup_first.build_plan(previous, cluster, founding),
+        delivery=rotations.build_plan(previous, cluster, pki.revocations),
     )
     return replace(
         plan,
         operations=tuple(operations.asked(plan)),
-        client_needs=tuple(client_needs.planned(plan)),
-        trust_change=trust_change.planned(plan),
-        departures=tuple(departures.planned(plan)),
+        client_needs=tuple(client_needs.build_plan(plan)),
+        trust_change=trust_change.build_plan(plan),
+        departures=tuple(departures.find_all(plan)),
         reads_clock=_reads_clock(plan),
     )
 
@@ -110,19 +110,21 @@ def _credentials(
     previous: ClusterRecord, cluster: Cluster, now: float
 ) -> tuple[PkiPlan, AccessPlan]:
     """Plan PKI and access together: logins depend on the CAs, and certificates on the logins."""
-    trusted = trust_bundle.planned(previous, cluster.settings, now)
-    logins = cert_logins.planned(previous, cluster, trusted)
-    access = users.planned(previous, cluster, root_password.planned(previous, cluster), logins)
-    revoked, switching = revocations.planned(previous, cluster), access.switching_clients
-    issued = certificates.planned(previous.pki, cluster, trusted, revoked, switching, now)
+    trusted = trust_bundle.build_plan(previous, cluster.settings, now)
+    logins = cert_logins.build_plan(previous, cluster, trusted)
+    access = users.build_plan(
+        previous, cluster, root_password.build_plan(previous, cluster), logins
+    )
+    revoked, switching = revocations.build_plan(previous, cluster), access.switching_clients
+    issued = certificates.build_plan(previous.pki, cluster, trusted, revoked, switching, now)
     pki = PkiPlan(
         trust=trusted,
         expired_ca=ca_renewal.expired(previous.pki, cluster.settings, now),
-        rotation=ca_rotation.planned(previous.pki, cluster),
+        rotation=ca_rotation.build_plan(previous.pki, cluster),
         certificates=issued,
         revocations=revoked,
         token_key=trust_bundle.token_key(previous.pki, cluster),
-        former_files=former_files.planned(previous, cluster, issued),
+        former_files=former_files.build_plan(previous, cluster, issued),
     )
     return pki, access
 

@@ -126,10 +126,10 @@ def visit_servers(
     """
     if not any(each.healthy for each in statuses.values()):
         # Without etcd, a login would wait for each member in turn, and outlast the visit.
-        return servers.look(cluster.hosted, tries_login=False)
+        return servers.observe(cluster.hosted, tries_login=False)
     # A voter that has not answered here is tried too, because it may yet answer through a peer.
     voters = tuple(urlsplit(url).netloc for url, each in statuses.items() if not each.is_learner)
-    return servers.look(cluster.hosted, voters=voters)
+    return servers.observe(cluster.hosted, voters=voters)
 
 
 def _through_peers(

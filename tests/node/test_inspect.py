@@ -38,7 +38,7 @@ def test_a_cluster_of_pigsty_from_the_first_preview_to_its_obstacles(nodes: Lab,
 
     numbered = {host: {"etcd_seq": seq} for seq, host in enumerate(hosts, 1)}
     (new,) = planned(nodes, {"etcd": {"hosts": numbered}}).clusters
-    seen = having_seen(stack_plan_of(NEW, new), other_etcd=running_etcd.observed(plan_of(NEW, new)))
+    seen = having_seen(stack_plan_of(NEW, new), other_etcd=running_etcd.observe(plan_of(NEW, new)))
     (warning,) = checked(seen, CheckStage.OBSERVED).warnings
     assert f"`etcd-cluster inspect {' '.join(hosts)}`" in warning.remedy
     line, agent = command_line.loaded(["preflight", "--name", "etcd-1", "--data", "/data/etcd"])

@@ -67,7 +67,7 @@ def run(run: Run[BackupOptions]) -> None:
     paths, state = run.paths, node_state.read(run.paths)
     instance = as_it_runs(Instance.load(paths), state, EtcdClient(paths.pki, SHORT))
     options, settings = run.options, BackupSettings.load(paths)
-    found = () if options.scheduled or options.local else split_brain.look(instance)
+    found = () if options.scheduled or options.local else split_brain.find_sides(instance)
     if reason := split_brain.objection_to_backup(instance.name, found):
         raise AskAnother(f"{instance.name}: " + reason)
     if options.local:
@@ -104,7 +104,7 @@ def before_change(run: Run[BackupFirstOptions]) -> None:
         return
     client = EtcdClient(paths.pki, SHORT)
     instance = as_it_runs(instance, state, client)
-    if reason := split_brain.objection_to_backup(instance.name, split_brain.look(instance)):
+    if reason := split_brain.objection_to_backup(instance.name, split_brain.find_sides(instance)):
         # The update goes on, because it may be the rejoin that ends the split.
         warn(f"{instance.name}: takes no backup before this update: " + reason)
         return
@@ -467,7 +467,7 @@ class BackupJob:
         # not report its free space either.
         if target.name not in self._settings.directories or disks.is_remote(directory):
             return
-        disk = disks.look(self._instance, directory, self._settings, temporary=self._work)
+        disk = disks.observe(self._instance, directory, self._settings, temporary=self._work)
         reserve = disk.reserve if self._is_routine else floor(disk.members)
         if disk.free - size < reserve:
             refuse(

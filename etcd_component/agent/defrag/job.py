@@ -137,7 +137,7 @@ class DefragJob:
         self._require_space(before)
         self._load_into_memory([self.own])
         if needs_restart:
-            next_start.require_none(self.instance, next_start.look(self.instance))
+            next_start.require_none(self.instance, next_start.find_obstacles(self.instance))
         with Turn(self.instance, patience) as turn:
             waiting.await_turn(patience, turn)
             turn.confirm()
@@ -164,7 +164,7 @@ class DefragJob:
             )
             return False
         # If the member could not start again, use the request, which still frees space.
-        return is_preferred and not next_start.look(self.instance)
+        return is_preferred and not next_start.find_obstacles(self.instance)
 
     def _require_no_other_work(self, state: NodeState) -> None:
         name = self.instance.name

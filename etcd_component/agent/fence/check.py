@@ -61,7 +61,7 @@ def lineage_of(paths: Paths, state: NodeState) -> Lineage:
     return Lineage(paths.cluster, claim_file.held(paths).owner, restored)
 
 
-def look(instance: Instance, poll: Poll) -> Replaced | None:
+def find_missed_restore(instance: Instance, poll: Poll) -> Replaced | None:
     """Return the restore that has replaced the cluster of this member's data, if one is known.
 
     None does not prove the opposite, because peers may not have answered.
@@ -103,7 +103,7 @@ def _peers(instance: Instance, state: NodeState, cluster_id: int) -> list[Peer]:
 
 def enforce(instance: Instance, poll: Poll) -> None:
     """Stop etcd, or cancel its start, if its cluster was replaced."""
-    replaced = look(instance, poll)
+    replaced = find_missed_restore(instance, poll)
     # An update may have given the member other data while the peers were asked.
     if replaced is None or replaced.cluster_id != wal.cluster_id(instance.data):
         return

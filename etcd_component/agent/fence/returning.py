@@ -32,7 +32,7 @@ def stop_for_rejoin(instance: Instance, state: NodeState, options: PeerOptions) 
     used = state.rejoin_done
     rejoins = options.rejoin > used
     poll = check.Poll(EtcdClient(paths.pki))
-    replaced = check.look(instance, poll)
+    replaced = check.find_missed_restore(instance, poll)
     missed_earlier = replaced is not None and replaced.number < options.restored
     if state.is_stopped_for_restore and not (rejoins or missed_earlier):
         # The member has not missed this restore: it was stopped for it, and the restore is being

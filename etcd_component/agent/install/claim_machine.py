@@ -50,7 +50,7 @@ def run(run: Run[ClaimOptions]) -> None:
     subject = Subject.of(options)
     _uncover_hidden_etcd(subject)
     found, findings = adoption.examine(subject)
-    findings += preflight.look(subject)
+    findings += preflight.collect_findings(subject)
     if findings and not clusters():
         # If the preflight fails, nothing is left on the machine.
         locking.forget(run.program.directory, "machine", options.cluster)

@@ -104,7 +104,7 @@ def examine(run: Run[JoinOptions], instance: Instance, state: NodeState, session
         readiness.start(instance)
         cause = readiness.takes_part_within(instance, session.client, run.waits.can_run)
         # Look for diverged data again, because a member reports its revision only while it runs.
-        evidence = cause and divergence.look(instance, systemd.show(instance.paths.unit))
+        evidence = cause and divergence.find_evidence(instance, systemd.show(instance.paths.unit))
     if evidence:
         warn(f"{instance.name} {PROBLEM}; {ONLY_COPY}")
     if not cause:
@@ -117,7 +117,7 @@ def _side_to_join(run: Run[JoinOptions], instance: Instance) -> sides.Side | Non
 
     Raises Refusal if no side was chosen.
     """
-    found = split_brain.look(instance, run.options.peers)
+    found = split_brain.find_sides(instance, run.options.peers)
     if not found:
         return None
     own = sides.side_of(instance.name, found)
@@ -199,7 +199,7 @@ def set_data_aside(
     A member that still serves in its cluster needs the `turn`.
     """
     paths = instance.paths
-    last_crash = crash.look(instance, systemd.show(paths.unit))
+    last_crash = crash.observe(instance, systemd.show(paths.unit))
     cause = f"{cause} ({last_crash.text})" if last_crash and cause not in last_crash.text else cause
     if last_crash.outlasts_rejoin:
         refuse(

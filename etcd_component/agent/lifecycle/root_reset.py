@@ -75,7 +75,7 @@ def _set_as(login: Mapping[str, str], instance: Instance, session: Session) -> b
 
 
 def _set_with_restart(run: Run[PeerOptions], instance: Instance, session: Session) -> None:
-    next_start.require_none(instance, next_start.look(instance))
+    next_start.require_none(instance, next_start.find_obstacles(instance))
     with Turn(instance, run.waits.busy) as turn:
         await_others(run, instance, session.client, turn, "restarted to reset root's password")
         doing("resetting root's password")

@@ -75,13 +75,15 @@ USUAL_DATA = "/data/etcd"
 def run(run: Run[PreflightCommandOptions]) -> None:
     """Check the specified instance, or each instance that has claimed this machine."""
     checks = (firewall.own_ports,) if run.options.only_firewall else _CHECKS
-    reports = [(each, look(each, checks)) for each in map(Subject.of, subjects(run.options))]
+    reports = [
+        (each, collect_findings(each, checks)) for each in map(Subject.of, subjects(run.options))
+    ]
     # Report the instances that passed first, because the first failure ends the run.
     for subject, findings in sorted(reports, key=lambda report: bool(report[1])):
         conclude(subject, findings, with_json=run.options.json)
 
 
-def look(subject: Subject, checks: Iterable[_Check] = ()) -> list[MachineFinding]:
+def collect_findings(subject: Subject, checks: Iterable[_Check] = ()) -> list[MachineFinding]:
     """Run `checks`, or all checks, print their warnings, and return their findings.
 
     The checks send no network requests except to peers.

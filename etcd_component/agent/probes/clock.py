@@ -11,6 +11,6 @@ if TYPE_CHECKING:
     from etcd_component.agent.probes.target import ProbeTarget
 
 
-def look(_target: ProbeTarget) -> Clock:
+def observe(_target: ProbeTarget) -> Clock:
     """Return the current time."""
     return Clock(time.time())

@@ -135,7 +135,7 @@ class Crash:
         )
 
 
-def look(instance: Instance, state: UnitState) -> Crash:
+def observe(instance: Instance, state: UnitState) -> Crash:
     """Return why the member is down, from its disk and its journal since the last boot."""
     if state.is_active:
         return Crash()

@@ -28,7 +28,7 @@ _FAULTS = {errno.EIO, errno.ESTALE, errno.ENOTCONN, errno.EBADMSG}
 """The errors of a failed disk, a lost server and a damaged file system."""
 
 
-def look(target: ProbeTarget) -> DataDisk:
+def observe(target: ProbeTarget) -> DataDisk:
     """Return whether the disk responds, and whether it is read-only. Writes nothing."""
     seen = _listing(target.data)
     if seen.silence or seen.error or target.is_preflight:

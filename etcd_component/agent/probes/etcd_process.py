@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 GROUPS = Path("/sys/fs/cgroup")
 
 
-def look(target: ProbeTarget) -> EtcdProcess:
+def observe(target: ProbeTarget) -> EtcdProcess:
     """Return what systemd and the kernel report about etcd's process.
 
     Raises Refusal if systemd does not answer.

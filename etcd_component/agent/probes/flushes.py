@@ -31,7 +31,7 @@ _OVERTIME = 1.5
 _ANSWER, _PAUSE = 1.0, 0.2
 
 
-def look(target: ProbeTarget) -> Flushes:
+def observe(target: ProbeTarget) -> Flushes:
     """Watch flushes until one is quick or the time is up. A healthy member's first one is quick."""
     unit = systemd.show(target.paths.unit) if target.is_member else None
     if unit is None or not unit.main_pid:

@@ -33,7 +33,7 @@ Such a status means that systemd could not start the program, and the name of th
 """
 
 
-def look(target: ProbeTarget) -> EtcdExit:
+def observe(target: ProbeTarget) -> EtcdExit:
     """Return the last exit of an etcd that is down, or that systemd has restarted by itself."""
     name = target.paths.unit
     unit = systemd.known(name) if target.is_member else None

@@ -40,7 +40,7 @@ _START_TIME = 19
 """The index of the start time in /proc/PID/stat, counted after the program's name."""
 
 
-def look(target: ProbeTarget) -> Network:
+def observe(target: ProbeTarget) -> Network:
     """Probe the links to the members that the local etcd lists, or else to those of `target`."""
     client = EtcdClient(target.paths.pki)
     own = urlsplit(target.peer_url)

@@ -56,7 +56,7 @@ Other errors, such as EOF, a reset or plain HTTP, come from port scanners and he
 """
 
 
-def look(unit: str) -> tuple[Rejection, ...]:
+def observe(unit: str) -> tuple[Rejection, ...]:
     """Return what a unit's etcd has rejected recently, the newest first."""
     return read(log(unit, RECENT_SECONDS))
 

@@ -34,14 +34,14 @@ SECONDS = 8.0
 """The timeout of each probe. It exceeds any single wait in a probe, to allow for a busy node."""
 
 PROBES: dict[str, Callable[[ProbeTarget], Any]] = {
-    "clock": clock.look,
-    "network": network.look,
+    "clock": clock.observe,
+    "network": network.observe,
     "disks": data_disk.space,
-    "data_disk": data_disk.look,
+    "data_disk": data_disk.observe,
     "trial_write": data_disk.trial_write,
-    "flushes": flushes.look,
-    "process": etcd_process.look,
-    "ending": last_exit.look,
+    "flushes": flushes.observe,
+    "process": etcd_process.observe,
+    "ending": last_exit.observe,
 }
 """The probes, by the field of `Readings` that takes the result."""
 

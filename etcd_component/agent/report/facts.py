@@ -157,7 +157,7 @@ def _parts(target: ProbeTarget, state: NodeState) -> _Parts:
     unit = runner.once(lambda: systemd.known(paths.unit))
     instance = runner.once(lambda: Instance.load(paths))
     log = runner.once(lambda: divergence.log_if_failing(instance(), state, unit()))
-    last = runner.once(lambda: crash.look(instance(), unit()))
+    last = runner.once(lambda: crash.observe(instance(), unit()))
     return {
         "unit": lambda: {
             "unit": unit().active,
@@ -167,9 +167,11 @@ def _parts(target: ProbeTarget, state: NodeState) -> _Parts:
         },
         "data": lambda: {**_directory(target.data), **_identity(instance(), state)},
         "journal": lambda: {"crash": rendered(last().text), "crash_kind": last().kind},
-        "rejections": lambda: {"rejections": rejections.look(paths.unit)},
+        "rejections": lambda: {"rejections": rejections.observe(paths.unit)},
         "log": lambda: {"committed": log().committed, "terms": log().terms},
-        "divergence": lambda: {"writes_only_here": divergence.look(instance(), unit(), log())},
+        "divergence": lambda: {
+            "writes_only_here": divergence.find_evidence(instance(), unit(), log())
+        },
         "start": lambda: {"start_obstacles": next_start.for_report(instance(), state)},
         "members": lambda: _members(target),
         "binary": lambda: {"reported": software.reported_version(paths.current / "bin" / "etcd")},
@@ -215,7 +217,7 @@ def _missing_disk(paths: Paths, data: str) -> dict[str, Any]:
 def _directory(data: Path) -> dict[str, Any]:
     return {
         "data": data_directory.state(data),
-        "hidden_data": tuple(hidden_data.look(data)),
+        "hidden_data": tuple(hidden_data.find(data)),
         "file_system": host.file_system_type(data),
     }
 

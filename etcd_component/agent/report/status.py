@@ -149,7 +149,7 @@ def _describe_disks(put: _Put, instance: Instance, unit: Callable[[], UnitState]
     # For a member that is down, the line about its crash names the disk.
     if missing and unit().is_active:
         put("disk        " + str(missing))
-    for hidden in hidden_data.look(instance.data):
+    for hidden in hidden_data.find(instance.data):
         put(
             f"disk        {hidden.mount} hides another {hidden.directory}; see"
             " `etcd-cluster help nodes/data-under-a-mount`"
@@ -176,7 +176,7 @@ def _describe_services(put: _Put, paths: Paths, state: NodeState) -> bool:
 def _describe_membership(put: _Put, instance: Instance, state: NodeState, unit: UnitState) -> bool:
     stage = peers.stage_in_cluster(instance, state, EtcdClient(instance.paths.pki), unit)
     put(f"membership  {describe.stage(instance, stage)}")
-    last = crash.look(instance, unit)
+    last = crash.observe(instance, unit)
     # A full disk is already reported by the probes, as a cause.
     if last and not last.is_disk_full:
         put("crash       " + str(last))
@@ -197,7 +197,7 @@ def _describe_membership(put: _Put, instance: Instance, state: NodeState, unit: 
         put("to do       a restore has stopped it and is not finished; run `pulumi up`")
     elif not _describe_sides(put, instance):
         return False
-    elif evidence := divergence.look(instance, unit):
+    elif evidence := divergence.find_evidence(instance, unit):
         put(f"data        {PROBLEM} ({evidence})")
         put(Text("to do       {rejoin}; {only_copy}", rejoin=rejoin, only_copy=ONLY_COPY))
     elif fix := describe.to_do(instance, stage, unit, has_crashed=bool(last)):

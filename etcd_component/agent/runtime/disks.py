@@ -67,10 +67,10 @@ def of_instance(instance: Instance) -> tuple[Disk, ...]:
     for directory in map(Path, settings.directories.values() if settings else ()):
         if not is_remote(directory):
             directories.setdefault(_device(directory), directory)
-    return tuple(look(instance, directory, settings) for directory in directories.values())
+    return tuple(observe(instance, directory, settings) for directory in directories.values())
 
 
-def look(
+def observe(
     instance: Instance,
     directory: Path,
     settings: BackupSettings | None,

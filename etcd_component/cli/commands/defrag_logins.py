@@ -40,7 +40,7 @@ def try_logins(stack: Stack, cluster: DesiredCluster, reading: ScopesReading) ->
     if reading.error:
         return TriedLogins(unknown=[f"Patroni's keys cannot be read ({reading.error})"])
     members = members_below(reading, "/")
-    reports = servers.look(_requests(stack, cluster, members), tries_login=False)
+    reports = servers.observe(_requests(stack, cluster, members), tries_login=False)
     result, untried = TriedLogins(), []
     for each in judged(LoginsView(reading, reports=reports), "/"):
         if each.verdict is Verdict.SAFE:

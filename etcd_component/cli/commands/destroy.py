@@ -90,7 +90,7 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     if from_0_1.pending(previous):
         _refuse_during_migration(stack)
     uninstalls = _read_uninstalls(exported)
-    handed_back = hand_backs.observed(previous)
+    handed_back = hand_backs.observe(previous)
     readings = _patroni_keys(previous, handed_back)
     losses = _postgresql_warnings(primaries.destroyed, readings)
     live = primaries.live_names([scope for each in readings.values() for scope in each.scopes])

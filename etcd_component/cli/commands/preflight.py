@@ -160,7 +160,7 @@ def _review(plan: StackPlan) -> None:
     for warning in plan.configuration.warnings:
         terminal.say("warning: " + warning)
     if plan.previous.available:
-        plan = checks.checked(edit.observed(plan), *checks.PREFLIGHT)
+        plan = checks.checked(edit.observe(plan), *checks.PREFLIGHT)
     elif any(each.adopting for each in plan.clusters):
         plan = checks.checked(plan, checks.CheckStage.PRECONDITION)
     if plan.refusals:
@@ -202,7 +202,7 @@ def _check_with_uploads(
     stack: Stack, plan: ClusterPlan, member: MemberPlan, monitor: str
 ) -> tuple[bool, str]:
     """Return whether the node has passed, and one or several lines about it."""
-    upload = uploads.planned(plan, member)
+    upload = uploads.predict(plan, member)
     problems = connections.of_upload(uploads.trial(upload))
     faults = [str(each) + "." for each in problems]
     if faults and upload.size:

@@ -23,7 +23,7 @@ Seen = dict[str, dict[str, dict[str, DeliveryReport]]]
 """Reports by cluster, client and address."""
 
 
-def observed(stack: StackPlan) -> Seen:
+def observe(stack: StackPlan) -> Seen:
     """Inspect the servers of the clusters whose edit may invalidate what those servers use."""
     if stack.configuration.unknown:
         return {}

@@ -18,7 +18,7 @@ from etcd_component.shared.patroni.scope import V3, ScopesReading
 from etcd_component.status.discovery import patroni_scopes
 
 
-def observed(stack: StackPlan) -> dict[str, PatroniView]:
+def observe(stack: StackPlan) -> dict[str, PatroniView]:
     """Read Patroni's keys in the managed clusters that need it and were not read before."""
     seen = {**stack.observed.patroni}
     if stack.configuration.unknown:

@@ -49,4 +49,4 @@ def _probe(
         former_names = plan.delivery.former_names(client.name)
         asked = request(bundle, delivery, LOOK, name=client.name, former_names=former_names)
         hosted.append(servers.HostedClient(replace(client, delivery=delivery), asked))
-    return servers.look(hosted, tries_login=False, voters=endpoints)
+    return servers.observe(hosted, tries_login=False, voters=endpoints)

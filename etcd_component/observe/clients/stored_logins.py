@@ -32,7 +32,7 @@ The first applies to the test, and again to the correction. The second applies t
 """
 
 
-def observed(stack: StackPlan) -> dict[str, LoginsView]:
+def observe(stack: StackPlan) -> dict[str, LoginsView]:
     """Test the logins in clusters whose update may invalidate the token of a Patroni in `hosts`."""
     plans = [
         plan

@@ -15,7 +15,7 @@ from etcd_component.ssh.diagnosis.failures import Failure, Kind, kind_of
 from etcd_component.ssh.errors import InspectionError
 
 
-def observed(plan: StackPlan, names: Collection[str]) -> StackPlan:
+def observe(plan: StackPlan, names: Collection[str]) -> StackPlan:
     """Log in to the machines of these instances, or of the monitor, and record the failures.
 
     A machine that does not answer does not count as refusing, because it may be back when Pulumi

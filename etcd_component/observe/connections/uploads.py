@@ -43,7 +43,7 @@ class Upload:
         return self.private + self.archive
 
 
-def observed(stack: StackPlan) -> dict[str, UploadTrial]:
+def observe(stack: StackPlan) -> dict[str, UploadTrial]:
     """Test the upload on each machine that gets one, and return the results by name.
 
     A preview skips the machines that are not claimed yet, so that it does not wait for them.
@@ -59,14 +59,14 @@ def observed(stack: StackPlan) -> dict[str, UploadTrial]:
 def _planned(stack: StackPlan) -> Iterator[tuple[str, MachineRecord, Upload]]:
     for plan in stack.clusters:
         for member in (each for each in plan.present if not each.instance.is_absent):
-            yield member.name, plan.previous.of(member.name), planned(plan, member)
+            yield member.name, plan.previous.of(member.name), predict(plan, member)
     if node := stack.configuration.nodes.get(resource_names.MONITOR):
         machine = stack.previous.monitor.of(resource_names.monitor_on(node.address))
         size = len(agent_file.agent()) if _lacks_agent(machine) else 0
         yield resource_names.MONITOR, machine, Upload(node.login, size)
 
 
-def planned(plan: ClusterPlan, member: MemberPlan) -> Upload:
+def predict(plan: ClusterPlan, member: MemberPlan) -> Upload:
     """Return what the update copies to the machine of an instance."""
     record, settings, restore = plan.previous.of(member.name), plan.cluster.settings, plan.restore
     is_afresh = member.node.is_reinstalled

@@ -10,7 +10,7 @@ from etcd_component.state.records.stack import StackRecord
 from etcd_component.status.collect import nodes
 
 
-def observed(previous: StackRecord) -> dict[str, bool]:
+def observe(previous: StackRecord) -> dict[str, bool]:
     """Return whether each instance adopted from another tool was handed back.
 
     Instances whose nodes do not answer are left out.

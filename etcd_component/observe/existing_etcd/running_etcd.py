@@ -15,7 +15,7 @@ from etcd_component.status.discovery.inspection import inspect
 _CONNECT_SECONDS, _INSPECT_SECONDS = 0.5, 15
 
 
-def observed(plan: ClusterPlan) -> list[str]:
+def observe(plan: ClusterPlan) -> list[str]:
     """Return the instances that conflict with a running etcd.
 
     Only a new cluster that adopts nothing is checked.

@@ -10,7 +10,7 @@ from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 
 
-def observed(stack: StackPlan) -> dict[str, int]:
+def observe(stack: StackPlan) -> dict[str, int]:
     """Return the time on each member's node, if the CA is invalid by this machine's clock.
 
     Nodes that do not answer are left out.

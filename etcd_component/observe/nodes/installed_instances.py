@@ -15,7 +15,7 @@ from etcd_component.state.records.stack import StackRecord
 from etcd_component.status.collect import nodes
 
 
-def observed(plan: StackPlan) -> Occupants:
+def observe(plan: StackPlan) -> Occupants:
     """Ask which instance a machine holds, if a new instance has a recorded member's address.
 
     Usually there is no such machine.

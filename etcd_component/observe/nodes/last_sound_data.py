@@ -13,7 +13,7 @@ from etcd_component.ssh import Login
 from etcd_component.status.collect import nodes
 
 
-def observed(stack: StackPlan) -> StackPlan:
+def observe(stack: StackPlan) -> StackPlan:
     """Return the plan with the voters whose data is damaged, and the intact members that leave."""
     damaged: list[str] = []
     sound: list[str] = []

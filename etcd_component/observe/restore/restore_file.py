@@ -11,7 +11,7 @@ from etcd_component.shared.restore import database_file
 from etcd_component.ssh.workstation import paths
 
 
-def observed(stack: StackPlan) -> dict[str, SnapshotFile]:
+def observe(stack: StackPlan) -> dict[str, SnapshotFile]:
     """Read the file of each cluster that restores one."""
     return {
         plan.cluster.name: _read(Path(plan.restore.wanted.file))

@@ -29,7 +29,7 @@ _PAGE: Final = "`etcd-cluster help certificate-logins`"
 _RISK: Final = "every certificate with a name would log in without a password"
 
 
-def planned(previous: ClusterRecord, cluster: Cluster, trust: TrustPlan) -> CertLoginsPlan:
+def build_plan(previous: ClusterRecord, cluster: Cluster, trust: TrustPlan) -> CertLoginsPlan:
     """Compare `etcd_cert_logins` with the members' setting, and clients with recorded users."""
     is_wanted = cluster.settings.allows_cert_logins
     is_applied = any(each.allows_cert_logins for each in previous.installed)

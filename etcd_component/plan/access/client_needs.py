@@ -17,7 +17,7 @@ _Found = tuple[table.Need, Sequence[str]]
 """A row, and the users that it concerns. An empty sequence means all users."""
 
 
-def planned(plan: ClusterPlan) -> Iterator[ClientNeed]:
+def build_plan(plan: ClusterPlan) -> Iterator[ClientNeed]:
     """Derive from the rest of the plan what the update asks of which clients."""
     settings = plan.cluster.settings
     declared: dict[str, str] = {each.name: each.kind for each in settings.clients}

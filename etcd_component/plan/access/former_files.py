@@ -40,7 +40,7 @@ class OutdatedFiles:
         return bool(self.endpoints) and not self.remaining
 
 
-def planned(previous: ClusterRecord, cluster: Cluster, issued: Certificates) -> FormerFilesPlan:
+def build_plan(previous: ClusterRecord, cluster: Cluster, issued: Certificates) -> FormerFilesPlan:
     """Return each client's recorded former files, plus the files that this update replaces.
 
     An update without an edit therefore adds nothing.

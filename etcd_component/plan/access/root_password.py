@@ -16,7 +16,7 @@ from etcd_component.state.records.cluster import ClusterRecord
 _GENERATION = "etcd_root_password_generation"
 
 
-def planned(previous: ClusterRecord, cluster: Cluster) -> RootPasswordPlan:
+def build_plan(previous: ClusterRecord, cluster: Cluster) -> RootPasswordPlan:
     """Compare the declared generation and password with those in the state."""
     given, number = cluster.settings.root_password, cluster.settings.root_password_generation
     passwords = previous.access.root_passwords

@@ -19,7 +19,7 @@ _Document = Mapping[str, Any]
 """The users and roles, as `desired_state.cluster_document` builds them."""
 
 
-def planned(
+def build_plan(
     previous: ClusterRecord, cluster: Cluster, root: RootPasswordPlan, logins: CertLoginsPlan
 ) -> AccessPlan:
     """Compare the declared users, roles and clients with those of the last update."""

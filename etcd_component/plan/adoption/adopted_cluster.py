@@ -19,7 +19,7 @@ from etcd_component.shared.operations.operations import Operation, minor_change
 from etcd_component.state.records.cluster import ClusterRecord
 
 
-def planned(
+def build_plan(
     previous: ClusterRecord, cluster: Cluster, destroy: UnfinishedDestroy | None
 ) -> AdoptionPlan | None:
     """Plan an adoption, pending or finished. Return None if this stack creates the cluster."""

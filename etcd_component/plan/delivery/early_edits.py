@@ -47,7 +47,7 @@ def needs_look(plan: ClusterPlan) -> bool:
         for each in plan.client_needs
     )
     may_matter = (has_patroni and ends_login) or lockouts.are_foreseen(plan)
-    return (may_matter and invalidations.may_wait(plan)) or bool(invalidations.planned(plan))
+    return (may_matter and invalidations.may_wait(plan)) or bool(invalidations.find_all(plan))
 
 
 def refusals(stack: StackPlan) -> Iterator[Problem]:
@@ -99,7 +99,7 @@ class Evidence:
         self._plan = plan
         self._reports = stack.observed.servers.get(plan.cluster.name, {})
         self.view = stack.observed.patroni.get(plan.cluster.name, _UNREAD)
-        self.invalidations = invalidations.planned(plan) if self._reports else []
+        self.invalidations = invalidations.find_all(plan) if self._reports else []
 
     def blocking(self, invalidation: Invalidation) -> list[ServerObstacle]:
         """Return the obstacles for which the edit is refused."""

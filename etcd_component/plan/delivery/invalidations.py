@@ -46,7 +46,7 @@ def may_wait(plan: ClusterPlan) -> bool:
     return bool(plan.delivery.clients) and plan.mode is Mode.UPDATE and not is_recovery
 
 
-def planned(plan: ClusterPlan) -> list[Invalidation]:
+def find_all(plan: ClusterPlan) -> list[Invalidation]:
     """Return the invalidations of an update.
 
     The renewal of a CA is not among them, because former files still work.

@@ -14,7 +14,9 @@ from etcd_component.shared.access.hold import Hold
 from etcd_component.state.records.cluster import ClusterRecord
 
 
-def planned(previous: ClusterRecord, cluster: Cluster, revocations: RevocationPlan) -> DeliveryPlan:
+def build_plan(
+    previous: ClusterRecord, cluster: Cluster, revocations: RevocationPlan
+) -> DeliveryPlan:
     """Return the delivery plan, with this edit's rotations added to the recorded ones.
 
     No edit ends a recorded rotation. Only the delivery does, when it releases the held credentials.

@@ -6,7 +6,7 @@ from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
 
 
-def planned(previous: ClusterRecord, cluster: Cluster) -> UnfinishedDestroy | None:
+def build_plan(previous: ClusterRecord, cluster: Cluster) -> UnfinishedDestroy | None:
     """Return what the destroy has left, or None if none is under way."""
     if Operation.DESTROY not in previous.under_way:
         return None

@@ -10,7 +10,7 @@ from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
 
 
-def planned(
+def build_plan(
     previous: ClusterRecord,
     cluster: Cluster,
     instance: Instance,

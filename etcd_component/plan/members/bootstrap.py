@@ -14,7 +14,7 @@ from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
 
 
-def planned(
+def build_plan(
     previous: ClusterRecord,
     cluster: Cluster,
     adoption: AdoptionPlan | None,

@@ -23,7 +23,7 @@ from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord, RolloutRecord
 
 
-def planned(
+def build_plan(
     previous: ClusterRecord,
     cluster: Cluster,
     mode: Mode,
@@ -57,7 +57,7 @@ def planned(
         return MemberPlan(
             instance=instance,
             action=_action(applied, instance, arrival),
-            node=nodes.planned(previous, cluster, instance, restore, destroy),
+            node=nodes.build_plan(previous, cluster, instance, restore, destroy),
             files=files,
             peers=",".join(filter(None, [cluster.peers_of(instance), *former])),
             resumes_bootstrap=applied.bootstrapping and nodes.is_correctable(previous, instance),
@@ -74,7 +74,7 @@ def planned(
             repairs=repairs,
             is_rejoin_raised=instance.rejoin > applied.joined_with.rejoin,
             is_repair_raised=instance.repair > applied.joined_with.repair,
-            move=moves.planned(previous, instance, restore_number),
+            move=moves.build_plan(previous, instance, restore_number),
             move_number=moves.number(previous, instance),
         )
 

@@ -15,7 +15,7 @@ from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.state.records.machine import Counters
 
 
-def planned(previous: ClusterRecord, instance: Instance, restore_number: int) -> MovePlan | None:
+def build_plan(previous: ClusterRecord, instance: Instance, restore_number: int) -> MovePlan | None:
     """Plan the move of a member. Return None if it has always had its address."""
     if not previous.has_moved(instance):
         return None

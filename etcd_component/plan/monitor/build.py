@@ -53,8 +53,8 @@ def _declared(
         action=_action(machine, monitor, files),
         files=files,
         first_address=machine.first_address,
-        ca_validity=validity.planned(previous.ca, _CA_DAYS, now),
-        certificate_validity=validity.planned(previous.certificate, _CERTIFICATE_DAYS, now),
+        ca_validity=validity.build_plan(previous.ca, _CA_DAYS, now),
+        certificate_validity=validity.build_plan(previous.certificate, _CERTIFICATE_DAYS, now),
     )
 
 

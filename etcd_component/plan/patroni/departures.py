@@ -7,7 +7,7 @@ from etcd_component.plan.patroni.types import Departure, DepartureKind
 from etcd_component.plan.types import ClusterPlan, Mode, names_of
 
 
-def planned(plan: ClusterPlan) -> Iterator[Departure]:
+def find_all(plan: ClusterPlan) -> Iterator[Departure]:
     """Yield the departures during which another voter stays available.
 
     For any other departure, waiting for Patroni would not help.

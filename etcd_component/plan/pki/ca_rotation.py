@@ -32,7 +32,7 @@ def trusted_labels(cluster: Cluster) -> tuple[str, ...]:
     return labels if len(labels) > 1 else ()
 
 
-def planned(pki: PkiRecord, cluster: Cluster) -> RotationPlan:
+def build_plan(pki: PkiRecord, cluster: Cluster) -> RotationPlan:
     """Decide which steps of a rotation are complete after the update.
 
     No step becomes complete while an instance is left out.

@@ -17,7 +17,7 @@ from etcd_component.shared.pki.certificates import bodies, is_postdated
 from etcd_component.state.records.pki import PkiRecord
 
 
-def planned(
+def build_plan(
     pki: PkiRecord,
     cluster: Cluster,
     trust: TrustPlan,
@@ -77,7 +77,7 @@ class _Planner:
             key_name=key_name,
             subject=subject,
             has_common_name=is_login or settings.issuer not in self.trust.for_logins,
-            validity=validity.planned(before, settings.cert_days, self.now),
+            validity=validity.build_plan(before, settings.cert_days, self.now),
             exists=exists,
             reissue=next((reason for reason in Reissue if exists and applies[reason]), None),
             changes_signer=changes_signer,

@@ -17,7 +17,7 @@ from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.pki import PkiRecord
 
 
-def planned(previous: ClusterRecord, cluster: Cluster) -> RevocationPlan:
+def build_plan(previous: ClusterRecord, cluster: Cluster) -> RevocationPlan:
     """Add this update's revocations to the recorded ones, and compare with each member's list."""
     pki, settings = previous.pki, cluster.settings
     names = sorted({*pki.revocations.ended, *pki.clients})

@@ -11,7 +11,7 @@ from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.pki import PkiRecord
 
 
-def planned(previous: ClusterRecord, settings: Settings, now: float) -> TrustPlan:
+def build_plan(previous: ClusterRecord, settings: Settings, now: float) -> TrustPlan:
     """Decide which CAs are created, renewed and removed, and whether another one signs."""
     pki, generated = previous.pki, _generated(previous, settings, now)
     outdated = {each.number for each in generated if each.is_renewed}
@@ -62,7 +62,9 @@ def _generated(previous: ClusterRecord, settings: Settings, now: float) -> tuple
         # that is no longer trusted stays for one more update, which unprotects it.
         numbers += outdated
     return tuple(
-        GeneratedCa(each, validity.planned(pki.ca(each), settings.ca_days, now), each in outdated)
+        GeneratedCa(
+            each, validity.build_plan(pki.ca(each), settings.ca_days, now), each in outdated
+        )
         for each in dict.fromkeys(numbers)
     )
 

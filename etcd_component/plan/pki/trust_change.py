@@ -14,7 +14,7 @@ from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, Mod
 from etcd_component.shared.pki import certificates
 
 
-def planned(plan: ClusterPlan) -> TrustChange:
+def build_plan(plan: ClusterPlan) -> TrustChange:
     """Return the voters whose TLS becomes stricter, and at which step.
 
     The update checks Patroni at these voters, and stops if Patroni fails. A recovery must not be

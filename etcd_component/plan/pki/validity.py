@@ -9,7 +9,7 @@ from etcd_component.state.records.pki import CertificateRecord
 HOURS_PER_DAY: Final = 24
 
 
-def planned(before: CertificateRecord, days: int, now: float) -> Validity:
+def build_plan(before: CertificateRecord, days: int, now: float) -> Validity:
     """Return a validity of `days`, in hours. Each forced reissue adds or removes one extra hour.
 
     The provider renews an expired certificate, but not one that was issued by a clock that was

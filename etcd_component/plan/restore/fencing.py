@@ -13,7 +13,9 @@ from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.left_behind import UNRECORDED, LeftBehind
 
 
-def planned(previous: ClusterRecord, cluster: Cluster, restore: RestorePlan | None) -> FencingPlan:
+def build_plan(
+    previous: ClusterRecord, cluster: Cluster, restore: RestorePlan | None
+) -> FencingPlan:
     """Find the machines that miss a restore, and those that come back after one."""
     last = max(previous.restored, previous.restoring, restore.wanted.number if restore else 0)
     return FencingPlan(

@@ -11,7 +11,7 @@ from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import RestoreProgress
 
 
-def planned(previous: ClusterRecord, cluster: Cluster) -> RestorePlan | None:
+def build_plan(previous: ClusterRecord, cluster: Cluster) -> RestorePlan | None:
     """Plan the restore that `etcd_restore` asks for, unless it was done."""
     wanted, members = cluster.settings.restore, previous.members
     # Without a state, a restore that is done would replace all data a second time.

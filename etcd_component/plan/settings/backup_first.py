@@ -7,7 +7,9 @@ from etcd_component.render.backup import guarded
 from etcd_component.state.records.cluster import ClusterRecord
 
 
-def planned(previous: ClusterRecord, cluster: Cluster, bootstrap: BootstrapPlan) -> BackupFirstPlan:
+def build_plan(
+    previous: ClusterRecord, cluster: Cluster, bootstrap: BootstrapPlan
+) -> BackupFirstPlan:
     """Compare the version and the CAs with those for which each voter last took a backup."""
     reached = (voter for voter in cluster.voters if not voter.is_absent)
     changes = {previous.of(voter.name).backed_up_before for voter in reached}

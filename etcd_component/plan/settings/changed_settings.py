@@ -9,7 +9,7 @@ from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import Binary
 
 
-def planned(previous: ClusterRecord, cluster: Cluster) -> SettingsPlan:
+def build_plan(previous: ClusterRecord, cluster: Cluster) -> SettingsPlan:
     """Compare the declared settings with what the last update has applied to each node."""
     settings, installed = cluster.settings, previous.installed
     applied = [previous.of(each.name) for each in cluster.present]
@@ -31,7 +31,7 @@ def planned(previous: ClusterRecord, cluster: Cluster) -> SettingsPlan:
         pigsty_paths=Switch.between(had_pigsty_paths, settings.pigsty_paths),
         proxy=_proxy(previous, settings),
         services={
-            each.name: services.planned(previous.of(each.name), cluster, each)
+            each.name: services.build_plan(previous.of(each.name), cluster, each)
             for each in cluster.present
         },
         with_other_source=frozenset(

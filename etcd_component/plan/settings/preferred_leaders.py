@@ -17,7 +17,7 @@ from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
 
 
-def planned(previous: ClusterRecord, cluster: Cluster) -> ZonesPlan:
+def build_plan(previous: ClusterRecord, cluster: Cluster) -> ZonesPlan:
     """Compare the declared zones with the recorded ones, and with each node's preference."""
     before, after = previous.zones, Zones.of(cluster)
     preferred = after.preferred(each.name for each in cluster.instances if not each.learner)

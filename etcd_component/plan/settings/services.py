@@ -8,7 +8,7 @@ from etcd_component.shared.protocol.sections import sections
 from etcd_component.state.records.instance import InstanceRecord
 
 
-def planned(applied: InstanceRecord, cluster: Cluster, instance: Instance) -> dict[str, Switch]:
+def build_plan(applied: InstanceRecord, cluster: Cluster, instance: Instance) -> dict[str, Switch]:
     """Return the changes to a node's services, by name.
 
     Only services with an `announcement`, which is their wording in the preview, are included.

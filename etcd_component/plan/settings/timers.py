@@ -9,7 +9,7 @@ from etcd_component.render import desired_state
 from etcd_component.state.records.cluster import ClusterRecord
 
 
-def planned(previous: ClusterRecord, cluster: Cluster) -> TimersPlan:
+def build_plan(previous: ClusterRecord, cluster: Cluster) -> TimersPlan:
     """Compare the declared timers with those of the last update."""
     before, after = previous.declared, desired_state.cluster_document(cluster)
     former, backup = before.get("backup") or {}, cluster.settings.backup

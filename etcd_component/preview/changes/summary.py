@@ -36,7 +36,7 @@ class Summary(NamedTuple):
     has_changes: bool
 
 
-def planned(
+def summarize(
     plan: StackPlan,
     leaving: Sequence[str] = (),
     *,

@@ -38,4 +38,4 @@ def _with_deferrals(stack: StackPlan) -> StackPlan:
     # Such an update removes members itself and ends before the stage DELETIONS, so the data of the
     # remaining members must be inspected now.
     shrinking = tuple(plan for plan in clusters if plan.deferral and plan.deferral.leaving)
-    return replace(last_sound_data.observed(replace(stack, clusters=shrinking)), clusters=clusters)
+    return replace(last_sound_data.observe(replace(stack, clusters=shrinking)), clusters=clusters)

@@ -80,7 +80,7 @@ async def with_refused_logins(plan: StackPlan, run: EngineRun) -> StackPlan:
         for name, node in plan.configuration.nodes.items()
         if await run.state(RegisteredSteps).will_use(node.login)
     ]
-    return await asyncio.to_thread(refused_logins.observed, plan, names)
+    return await asyncio.to_thread(refused_logins.observe, plan, names)
 
 
 def _with_moved_monitor(configuration: Configuration, run: EngineRun) -> Configuration:

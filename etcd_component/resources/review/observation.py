@@ -48,7 +48,7 @@ def leaving_members(plan: StackPlan) -> StackPlan:
 def connections(plan: StackPlan) -> StackPlan:
     """Try the SSH ports, and then the uploads."""
     hanging = () if _is_booting(plan) else silent_ports(plan.configuration)
-    trials = uploads.observed(plan) if _may_connect(plan) and not hanging else {}
+    trials = uploads.observe(plan) if _may_connect(plan) and not hanging else {}
     return replace(plan, observed=replace(plan.observed, silent_ports=hanging, uploads=trials))
 
 
@@ -104,7 +104,7 @@ def other_etcd(stack: StackPlan) -> StackPlan:
     """In a preview, look for an etcd that already runs on the machines of a new cluster."""
     if not (stack.run.is_preview and _may_connect(stack)) or stack.observed.silent_ports:
         return stack
-    names = {name for plan in stack.clusters for name in running_etcd.observed(plan)}
+    names = {name for plan in stack.clusters for name in running_etcd.observe(plan)}
     return replace(stack, observed=replace(stack.observed, other_etcd=names))
 
 
@@ -116,8 +116,8 @@ def patroni_logins(stack: StackPlan) -> StackPlan:
     stack = replace(stack, observed=replace(stack.observed, restart_pending=pending))
     if pending:
         # Only now is it known that a voter stops, so the learners may not have been queried yet.
-        stack = replace(stack, observed=replace(stack.observed, patroni=patroni.observed(stack)))
-    return replace(stack, observed=replace(stack.observed, logins=stored_logins.observed(stack)))
+        stack = replace(stack, observed=replace(stack.observed, patroni=patroni.observe(stack)))
+    return replace(stack, observed=replace(stack.observed, logins=stored_logins.observe(stack)))
 
 
 def prepare_removal_check(stack: StackPlan, plan: ClusterPlan) -> GuardedRemoval | None:
@@ -133,7 +133,7 @@ def prepare_removal_check(stack: StackPlan, plan: ClusterPlan) -> GuardedRemoval
 def deletions(plan: StackPlan) -> StackPlan:
     """Try the logins of Pulumi's deletions, and inspect the data of each cluster that shrinks."""
     seen = replace(plan.observed, outdated_logins=outdated_logins.of_deletions(plan))
-    return last_sound_data.observed(replace(plan, observed=seen))
+    return last_sound_data.observe(replace(plan, observed=seen))
 
 
 def _with_clusters(plan: StackPlan, clusters: Iterable[Cluster]) -> StackPlan:

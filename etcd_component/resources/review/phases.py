@@ -23,7 +23,7 @@ from etcd_component.plan.checks import BEFORE_CORRECTION, OF_MACHINES, CheckStag
 from etcd_component.plan.delivery.early_edits import Evidence
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview import removals
-from etcd_component.preview.changes.summary import planned
+from etcd_component.preview.changes.summary import summarize
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import interceptor, run
 from etcd_component.resources.engine.declarations import Declarations
@@ -124,7 +124,7 @@ class UpdateReview:
     def _plan_update(self) -> None:
         """Compare the configuration with the state, and gather the facts for the edit's checks."""
         plan = self._in_context(planning.first_plan(self._requested, self._run))
-        self._plan = edit.observed(plan, may_connect=self._may_connect)
+        self._plan = edit.observe(plan, may_connect=self._may_connect)
 
     def _observe_and_check(self) -> None:
         """Run each stage of checks, after asking the machines for the facts that it needs."""
@@ -182,7 +182,7 @@ class UpdateReview:
         return is_confirmed and not (
             line.limits_changes
             or any(each.has_operation for each in self._plan.clusters)
-            or planned(self._plan).has_changes
+            or summarize(self._plan).has_changes
         )
 
     def _publish_results(self) -> None:
@@ -255,7 +255,7 @@ class UpdateReview:
     def _check_dropped(self, names: Set[str]) -> StackPlan:
         dropped = names - self._run.state(Declarations).names
         with sdk.as_run_error():
-            return checked(edit.observed(self._dropping(dropped)), CheckStage.DROPPED)
+            return checked(edit.observe(self._dropping(dropped)), CheckStage.DROPPED)
 
     def _dropping(self, names: Set[str]) -> StackPlan:
         return plan_stack(self._plan.previous.only(names), Configuration((), ()), self._plan.now)

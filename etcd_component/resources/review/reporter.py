@@ -30,7 +30,7 @@ from etcd_component.preview.changes.clients import connection_resets, notices
 from etcd_component.preview.changes.deliveries import catching_up, login_corrections, unreached
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.restore import fence_warnings
-from etcd_component.preview.changes.summary import planned
+from etcd_component.preview.changes.summary import summarize
 from etcd_component.resources import sdk
 from etcd_component.resources.engine.declarations import Declarations
 from etcd_component.resources.engine.run import EngineRun
@@ -145,7 +145,7 @@ class Reporter:
         knows_monitor = whole_stack or configuration.monitor is not None
         monitor = _monitor(plan, configuration.clusters) if knows_monitor else None
         done = _up_to_date(plan, drift)
-        text, has_changes = planned(plan, leaving, monitor_plan=monitor, up_to_date=done)
+        text, has_changes = summarize(plan, leaving, monitor_plan=monitor, up_to_date=done)
         names = {cluster.name for cluster in configuration.clusters}
         others = (self.run.state(Declarations).names | plan.run.undeclared) - names
         more_may_come = pulumi.runtime.get_root_resource() is None  # In the plugin.

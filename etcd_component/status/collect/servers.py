@@ -49,7 +49,7 @@ def hosted_clients(record: ClusterRecord) -> Iterator[HostedClient]:
         )
 
 
-def look(
+def observe(
     hosted: Iterable[HostedClient], *, tries_login: bool = True, voters: tuple[str, ...] = ()
 ) -> ServerReports:
     """Inspect all servers in parallel, with one SSH login for all clients of a server.

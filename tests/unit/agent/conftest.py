@@ -53,6 +53,6 @@ def doomed(no_start_check, monkeypatch):
     """The member has lost its WAL, if it runs. Returns the look at its data."""
     look = Mock(return_value=[StartObstacle(DATA, "its WAL is gone")])
     monkeypatch.setattr(next_start, "_serving", no_start_check)
-    monkeypatch.setattr(data_check, "look", look)
-    monkeypatch.setattr(installation_check, "look", lambda *_: ())
+    monkeypatch.setattr(data_check, "find_obstacles", look)
+    monkeypatch.setattr(installation_check, "find_obstacles", lambda *_: ())
     return look

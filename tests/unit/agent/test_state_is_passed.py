@@ -27,7 +27,7 @@ READS_AFTER = {
     "defrag.at_start:clean_up": "a restart",
     "defrag.at_start:restart": "the wait for its turn",
     "defrag.job:DefragJob.defragment": "the waits for the voters and at the gate",
-    "fence.check:look": "each pause of the fence, and the answers of the peers",
+    "fence.check:find_missed_restore": "each pause of the fence, and the answers of the peers",
     "install.binary:_link_if_down": "taking the lock",
     "install.hand_back:hand_back": "taking the lock",
     "lifecycle.bootstrap:_founder_watch": "each pause",

@@ -44,7 +44,7 @@ def without_answers(monkeypatch):
     monkeypatch.setattr(client, "run_once", lambda login, *_: (255, "", no_route(login)))
 
     def warnings(plan):
-        tried = refused_logins.observed(plan, plan.configuration.nodes)
+        tried = refused_logins.observe(plan, plan.configuration.nodes)
         return checked(tried, CheckStage.MACHINES, CheckStage.LOGINS).warnings
 
     return warnings

@@ -9,7 +9,7 @@ import pytest
 from etcd_component.advice.remedy import steps
 from etcd_component.plan import conflicts
 from etcd_component.preview import removals
-from etcd_component.preview.changes.summary import NO_CHANGES, planned
+from etcd_component.preview.changes.summary import NO_CHANGES, summarize
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.last_update import parse
 from tests.unit.helpers.codes import Code
@@ -57,7 +57,7 @@ def each_operation(test):
 def preview(previous, model):
     plan = stack_plan_of(previous, model, now=NOW)
     leaving = [*removals.leaving(stack_of(previous), plan.clusters)]
-    return planned(plan, leaving).text
+    return summarize(plan, leaving).text
 
 
 @pytest.mark.sampled(1)

@@ -3,7 +3,7 @@
 from datetime import UTC, datetime
 
 from etcd_component.model import Cluster, Monitor
-from etcd_component.preview.changes.summary import planned
+from etcd_component.preview.changes.summary import summarize
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.helpers.plan.plans import monitor_plan_of, stack_plan_of
 
@@ -13,4 +13,4 @@ NO_CHANGES = "No changes to members, settings, certificates, users or roles."
 
 def summary(before: LastUpdate, *clusters: Cluster, monitor: Monitor | None = None) -> str:
     plan = stack_plan_of(before, *clusters, monitor=monitor, now=NOW.timestamp())
-    return planned(plan, monitor_plan=monitor_plan_of(before, monitor, *clusters)).text
+    return summarize(plan, monitor_plan=monitor_plan_of(before, monitor, *clusters)).text

@@ -17,7 +17,7 @@ from etcd_component.model import (
     Role,
     User,
 )
-from etcd_component.preview.changes.summary import planned
+from etcd_component.preview.changes.summary import summarize
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.helpers.model.models import with_all, with_instance
@@ -104,19 +104,19 @@ def test_a_removal_is_reported_after_the_join() -> None:
     four = dataclasses.replace(
         cluster(2), instances=(*cluster(2).instances, Instance("etcd", 4, node("10.10.10.13")))
     )
-    assert planned(stack_plan_of(after(3), four, now=NOW.timestamp()), leaving).text == (
+    assert summarize(stack_plan_of(after(3), four, now=NOW.timestamp()), leaving).text == (
         "Cluster etcd: etcd-4 (10.10.10.13) joins. Then etcd-3 (10.10.10.12) leaves cluster"
         " etcd; its data in /data/etcd is deleted."
     )
     assert (
-        planned(stack_plan_of(after(3), cluster(2), now=NOW.timestamp()), leaving).text
+        summarize(stack_plan_of(after(3), cluster(2), now=NOW.timestamp()), leaving).text
         == f"{leaving[0]}."
     )
 
 
 def test_a_removal_comes_before_what_it_does_to_backups() -> None:
     before, model = after(3, backup=Backup()), cluster(2, backup=Backup())
-    assert planned(stack_plan_of(before, model, now=NOW.timestamp()), ["etcd-3 leaves"]).text == (
+    assert summarize(stack_plan_of(before, model, now=NOW.timestamp()), ["etcd-3 leaves"]).text == (
         "etcd-3 leaves. Backups on the disks of etcd-3 are no longer available for a restore."
     )
 

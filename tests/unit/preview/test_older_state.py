@@ -13,7 +13,7 @@ from etcd_component.observe.restore.restore_progress import with_progress
 from etcd_component.observe.restore.restore_source import locate
 from etcd_component.plan.checks import CheckStage, checked
 from etcd_component.preview.already_done import remark
-from etcd_component.preview.changes.summary import planned
+from etcd_component.preview.changes.summary import summarize
 from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.review.reporter import Reporter, _up_to_date
 from etcd_component.shared.protocol.facts import Facts
@@ -45,7 +45,7 @@ def older():
 
 
 def summary(model):
-    return planned(stack_plan_of(older(), model)).text
+    return summarize(stack_plan_of(older(), model)).text
 
 
 @pytest.fixture
@@ -157,5 +157,5 @@ def test_a_resumed_upgrade_names_only_the_members_that_are_left(observation, upg
     previous = points["after etcd-3-config"]
     observer = SimpleNamespace(reports=lambda: [analyze(observation)])
     plan = stack_plan_of(previous, model)
-    text = planned(plan, up_to_date=_up_to_date(plan, observer)).text
+    text = summarize(plan, up_to_date=_up_to_date(plan, observer)).text
     assert text.startswith(f"Cluster etcd: {expected}")

@@ -6,7 +6,7 @@ import pytest
 
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.plan.settings.zones import weak_layout
-from etcd_component.preview.changes.summary import planned
+from etcd_component.preview.changes.summary import summarize
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.helpers.model.zoned import zoned
 from tests.unit.helpers.plan.checking import in_run
@@ -82,7 +82,7 @@ def test_the_summary_describes_a_change_of_zones():
     previous = state_after(recorded(zoned("abc", "a")))
 
     def summary(model):
-        return planned(stack_plan_of(previous, model)).text
+        return summarize(stack_plan_of(previous, model)).text
 
     assert summary(zoned("abc", "a")).startswith("No changes")
     assert summary(zoned("ad-", "d")) == (

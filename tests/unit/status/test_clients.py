@@ -177,7 +177,7 @@ def test_a_server_gets_one_login_for_all_its_clients(monkeypatch):
         return [DeliveryReport(each.client) for each in requests]
 
     monkeypatch.setattr(servers, "visit", visit)
-    assert servers.look(map(hosted, "ab")) == {
+    assert servers.observe(map(hosted, "ab")) == {
         name: {ADDRESS: DeliveryReport(name)} for name in "ab"
     }
     assert visits == [ADDRESS]

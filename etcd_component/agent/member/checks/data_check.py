@@ -39,7 +39,7 @@ class _OpenFile(NamedTuple):
         return path.exists() and os.path.samestat(self.status, path.stat())
 
 
-def look(member: Path, pid: int, version: str) -> Iterator[StartObstacle]:
+def find_obstacles(member: Path, pid: int, version: str) -> Iterator[StartObstacle]:
     """Yield the faults in a `member` directory that would keep `version` from starting.
 
     etcd replaces and deletes these files itself, so the caller must confirm each fault with a

@@ -40,13 +40,13 @@ def log_if_failing(instance: Instance, state: NodeState, unit: UnitState) -> wal
 
 
 def look_before_rejoin(instance: Instance) -> str:
-    """Return the evidence of `look`, and stop a member that fails to become ready.
+    """Return the evidence of `find_evidence`, and stop a member that fails to become ready.
 
     A member that is ahead of the cluster can crash any leader. Raises Refusal.
     """
     unit = systemd.show(instance.paths.unit)
     if not unit.is_starting or not record.peers(instance):
-        return look(instance, unit)
+        return find_evidence(instance, unit)
     client, cluster_id = EtcdClient(instance.paths.pki, _SECONDS), wal.cluster_id(instance.data)
     # The update has just restarted the member. Wait for it, because only a running member reports
     # its revision.
@@ -54,7 +54,7 @@ def look_before_rejoin(instance: Instance) -> str:
         unit = systemd.show(instance.paths.unit)
         if not unit.is_starting or client.members_or_none(instance.peer_url) is not None:
             break
-    found = look(instance, unit)
+    found = find_evidence(instance, unit)
     if unit.is_active:
         return found
     systemd.stop(instance.paths.unit)
@@ -62,10 +62,10 @@ def look_before_rejoin(instance: Instance) -> str:
         peers = record.peers(instance)
         if all(_of_quorum(client, peer, cluster_id, None).committed for peer in peers):
             break
-    return found or look(instance, unit)
+    return found or find_evidence(instance, unit)
 
 
-def look(instance: Instance, unit: UnitState, log: wal.Log | None = None) -> str:
+def find_evidence(instance: Instance, unit: UnitState, log: wal.Log | None = None) -> str:
     """Return evidence that the member holds writes which the others lost, or ""."""
     if unit.is_active:
         return _against_majority(instance)

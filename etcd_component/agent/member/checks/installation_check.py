@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 _OWNER = f"{SERVICE_USER}:{SERVICE_USER}"
 
 
-def look(instance: Instance, pid: int, program: Path) -> Iterator[StartObstacle]:
+def find_obstacles(instance: Instance, pid: int, program: Path) -> Iterator[StartObstacle]:
     """Yield the obstacles that would keep `program` from starting in place of the process `pid`."""
     paths = instance.paths
     settings = files.read_text(paths.settings)

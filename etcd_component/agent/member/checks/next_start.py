@@ -26,7 +26,7 @@ _PAUSES = (0, 0.2, 0.4)
 """Seconds before each check. A file may be missing briefly while etcd purges or replaces it."""
 
 
-def look(instance: Instance, version: str = "") -> list[StartObstacle]:
+def find_obstacles(instance: Instance, version: str = "") -> list[StartObstacle]:
     """Return what would keep a running member from starting with `version`, or the linked one."""
     paths = instance.paths
     pid = _serving(paths.unit)
@@ -35,7 +35,7 @@ def look(instance: Instance, version: str = "") -> list[StartObstacle]:
     program = (VERSIONS / version if version else paths.current) / "bin" / "etcd"
     return [
         *_persistent_obstacles(instance, paths.unit, pid, version),
-        *installation_check.look(instance, pid, program),
+        *installation_check.find_obstacles(instance, pid, program),
     ]
 
 
@@ -44,7 +44,7 @@ def for_report(instance: Instance, state: NodeState) -> tuple[StartObstacle, ...
 
     Skip the check until an adoption has switched units: the unit may still be another tool's.
     """
-    return () if state.awaits_switch else tuple(look(instance))
+    return () if state.awaits_switch else tuple(find_obstacles(instance))
 
 
 def in_data(instance: Instance, unit: str = "", version: str = "") -> list[StartObstacle]:
@@ -70,7 +70,7 @@ def _persistent_obstacles(
         time.sleep(pause)
         # etcd may purge a file between the listing and the reading.
         with contextlib.suppress(FileNotFoundError):
-            seen = data_check.look(instance.data / "member", pid, version)
+            seen = data_check.find_obstacles(instance.data / "member", pid, version)
             found = [each for each in seen if found is None or each in found]
             if not found:
                 break

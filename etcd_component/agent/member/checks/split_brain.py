@@ -70,7 +70,7 @@ def compare(instance: Instance, declared: str = "") -> SplitCheck:
     return _compare_once(instance, declared)
 
 
-def look(instance: Instance, declared: str = "", *, warns: bool = True) -> tuple[Side, ...]:
+def find_sides(instance: Instance, declared: str = "", *, warns: bool = True) -> tuple[Side, ...]:
     """Return the sides that `compare` finds, and warn about peers that did not answer.
 
     The same warning is given only once in a run.
@@ -153,7 +153,7 @@ def require_one_running(
     instance: Instance, denial: str, declared: str = "", *, warns: bool = True
 ) -> tuple[Side, ...]:
     """Return all sides, or raise Refusal if several run. The refusal begins with `denial`."""
-    found = look(instance, declared, warns=warns)
+    found = find_sides(instance, declared, warns=warns)
     if len(sides.running(found)) > 1:
         refuse_until_chosen(denial, found)
     return found
@@ -161,14 +161,14 @@ def require_one_running(
 
 def require_safe_start(instance: Instance, declared: str) -> None:
     """Raise Refusal if this member belongs to a stopped side of a split cluster."""
-    found = look(instance, declared)
+    found = find_sides(instance, declared)
     if is_stopped_side(instance, found):
         refuse_until_chosen(f"{instance.name} is not started", found)
 
 
 def objection_to_join(instance: Instance, declared: str) -> str:
     """Return why this instance cannot join a split cluster; empty if at most one side runs."""
-    found = sides.running(look(instance, declared))
+    found = sides.running(find_sides(instance, declared))
     if not found[1:]:
         return ""
     return codes.Coded(
@@ -199,7 +199,7 @@ def objection_to_backup(name: str, found: Sequence[Side]) -> str:
 
 def check_backup(instance: Instance) -> None:
     """Raise Refusal if a larger side runs, or else warn of each side that the backup lacks."""
-    found = look(instance)
+    found = find_sides(instance)
     if reason := objection_to_backup(instance.name, found):
         refuse(reason)
     for other in (side.running[0] for side in found if instance.name not in side.names):

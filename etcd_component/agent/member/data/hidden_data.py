@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 _OPEN_TREE, _AT_FDCWD, _CLONE = 428, -100, 1
 
 
-def look(data: Path) -> Iterator[HiddenData]:
+def find(data: Path) -> Iterator[HiddenData]:
     """Yield the data that the mounts above a data directory hide. This needs Linux 5.2 or later."""
     points = sorted({mount.point for mount in host.mounts()} - {"/"})
     for name in host.names_of(data / "member"):

@@ -176,7 +176,7 @@ def _say_who_is_missing(instance: Instance, client: EtcdClient, named: str) -> N
 def break_off(run: Run[PeerOptions], instance: Instance, client: EtcdClient, reason: str) -> None:
     """Raise Refusal with what keeps the member from becoming ready, and the fix."""
     unit = instance.paths.unit
-    last_crash = crash.look(instance, systemd.show(unit))
+    last_crash = crash.observe(instance, systemd.show(unit))
     reports = describe_peers(client, instance.known_peers(run.options.peers))
     details = "\n".join([*reports, systemd.journal_tail(unit)])
     if peers.is_unknown_to_peers(client, instance, run.options.peers):
@@ -194,7 +194,7 @@ def break_off(run: Run[PeerOptions], instance: Instance, client: EtcdClient, rea
             ),
             details,
         )
-    if evidence := divergence.look(instance, systemd.show(unit)):
+    if evidence := divergence.find_evidence(instance, systemd.show(unit)):
         refuse(
             Text(
                 "{name} {problem} ({evidence}). {fix}",

@@ -249,7 +249,7 @@ def restart_if_down(
     ):
         say(f"{instance.name}: is disabled, and stays stopped until its rejoin or restore")
         return
-    found = split_brain.look(instance, options.peers if options else "")
+    found = split_brain.find_sides(instance, options.peers if options else "")
     if split_brain.is_stopped_side(instance, found):
         say(f"{instance.name}: stays stopped, because it would run as a second cluster")
         return

@@ -81,7 +81,9 @@ def pass_gate(
         )
     turn.take()
     # In an adoption, check only the data: a failed switch returns to the previous installation.
-    found = next_start.in_data(instance, unit) if unit else next_start.look(instance, version)
+    found = (
+        next_start.in_data(instance, unit) if unit else next_start.find_obstacles(instance, version)
+    )
     next_start.require_none(instance, found)
     remaining = attempts(run.waits.gate, _PAUSE)
     while next(remaining, None) is not None:

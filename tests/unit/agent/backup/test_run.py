@@ -542,7 +542,7 @@ def test_the_smaller_side_of_a_split_brain_takes_no_backup_and_may_rejoin(
     monkeypatch.setattr(
         backup.split_brain, "objection_to_backup", lambda _, found: found and "it is split"
     )
-    monkeypatch.setattr(backup.split_brain, "look", lambda _: ("one side", "another"))
+    monkeypatch.setattr(backup.split_brain, "find_sides", lambda _: ("one side", "another"))
     before_change(member)
     assert "warning: etcd-1: takes no backup before this update" in capsys.readouterr().out
     with pytest.raises(Refusal, match="it is split"):

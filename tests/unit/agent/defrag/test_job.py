@@ -134,7 +134,7 @@ def test_an_undeclared_kubernetes_is_known_by_its_keys(monkeypatch, count, resta
 def test_a_member_that_could_not_start_again_is_not_restarted(monkeypatch, doomed):
     monkeypatch.setattr(job, "Waiting", Mock())
     monkeypatch.setattr(job.at_start, "changes_nothing_else", lambda *_: True)
-    monkeypatch.setattr(job.next_start, "look", doomed)
+    monkeypatch.setattr(job.next_start, "find_obstacles", doomed)
     run = Recorded()
     run.defragment(0, 1, by_restart=True)
     assert run.requests[-1][0] == "maintenance/defragment"

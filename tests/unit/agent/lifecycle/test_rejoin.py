@@ -76,7 +76,7 @@ def instance(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Instance:
     monkeypatch.setattr(systemd, "journal", lambda *_, **__: '"cluster-id":"ab"')
     monkeypatch.setattr(version_change, "refuse_to_join_another_minor", lambda *_: None)
     monkeypatch.setattr(host, "free_mib", lambda _: 202)
-    monkeypatch.setattr(crash, "look", lambda *_: crash.Crash("tocommit(12)"))
+    monkeypatch.setattr(crash, "observe", lambda *_: crash.Crash("tocommit(12)"))
     data, url = tmp_path / "data", "https://10.0.0.3:2380"
     (tmp_path / "etc" / "etcd").mkdir(parents=True)
     (data / "member" / "wal").mkdir(parents=True)
@@ -136,7 +136,7 @@ def test_kept_copy_belongs_to_one_rejoin_generation(instance: Instance) -> None:
 def test_rejoin_is_refused_when_the_machine_is_the_cause(
     instance: Instance, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(crash, "look", lambda *_: crash.Crash("no space left"))
+    monkeypatch.setattr(crash, "observe", lambda *_: crash.Crash("no space left"))
     check_refusal(instance, Others(), "new data would not fix that: no space left")
 
 

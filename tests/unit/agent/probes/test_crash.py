@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from etcd_component.agent.probes.crash import Crash, last_words, look, read
+from etcd_component.agent.probes.crash import Crash, last_words, observe, read
 from etcd_component.agent.system.systemd import UnitState
 
 
@@ -263,4 +263,4 @@ def test_rejoin_is_suggested_only_for_damaged_data() -> None:
 
 def test_running_unit_has_no_crash() -> None:
     active = UnitState("active", "running", 0, False, 1, False, (), "", True)
-    assert look("etcd.service", active) == Crash()
+    assert observe("etcd.service", active) == Crash()

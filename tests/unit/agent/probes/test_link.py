@@ -124,7 +124,7 @@ def test_failed_login_of_a_member_that_is_cut_off_names_the_cut(etcd, monkeypatc
     monkeypatch.setattr(network, "_age", lambda _: 0)
     monkeypatch.setattr(network.host, "own_addresses", lambda: ["10.0.0.1"])
     monkeypatch.setattr(client.EtcdClient, "metrics", lambda *_: "")
-    monkeypatch.setattr(survey, "PROBES", {"network": network.look})
+    monkeypatch.setattr(survey, "PROBES", {"network": network.observe})
     etcd.fail("auth/authenticate")
     with pytest.raises(Symptom, match="login as root failed") as raised:
         etcd.run("place-leader")

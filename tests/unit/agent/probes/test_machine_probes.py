@@ -97,7 +97,7 @@ def test_the_status_of_a_node_names_the_cause_and_what_is_unknown(joined, monkey
         joined.run("status")
     assert "cause       etcd-1: its data disk is slow" in capsys.readouterr().out
     survey.PROBES.clear()
-    monkeypatch.setattr(facts.hidden_data, "look", Mock(side_effect=OSError("gone")))
+    monkeypatch.setattr(facts.hidden_data, "find", Mock(side_effect=OSError("gone")))
     with pytest.raises(SystemExit, match="1"):
         joined.run("status")
     assert "3 of 3 voters" in capsys.readouterr().out.partition("unknown: OSError: gone")[2]
@@ -177,19 +177,19 @@ def log(target, monkeypatch):
 )
 def test_only_lasting_slowness_counts_whatever_the_history(target, log, history, coming, expected):
     log.total, log.coming = history, [*coming]
-    assert flushes.look(target) == expected
+    assert flushes.observe(target) == expected
 
 
 def test_a_request_that_was_lost_does_not_hide_a_slow_disk(target, log):
     log.coming = [None, 1.5, 1.5]
-    assert flushes.look(target) == Flushes(2, 3)
+    assert flushes.observe(target) == Flushes(2, 3)
 
 
 def test_metrics_that_come_late_do_not_turn_the_history_into_a_reading(target, log, monkeypatch):
     metrics, answers = flushes.EtcdClient.metrics, iter([""])
     monkeypatch.setattr(flushes.EtcdClient, "metrics", lambda *_: next(answers, metrics()))
     log.coming = [1.5, 1.5]
-    assert flushes.look(target) == Flushes(2, 3)
+    assert flushes.observe(target) == Flushes(2, 3)
 
 
 @pytest.mark.parametrize("seen", [[(1.7, 2.1)], [(0, 0.1), (4.1, 5.5)]], ids=["just over", "late"])
@@ -200,7 +200,7 @@ def test_a_flush_that_was_seen_is_waited_for(target, log, monkeypatch, seen):
         return [each for each in seen if each[0] <= log.now <= each[1]]
 
     monkeypatch.setattr(flushes._Calls, "_current", current)
-    found = flushes.look(target)
+    found = flushes.observe(target)
     assert max(found.seconds, found.blocked) > 1
 
 
@@ -209,7 +209,7 @@ def test_a_flush_that_never_ends_is_seen_in_the_process(target, machine, log, fi
     machine.write(host.PROC / "7/task/8/syscall", "75 0xa 0x0\n")
     (host.PROC / "7/fd").mkdir()
     (host.PROC / "7/fd/10").symlink_to(f"/data/member/{file}")
-    assert (flushes.look(target).blocked > 4) == is_blocked
+    assert (flushes.observe(target).blocked > 4) == is_blocked
 
 
 # ---- the disk
@@ -219,16 +219,16 @@ def test_a_disk_that_hangs_fails_or_is_read_only_is_seen(target, machine, monkey
     for process in ("1", "self"):
         mode = "rw" if process == "1" else "ro"
         machine.write(host.PROC / process / "mountinfo", f"1 1 8:1 / / {mode} - ext4 a rw")
-    assert data_disk.look(target) == DataDisk(str(target.data))
+    assert data_disk.observe(target) == DataDisk(str(target.data))
     machine.write(host.PROC / "1/mountinfo", "1 1 8:1 / / rw - ext4 a ro")
-    assert data_disk.look(target).read_only == "/"
+    assert data_disk.observe(target).read_only == "/"
     monkeypatch.setattr(os, "statvfs", Mock(side_effect=OSError(errno.EIO, "broken")))
-    assert data_disk.look(target).error.endswith("data: broken")
+    assert data_disk.observe(target).error.endswith("data: broken")
     monkeypatch.setattr(os, "statvfs", hang)
     monkeypatch.setattr(data_disk, "_PATIENCE", 0.001)
-    assert data_disk.look(target).silence
+    assert data_disk.observe(target).silence
     machine.write(host.PROC / "self/mountinfo", "1 1 8:1 / / rw - autofs a rw")
-    assert not data_disk.look(target).silence
+    assert not data_disk.observe(target).silence
 
 
 @pytest.mark.parametrize("command", ["preflight", "rollout"])
@@ -265,10 +265,10 @@ def test_the_state_and_the_limits_of_the_process_are_read(target, machine, monke
         "groups/etcd.service/memory.max": "600\n",
     }.items():
         machine.write(machine.root / file, text)
-    assert etcd_process.look(target) == EtcdProcess(
+    assert etcd_process.observe(target) == EtcdProcess(
         "etcd.service", "active", True, True, 1, 1024, 95, 600
     )
-    assert etcd_process.look(replace(target, is_member=False)) == EtcdProcess()
+    assert etcd_process.observe(replace(target, is_member=False)) == EtcdProcess()
 
 
 KILLED = "etcd.service: Main process exited, code=killed, status=9/KILL"
@@ -312,4 +312,4 @@ def test_an_error_counts_only_while_etcd_fails(
     monkeypatch.setattr(last_exit, "time", SimpleNamespace(monotonic=lambda: age))
     monkeypatch.setattr(systemd, "events", lambda _: [(0, KILLED)])
     monkeypatch.setattr(systemd, "journal", lambda *_, **__: "panic: too many open files")
-    assert bool(last_exit.look(target).last_words) == counts
+    assert bool(last_exit.observe(target).last_words) == counts

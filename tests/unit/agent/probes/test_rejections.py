@@ -79,4 +79,4 @@ def test_a_flood_of_one_kind_is_cut_and_hides_no_other():
 def test_lines_from_before_the_clock_was_set_back_do_not_count(monkeypatch):
     lines = [f"{time.time() + ahead:.6f} node etcd[7]: {login(ahead)}" for ahead in (3600, -5)]
     monkeypatch.setattr(systemd, "run", lambda *_, **__: Done(0, "\n".join(lines), ""))
-    assert [each.client for each in rejections.look("etcd.service")] == ["-5"]
+    assert [each.client for each in rejections.observe("etcd.service")] == ["-5"]

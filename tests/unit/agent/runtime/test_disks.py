@@ -68,7 +68,7 @@ def test_the_space_that_etcd_allocates_ahead_is_no_part_of_a_backup(instance, tm
     file, content = instance.data / "member/snap/db", databases.database()
     file.write_bytes(content + bytes(16 * MIB))
     settings = SimpleNamespace(directories={"a": tmp_path / "a"}, targets={"a": {}}, keep=None)
-    assert disks.look(instance, instance.data, settings).backups.each == len(content)
+    assert disks.observe(instance, instance.data, settings).backups.each == len(content)
     with pytest.raises(Refusal, match="the final snapshot needs 148 MiB"):
         final_snapshot.require_space(instance.paths, file)
 
@@ -77,8 +77,8 @@ def test_a_disk_without_a_target_has_no_backups(instance, tmp_path):
     other = tmp_path / "elsewhere"
     other.mkdir()
     settings = SimpleNamespace(directories={"a": other}, targets={"a": {}}, keep=None)
-    assert disks.look(instance, other, settings).backups is not None
-    assert disks.look(instance, instance.data, settings).backups is None
+    assert disks.observe(instance, other, settings).backups is not None
+    assert disks.observe(instance, instance.data, settings).backups is None
 
 
 def test_a_full_disk_explains_a_crash_whatever_the_log_says(instance, machine, monkeypatch):
@@ -86,7 +86,7 @@ def test_a_full_disk_explains_a_crash_whatever_the_log_says(instance, machine, m
         sparse(instance.data / f"member.{label}-1/snap/db", 6)
     monkeypatch.setattr(disks, "FINAL_SNAPSHOTS", Path(machine.root, "final"))
     monkeypatch.setattr(systemd, "journal", lambda *_, **__: "panic: wal: crc mismatch\n")
-    full = crash.look(instance, machine.unit)
+    full = crash.observe(instance, machine.unit)
     assert full.kind == crash.MACHINE
     assert str(full).replace(str(machine.root), "") == (
         "does not run: its data disk is full: / (0 B of 1.0 GiB free; kept copies of the data in"
@@ -95,9 +95,9 @@ def test_a_full_disk_explains_a_crash_whatever_the_log_says(instance, machine, m
         " /data/member (see `etcd-cluster help full-disk`)"
     )
     monkeypatch.setattr(host, "free_mib", lambda _: 128)
-    assert crash.look(instance, machine.unit).kind == crash.DATA
+    assert crash.observe(instance, machine.unit).kind == crash.DATA
     monkeypatch.setattr(host, "has_inodes", lambda _: False)
     assert (
         "out of inodes: / (128 MiB of 1.0 GiB free, no inodes;"
-        in crash.look(instance, machine.unit).text
+        in crash.observe(instance, machine.unit).text
     )

@@ -243,7 +243,7 @@ def test_the_facts_and_the_preflight_name_the_disk(machine):
     (finding,) = disk.mounted(Subject.of(PreflightOptions(name="etcd-1", data=str(data))))
     assert finding.problem == missing.problem
     machine.configure()
-    assert crash.look(Instance.load(machine.paths), machine.unit).kind == crash.MACHINE
+    assert crash.observe(Instance.load(machine.paths), machine.unit).kind == crash.MACHINE
 
 
 def test_data_with_a_mounted_wal_is_not_moved_aside(instance, table):
@@ -286,7 +286,7 @@ def test_a_server_behind_a_link_is_remote(table, tmp_path):
 
 def test_facts_report_data_under_a_mount(instance, monkeypatch):
     hidden = HiddenData("/data/etcd/member", "/data", 1, is_same_member=True)
-    monkeypatch.setattr(hidden_data, "look", lambda _: [hidden])
+    monkeypatch.setattr(hidden_data, "find", lambda _: [hidden])
     assert facts_in(json.dumps(facts.collect(instance.paths, ""))).hidden_data == (hidden,)
 
 

@@ -55,6 +55,6 @@ def test_probe_gives_up_on_a_slow_name_server_and_a_step_waits(tmp_path, monkeyp
 def test_only_member_reports_its_name_server(machine, monkeypatch, no_links):
     monkeypatch.setattr(network, "links_to", no_links.links_to)
     urls = "https://m1.test:2380", "https://m1.test:2379"
-    seen = network.look(ProbeTarget(machine.paths, "etcd-1", machine.root, *urls, ()))
+    seen = network.observe(ProbeTarget(machine.paths, "etcd-1", machine.root, *urls, ()))
     (cause,) = causes_in({"etcd-1": seen})
     assert (cause.type.key, cause.explains) == ("name-server", ("etcd-1",))

@@ -118,7 +118,7 @@ def site(read, context, monkeypatch):
 
     monkeypatch.setattr(phases, "sdk", Real)
     monkeypatch.setattr(observation, "silent_ports", lambda _: [])
-    monkeypatch.setattr(observation.uploads, "observed", lambda _: {})
+    monkeypatch.setattr(observation.uploads, "observe", lambda _: {})
     monkeypatch.setattr(inspecting, "inspect", site.inspect)
     monkeypatch.setattr(
         patroni_scopes, "read", lambda nodes, _: [*map(patroni_scopes.MachineAnswer, nodes)]

@@ -38,7 +38,7 @@ def edited(seq, **values):
 
 def outcome(model, previous, *, may_refuse=True):
     plan = in_run(stack_plan_of(previous, model), needs_all_steps=may_refuse)
-    plan = refused_logins.observed(plan, ["etcd-1"])
+    plan = refused_logins.observe(plan, ["etcd-1"])
     found = checked(plan, CheckStage.LOGINS)
     return "error" * len(found.refusals) + "warning" * len(found.warnings)
 

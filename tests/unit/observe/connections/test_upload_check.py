@@ -49,7 +49,7 @@ def test_a_running_member_is_checked_only_before_an_upload(monkeypatch):
 
     def size(**edit):
         plan = plan_of(previous, replace(model, instances=(replace(member, **edit),)))
-        return uploads.planned(plan, plan.members[member.name]).size
+        return uploads.predict(plan, plan.members[member.name]).size
 
     assert not size()
     for edit in {"repair": 1}, {"rejoin": 1}:
@@ -74,7 +74,7 @@ def test_the_update_is_refused_before_any_step(monkeypatch):
 def test_a_new_monitor_is_checked_by_the_update(monkeypatch, is_preview, count):
     monkeypatch.setattr(uploads, "trial", lambda _: UploadTrial("it is full"))
     plan = stack_plan_of(EngineRun().previous, monitor=Monitor(cluster(1).instances[0].node))
-    assert len(uploads.observed(in_run(plan, is_preview=is_preview))) == count
+    assert len(uploads.observe(in_run(plan, is_preview=is_preview))) == count
 
 
 def test_openssh_needs_only_roots_home(monkeypatch):

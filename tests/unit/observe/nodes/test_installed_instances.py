@@ -76,7 +76,7 @@ def test_a_refusal_tells_what_was_seen_from_what_is_recorded(update, answer, mes
 @pytest.mark.parametrize("members", [THREE, {1: 10, 2: 11, 5: 13}, {1: 10, 2: 12, 3: 11}])
 def test_no_machine_is_asked_without_a_contest(previous, monkeypatch, members):
     monkeypatch.setattr(nodes, "inspect", lambda *_: pytest.fail("asked"))
-    assert not installed_instances.observed(stack_plan_of(previous, etcd(members)))
+    assert not installed_instances.observe(stack_plan_of(previous, etcd(members)))
 
 
 def test_the_protection_of_a_replaced_member_is_lifted_in_the_state():

@@ -43,5 +43,5 @@ def previous():
 def test_only_the_last_sound_members_must_stay(monkeypatch, previous, model, answers, kept):
     hosts = [each.node.login.host for each in cluster(3).instances]
     monkeypatch.setattr(nodes, "inspect", lambda *args, **_: answers[hosts.index(args[2].host)])
-    plan = checked(last_sound_data.observed(stack_plan_of(previous, model)), CheckStage.DELETIONS)
+    plan = checked(last_sound_data.observe(stack_plan_of(previous, model)), CheckStage.DELETIONS)
     assert "".join(map(str, plan.refusals)).partition(" cannot leave")[0] == kept

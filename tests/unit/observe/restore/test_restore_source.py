@@ -174,7 +174,7 @@ def test_the_component_decides_alike_without_a_review(find, monkeypatch):
     expected, previous = find([backup(HOUR)], [backup(9)]), formed()
     monkeypatch.setattr("etcd_component.resources.sdk.is_mocked", lambda: False)
     monkeypatch.setattr("etcd_component.resources.review.observation.silent_ports", lambda _: [])
-    monkeypatch.setattr("etcd_component.observe.connections.uploads.observed", lambda _: {})
+    monkeypatch.setattr("etcd_component.observe.connections.uploads.observe", lambda _: {})
     monkeypatch.setattr("etcd_component.resources.engine.run.can_hook", lambda: False)
     monkeypatch.setattr(
         "etcd_component.resources.review.observation.with_progress",

@@ -386,7 +386,7 @@ def test_the_preview_does_not_repeat_the_warning_of_the_inventory():
 
 
 def test_a_removal_comes_before_the_files_of_clients():
-    text = summary.planned(review(used(2, clients=(HOSTED,))), ["etcd-3 leaves"]).text
+    text = summary.summarize(review(used(2, clients=(HOSTED,))), ["etcd-3 leaves"]).text
     assert text == f"etcd-3 leaves.\nClient pg: {FIRST} and {SECOND} get its files."
 
 

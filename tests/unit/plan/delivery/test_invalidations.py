@@ -78,7 +78,7 @@ def test_a_rescue_or_an_adoption_waits_for_no_server(stage):
 
 
 def test_an_edit_that_skips_a_step_of_a_ca_rotation_is_left_to_its_own_refusal():
-    assert not invalidations.planned(plan_for(hosted(**REMOVED)))
+    assert not invalidations.find_all(plan_for(hosted(**REMOVED)))
 
 
 def test_a_pause_excuses_neither_a_new_signer_nor_a_revocation():
@@ -97,7 +97,7 @@ def test_a_pause_suffices_for_a_scope_that_never_got_its_files_from_an_update():
 
 
 def suspects(after, **before):
-    return [each.name for each in invalidations.planned(plan_for(after, **before))[0].suspects]
+    return [each.name for each in invalidations.find_all(plan_for(after, **before))[0].suspects]
 
 
 def test_the_removal_of_a_ca_concerns_every_client_but_a_new_one_of_another_program():
@@ -109,7 +109,7 @@ def test_the_removal_of_a_ca_concerns_every_client_but_a_new_one_of_another_prog
 def test_an_expired_ca_that_a_member_still_has_does_not_hide_that_the_removal_has_begun():
     (plan,) = rotation(SIGNED, REMOVED, has_begun=True).clusters
     plan.previous.of("etcd-1").pki["ca.crt"] += EXPIRED["ca_cert"]
-    assert invalidations.planned(plan)[0].has_begun
+    assert invalidations.find_all(plan)[0].has_begun
 
 
 def test_a_revocation_concerns_the_holder_or_else_patroni():
@@ -121,11 +121,11 @@ def test_a_revocation_concerns_the_holder_or_else_patroni():
 
 def test_a_revocation_that_one_member_has_is_not_refused():
     plan = plan_for(hosted(**REVOKED))
-    (found,) = invalidations.planned(plan)
+    (found,) = invalidations.find_all(plan)
     assert (found.has_begun, found.first_step) == (False, "")
     done = plan_for(hosted(**REVOKED), **REVOKED).previous.of("etcd-1")
     previous = replace(plan.previous, instances={**plan.previous.instances, "etcd-1": done})
-    assert invalidations.planned(replace(plan, previous=previous))[0].has_begun
+    assert invalidations.find_all(replace(plan, previous=previous))[0].has_begun
 
 
 @pytest.mark.parametrize(

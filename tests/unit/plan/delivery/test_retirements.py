@@ -23,7 +23,7 @@ def planned(*clients, before=(HOSTED,), declared=None, **access):
     previous = replace(plan.previous, access=replace(plan.previous.access, **access))
     if declared is not None:
         previous = replace(previous, declared={**previous.declared, **declared})
-    return rotations.planned(previous, plan.cluster, plan.pki.revocations).rotations
+    return rotations.build_plan(previous, plan.cluster, plan.pki.revocations).rotations
 
 
 def with_prefix(name, prefix):
@@ -65,7 +65,7 @@ def test_the_password_of_another_client_begins_no_rotation():
 def test_no_password_is_held_while_authentication_is_off():
     (plan,) = review(used(clients=(replace(HOSTED, password_generation=2),))).clusters
     previous = replace(plan.previous, adoption=replace(plan.previous.adoption, is_auth_off=True))
-    assert not rotations.planned(previous, plan.cluster, plan.pki.revocations).hold
+    assert not rotations.build_plan(previous, plan.cluster, plan.pki.revocations).hold
 
 
 @pytest.mark.parametrize(

@@ -57,7 +57,7 @@ def test_the_replacement_of_a_voter_is_refused():
 def test_a_learner_that_the_state_lacks_blocks_a_replacement(monkeypatch, model, name, result):
     learner = ObservedMember.of(Member(4, name, ("https://a:2380",), (), is_learner=True))
     monkeypatch.setattr(unreachable, "_members", lambda *_: [learner])
-    found = [*checked(edit.observed(replacing_a_voter(model)), CheckStage.EDIT).refusals]
+    found = [*checked(edit.observe(replacing_a_voter(model)), CheckStage.EDIT).refusals]
     assert found == result
     assert all("`etcdctl member remove 4`" in str(each) for each in found)
 

@@ -271,7 +271,7 @@ def test_keys_are_read_only_where_they_can_matter(monkeypatch):
     def reads(before, after, unknown=(), **options):
         stack = in_run(stack_plan_of(after_update_to(before), after), is_preview=True)
         stack = replace(stack, configuration=replace(stack.configuration, unknown=unknown))
-        stack = edit.observed(stack, **options)
+        stack = edit.observe(stack, **options)
         assert verdict(stack) == HARMLESS
         return bool(stack.observed.patroni)
 

@@ -92,7 +92,7 @@ def test_after_an_adoption_only_an_adopted_member_waits_to_leave():
     def wait(after):
         plan = replace(plan_of(grown(2), after), adoption=Mock())
         seen = dict.fromkeys(ALL, YOUNG)
-        return known_members.longest_wait([*departures.planned(plan)], MAIN.scopes, seen)
+        return known_members.longest_wait([*departures.find_all(plan)], MAIN.scopes, seen)
 
     assert wait(WITHOUT_FIRST).seconds == 300
     assert not wait(of_members(1, 2))
@@ -100,7 +100,7 @@ def test_after_an_adoption_only_an_adopted_member_waits_to_leave():
 
 
 def test_the_survivor_of_a_restore_waits_for_new_members_with_the_names_of_founders():
-    planned = [*departures.planned(replace(plan_of(grown(3), WITHOUT_FIRST), restore_number=1))]
+    planned = [*departures.find_all(replace(plan_of(grown(3), WITHOUT_FIRST), restore_number=1))]
     young, old = dict.fromkeys(ALL, YOUNG), dict.fromkeys(ALL, replace(YOUNG, age=330))
     assert known_members.longest_wait(planned, MAIN.scopes, young).seconds == 300
     assert not known_members.longest_wait(planned, MAIN.scopes, old)

@@ -199,15 +199,15 @@ def _etcd_lists_a_learner(monkeypatch):
 )
 def test_the_learners_are_queried_if_a_voter_stops(before, after, is_preview):
     stack = in_run(update(before, after), is_preview=is_preview)
-    assert patroni.observed(stack)["etcd"].learners == (BY_HAND,)
+    assert patroni.observe(stack)["etcd"].learners == (BY_HAND,)
 
 
 @pytest.mark.usefixtures("_etcd_lists_a_learner")
 def test_an_update_without_a_change_asks_only_if_a_node_shows_a_restart(monkeypatch):
     stack = update(cluster(3, **PATRONI), cluster(3, **PATRONI))
-    assert patroni.observed(stack) == {}
+    assert patroni.observe(stack) == {}
     monkeypatch.setattr(stored_logins, "restart_pending", lambda _: ["etcd-1"])
-    monkeypatch.setattr(stored_logins, "observed", lambda _: {})
+    monkeypatch.setattr(stored_logins, "observe", lambda _: {})
     assert warnings(observation.patroni_logins(stack)) == warning_of("etcd-1", "by-hand")
 
 

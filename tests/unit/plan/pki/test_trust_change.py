@@ -74,7 +74,7 @@ def test_installed_certificates_show_who_changes_signer_or_names(settings, issue
     for each, issuer in zip(plan.cluster.instances, issuers, strict=True):
         pem, _ = cas[issuer].issue_member(replace(each, cert_names=names))
         plan.previous.of(each.name).pki["server.crt"] = pem
-    assert trust_change.planned(plan).at_install == pending
+    assert trust_change.build_plan(plan).at_install == pending
 
 
 @pytest.mark.parametrize(
@@ -86,4 +86,4 @@ def test_the_revocation_of_another_program_leaves_patroni_alone(kind, holder, pe
     plan = plan_of(parse(exported(model)), model)
     revocations = replace(plan.pki.revocations, labels=(f"{holder}:1",))
     plan = replace(plan, pki=replace(plan.pki, revocations=revocations))
-    assert trust_change.planned(plan).at_install == pending
+    assert trust_change.build_plan(plan).at_install == pending

@@ -25,7 +25,7 @@ LATEST = Restore(1, backup="latest")
 
 
 def of_restore(previous, model):
-    plan = edit.observed(stack_plan_of(previous, model), may_connect=False)
+    plan = edit.observe(stack_plan_of(previous, model), may_connect=False)
     return checked(plan, CheckStage.EDIT).refusals
 
 

@@ -7,7 +7,7 @@ import pytest
 from dev.authority import Authority, unlocked
 from etcd_component.model.resource_types import CERTIFICATE
 from etcd_component.plan.adoption import adopted_cluster, adopted_settings
-from etcd_component.preview.changes.summary import planned
+from etcd_component.preview.changes.summary import summarize
 from etcd_component.remote_agent import mock_run
 from tests.unit.helpers.model.models import with_all
 from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
@@ -35,7 +35,7 @@ def test_a_new_host_joins_although_it_inherits_etcd_repair():
 
 
 def preview(previous, **settings):
-    return planned(
+    return summarize(
         stack_plan_of(
             previous,
             adopted_cluster.from_record(record_of(previous), cluster(2, **settings)),

@@ -7,7 +7,7 @@ import pytest
 from dev.authority import Authority
 from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE, PRIVATE_KEY
 from etcd_component.plan import conflicts
-from etcd_component.preview.changes.summary import planned
+from etcd_component.preview.changes.summary import summarize
 from tests.unit.helpers.pki.external_cas import (
     EXPIRED,
     OTHER,
@@ -85,7 +85,7 @@ def test_safeguard_does_not_hold_on_to_an_expired_generated_ca(desired):
     ],
 )
 def test_preview_describes_it(before, desired, parts):
-    text = planned(stack_plan_of(after(**before), cluster(3, **desired))).text
+    text = summarize(stack_plan_of(after(**before), cluster(3, **desired))).text
     assert all(part in text for part in parts), text
 
 

@@ -9,7 +9,7 @@ from dev.authority import Authority
 from etcd_component.model import Client, Monitor, Permission
 from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE
 from etcd_component.plan.pki.wrong_clock import valid_on_nodes
-from etcd_component.preview.changes.summary import planned
+from etcd_component.preview.changes.summary import summarize
 from tests.support.certificates.expiry import redated
 from tests.unit.helpers.pki.external_cas import after, refusal
 from tests.unit.helpers.plan.checking import having_seen
@@ -42,7 +42,7 @@ def validities(recording):
 
 
 def summary(previous, model):
-    return planned(stack_plan_of(previous, model)).text
+    return summarize(stack_plan_of(previous, model)).text
 
 
 @pytest.mark.parametrize(

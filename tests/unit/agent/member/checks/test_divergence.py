@@ -93,7 +93,7 @@ def test_a_member_that_serves_is_compared_with_the_majority(
         return DataHistory(None, len(writes[at]), -1, hash(writes[at][: revision or None]))
 
     monkeypatch.setattr(divergence.EtcdClient, "history", hashed)
-    assert bool(divergence.look(member, SimpleNamespace(is_active=True))) == differs
+    assert bool(divergence.find_evidence(member, SimpleNamespace(is_active=True))) == differs
 
 
 @pytest.mark.parametrize(("cluster_id", "is_found"), [(FOUNDED, True), (7, False)])
@@ -107,5 +107,7 @@ def test_a_member_is_compared_with_those_that_joined_after_its_last_rollout(
     monkeypatch.setattr(divergence.EtcdClient, "history", lambda *_: DataHistory())
     monkeypatch.setattr(divergence.EtcdClient, "takes_part", lambda *_: True)
     monkeypatch.setattr(divergence.EtcdClient, "metric", lambda *_: 73)
-    found = divergence.look(member, SimpleNamespace(is_active=False), wal.Log(committed=86))
+    found = divergence.find_evidence(
+        member, SimpleNamespace(is_active=False), wal.Log(committed=86)
+    )
     assert found == (Code("diverged-raft-index", own=86, theirs=73) if is_found else "")

@@ -52,7 +52,9 @@ def member(tmp_path):
 
 def problems(member, script, version="3.6.16"):
     subprocess.run(["sh", "-ec", script], cwd=member, check=True)
-    return "; ".join(each.evidence for each in data_check.look(member, os.getpid(), version))
+    return "; ".join(
+        each.evidence for each in data_check.find_obstacles(member, os.getpid(), version)
+    )
 
 
 @pytest.mark.parametrize(
@@ -128,7 +130,7 @@ def test_former_database_may_stay_open_beside_the_new_one(member):
 
 
 def test_process_that_shows_no_files_is_no_evidence(member):
-    assert [*data_check.look(member, 0, "3.6.16")] == []
+    assert [*data_check.find_obstacles(member, 0, "3.6.16")] == []
 
 
 def test_preallocated_file_is_no_wal(member):
@@ -163,7 +165,7 @@ def installed(machine, member, monkeypatch):
     )
     monkeypatch.setattr(installation_check, "EtcdClient", lambda _: SimpleNamespace(fault=str))
     monkeypatch.setattr(installation_check, "_user", lambda _: UnixUser(os.getuid(), os.getgid()))
-    return lambda: [*installation_check.look(Instance.load(machine.paths), 0, program)]
+    return lambda: [*installation_check.find_obstacles(Instance.load(machine.paths), 0, program)]
 
 
 @pytest.mark.parametrize(

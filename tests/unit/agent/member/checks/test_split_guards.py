@@ -135,14 +135,14 @@ def test_any_other_side_takes_backups_and_says_what_they_lack(etcd, down, capsys
 def test_another_cluster_on_the_machine_of_a_former_peer_is_no_side(etcd):
     etcd.answer("/members", [listed(1), listed(2)])
     force(etcd, 3)
-    assert split_brain.look(etcd.instance) == ()
-    assert len(split_brain.look(etcd.instance, PEERS)) == 2
+    assert split_brain.find_sides(etcd.instance) == ()
+    assert len(split_brain.find_sides(etcd.instance, PEERS)) == 2
 
 
 def test_the_old_list_of_a_starting_member_is_no_side(etcd):
     force(etcd, 3)
     etcd.at(0.1, lambda: etcd.answer("/members", None, at=3))
-    assert split_brain.look(etcd.instance) == ()
+    assert split_brain.find_sides(etcd.instance) == ()
 
 
 def test_the_status_of_a_node_names_the_sides(joined, etcd, capsys):
@@ -172,7 +172,7 @@ def test_silent_peers_are_named_once_and_nothing_is_refused(etcd, capsys, is_for
 def test_the_warning_has_the_silent_peers_as_its_subjects(etcd, capsys):
     use_annotations(enabled=True)
     etcd.down = {2, 3}
-    split_brain.look(etcd.instance)
+    split_brain.find_sides(etcd.instance)
     (warning,) = transcript.warnings("etcd-declared", capsys.readouterr().out.splitlines())
     assert (warning.code, warning.subjects) == ("member-down", ("etcd-2", "etcd-3"))
 

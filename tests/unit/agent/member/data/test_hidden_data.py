@@ -21,7 +21,7 @@ def look(joined, monkeypatch):
     def with_view(bare):
         kernel = SimpleNamespace(syscall=lambda *_: os.open(bare, os.O_RDONLY) if bare else -1)
         monkeypatch.setattr(ctypes, "CDLL", lambda _: kernel)
-        return [found.is_same_member for found in hidden_data.look(joined.data)]
+        return [found.is_same_member for found in hidden_data.find(joined.data)]
 
     return with_view
 
