@@ -62,7 +62,7 @@ class Authority:
 
     def crl(self, *serials: int) -> bytes:
         """A list of revoked certificates, DER."""
-        return crl.signed(self.pem, unlocked(self.key), serials)
+        return crl.sign(self.pem, unlocked(self.key), serials)
 
     def issue_server(self, address: str) -> tuple[str, str]:
         """Certificate and key of any other server at an IP address."""

@@ -14,7 +14,7 @@ from typing import Any
 
 from etcd_component.cli.commands.checksums import read
 from etcd_component.etcd_api import minors
-from etcd_component.etcd_api.versions import minor_of, older
+from etcd_component.etcd_api.versions import is_older, minor_of
 from etcd_component.model import releases
 from etcd_component.model.errors import InvalidValue
 
@@ -31,13 +31,13 @@ def merged(table: Mapping[str, Any], listed: releases.Checksums) -> dict[str, An
     known = {version.removeprefix("v"): sums for version, sums in table["checksums"].items()}
     second_hand = dict(table["second_hand"])
     for version, sums in listed.items():
-        if older(minors.NEWEST.name, minor_of(version)):
+        if is_older(minors.NEWEST.name, minor_of(version)):
             raise InvalidValue(
                 f"etcd {minor_of(version)} is not supported yet",
                 "first add its record to etcd_component/etcd_api/minors.py, as"
                 ' "A new minor version of etcd" in docs/contributing/recipes.md describes',
             )
-        releases.supported(version)
+        releases.require_supported(version)
         new = {arch: sums[arch] for arch in releases.ARCHITECTURES if arch in sums}
         missing = [arch for arch in releases.ARCHITECTURES if arch not in new]
         if missing:

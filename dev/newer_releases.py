@@ -10,7 +10,7 @@ import sys
 from collections.abc import Collection, Iterator
 
 from etcd_component.etcd_api import minors
-from etcd_component.etcd_api.versions import minor_of, older
+from etcd_component.etcd_api.versions import is_older, minor_of
 from etcd_component.model import releases
 
 _RELEASE_TAG = re.compile(r"refs/tags/v(\d+\.\d+\.\d+)$", re.MULTILINE)
@@ -21,12 +21,12 @@ def missing(released: Collection[str]) -> Iterator[str]:
     newest = {minor_of(each): each for each in sorted(released, key=releases.number)}
     for minor, version in newest.items():
         known = releases.newest(minor)
-        if older(minors.NEWEST.name, minor):
+        if is_older(minors.NEWEST.name, minor):
             yield (
                 f"etcd {version} is released, and {minor} is not supported yet. Follow"
                 ' "A new minor version of etcd" in docs/contributing/recipes.md.'
             )
-        elif known and older(known, version):
+        elif known and is_older(known, version):
             yield (
                 f"etcd {version} is released, and the table ends at {known}. Read its changelog,"
                 f" and run: make checksums FROM={releases.checksums_url(version)}"

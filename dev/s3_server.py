@@ -114,7 +114,7 @@ class S3Server:
 
     def enable_versioning(self, name: str) -> None:
         """Let a bucket keep noncurrent versions; needs `has_versions`."""
-        body = Body.of(lambda: (_VERSIONING,))
+        body = Body.from_chunks(lambda: (_VERSIONING,))
         request = S3Request("PUT", "s3:PutBucketVersioning", query={"versioning": ""}, body=body)
         s3.open_store(**self.target(name)).bucket.request(request)
 

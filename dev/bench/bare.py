@@ -154,7 +154,7 @@ class _Authority:
     @property
     def crl(self) -> str:
         """An empty CRL, DER in base64: without one, members reject all connections."""
-        return base64.b64encode(crl.signed(self.certificate, _pem(self._key), ())).decode()
+        return base64.b64encode(crl.sign(self.certificate, _pem(self._key), ())).decode()
 
     def issue(self, instance: Instance) -> tuple[str, str]:
         """Certificate and key of a member, PEM."""

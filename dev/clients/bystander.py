@@ -8,9 +8,9 @@ from contextlib import contextmanager
 
 from dev.lab import Lab
 from dev.nodes.inspection import shell
-from etcd_component.advice.database_servers import FIND_CONFIGURATION, show
+from etcd_component.advice.database_servers import FIND_CONFIGURATION, value_command
 
-_PATHS = "; ".join([FIND_CONFIGURATION, *map(show, ("cacert", "cert", "key"))])
+_PATHS = "; ".join([FIND_CONFIGURATION, *map(value_command, ("cacert", "cert", "key"))])
 
 # etcd soon closes a connection without a handshake, so these use Patroni's certificate.
 _PROGRAM = """

@@ -17,7 +17,7 @@ from typing import Any, Protocol, Self, TypeVar
 from dev.clients.gateway import decoded, encoded, prefix_range
 from dev.clients.writes import Write, longest_gap, lost
 from dev.waiting import TimedOut, eventually
-from etcd_component.etcd_api.errors import ApiError, NoLogin, TokenInvalid, may_pass
+from etcd_component.etcd_api.errors import ApiError, NoLogin, TokenInvalid, is_transient
 
 _RETRY = 0.03
 """Seconds to wait after all members have failed."""
@@ -218,7 +218,7 @@ def _patiently(request: Callable[[], _T]) -> _T:
         try:
             return request()
         except ApiError as error:
-            if not may_pass(error):
+            if not is_transient(error):
                 raise
             return error
 

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 _STEPS = {
     "nodes": re.compile("."),
-    # A step's line begins with the name of its member or cluster: see `transcript.of_step`.
+    # A step's line begins with the name of its member or cluster: see `transcript.prefix_subject`.
     "cluster": re.compile(r"\w+-\S+ |(?!warning|error)[a-z]\w*: "),
 }
 _PROGRESS = re.compile(r"\[\d+ s\] ")
@@ -32,7 +32,7 @@ def run(phase: str, log: Path, command: Sequence[str]) -> int:
     """Run the command to its end, also after a signal; return its exit status."""
     with (
         open(log, "w", buffering=1, encoding="utf-8", opener=_private) as file,
-        progress.shown("Starting", in_logs=True) as shown,
+        progress.show("Starting", in_logs=True) as shown,
         subprocess.Popen(
             command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, encoding="utf-8"
         ) as process,
@@ -63,7 +63,7 @@ def _pass_output(lines: Iterable[str], step: re.Pattern[str], shown: progress.Pr
     for line in lines:
         is_closing |= not line
         if step.match(line) and not is_closing:
-            shown.tell(line)
+            shown.update(line)
         else:
             with contextlib.suppress(OSError):  # The update goes on if the reader has gone.
                 terminal.paragraphs(line)

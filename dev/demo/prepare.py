@@ -78,14 +78,14 @@ def _compile(versions: Sequence[str], tell: Tell) -> None:
 def _run_together(title: str, work: Mapping[str, Callable[[Tell], object]]) -> None:
     """Run jobs under one line of progress. Raises LabError with the errors of all."""
     activities = {name: name for name in work}
-    with progress.shown(title, in_logs=True) as line, ThreadPoolExecutor() as pool:
+    with progress.show(title, in_logs=True) as line, ThreadPoolExecutor() as pool:
         jobs = {
             name: pool.submit(job, partial(activities.__setitem__, name))
             for name, job in work.items()
         }
         while wait(jobs.values(), timeout=0.25).not_done:
             running = (activities[name] for name, job in jobs.items() if not job.done())
-            line.tell("; ".join(running))
+            line.update("; ".join(running))
     errors = {str(error): error for job in jobs.values() if (error := job.exception())}
     for error in errors.values():
         if not isinstance(error, LabError):

@@ -33,7 +33,7 @@ from dev.driver.saved import SavedCluster
 from dev.driver.state import State
 from dev.lab import Lab
 from dev.waiting import eventually
-from etcd_component.cli.commands.etcdctl import variables_of
+from etcd_component.cli.commands.etcdctl import prepare_variables
 
 CHECKOUT = Path(__file__).parents[2]
 COMMITTED_SUBNET = "10.10.10."
@@ -444,7 +444,7 @@ class Stack:
         """The variables of `etcd-cluster etcdctl` for the only cluster, without running that."""
         runtime = {"XDG_RUNTIME_DIR": self.project.environment["XDG_RUNTIME_DIR"]}
         with mock.patch.dict(os.environ, runtime):
-            return variables_of(self.state().outputs, self.name, None)
+            return prepare_variables(self.state().outputs, self.name, None)
 
     def client_environment(self, cluster: str | None = None) -> dict[str, str]:
         """The variables that the output of `etcd-cluster etcdctl` sets in a shell."""

@@ -129,7 +129,7 @@ def _origins(cell: Cell) -> tuple[Origin, ...]:
 
 def is_refused_at_once(half_done: Operation, then: Operation) -> bool:
     """Whether the table refuses the pair, which `make test-whole` then covers without nodes."""
-    return table.during(half_done, then).is_refused
+    return table.decide_during(half_done, then).is_refused
 
 
 def every_cell() -> Iterator[Cell]:

@@ -24,7 +24,7 @@ from dev.clients.gateway import Access
 from dev.clients.writer import Load, Writer
 from dev.lab import Lab
 from etcd_component.cli.commands import dashboards
-from etcd_component.cli.commands.outputs import of_stack
+from etcd_component.cli.commands.outputs import read_revealed
 
 WIDTH, HEIGHT = 1280, 2400
 """Of the window in pixels. Graphs are only loaded in the window, so it holds all of them."""
@@ -101,7 +101,7 @@ def browse(stack: str, chromium: str, outputs: Mapping[str, Any], directory: Pat
     """Take all pictures of a stack as it is now."""
     (cluster,) = outputs["client_urls"]
     user, password = outputs["monitor_user"], outputs["monitor_password"]
-    with dashboards.opened(stack, 0) as (port, _), sync_playwright() as playwright:
+    with dashboards.serve(stack, 0) as (port, _), sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=chromium)
         for picture in pictures(cluster):
             page = browser.new_page(
@@ -123,7 +123,7 @@ def main() -> None:
     parser.add_argument("chromium")
     parser.add_argument("directory", type=Path)
     arguments = parser.parse_args()
-    outputs = of_stack(arguments.stack)
+    outputs = read_revealed(arguments.stack)
     (members,) = outputs["members"].values()
     lab, last = Lab.named(), members[-1]
     with tempfile.TemporaryDirectory() as directory:

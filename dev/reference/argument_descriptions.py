@@ -25,7 +25,7 @@ _PARAMETER: Final = re.compile(rf"`({'|'.join(_RENAMED)}|etcd_monitor)(?:: (\w+)
 
 def _see_page(link: re.Match[str]) -> str:
     """Links in a description start from the page of the parameters."""
-    return f" See `etcd-cluster help {topics.of_link(f'docs/reference/{link[1]}')}`."
+    return f" See `etcd-cluster help {topics.from_link(f'docs/reference/{link[1]}')}`."
 
 
 def description(argument: Argument) -> str:

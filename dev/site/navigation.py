@@ -16,7 +16,7 @@ def _menu(caption: str, listed: list[Page]) -> str:
 
 def _place_page(_app: Sphinx, name: str, source: list[str]) -> None:
     page = Page(f"{name}.md")
-    readme, contents, *others = pages.general()
+    readme, contents, *others = pages.general_pages()
     if not page.is_searched:
         source[0] = "---\nnosearch: true\n---\n" + source[0]
     elif page == readme:

@@ -119,16 +119,16 @@ def advise_activation(action: str) -> str:
     )
 
 
-def show(key: str) -> str:
+def value_command(key: str) -> str:
     """Return the command that prints a value of `etcd3`, which must be one word."""
     return f'{_AWK} s $1=="etcd3:{key}:"{{v=$2}} END{{print v}}\''
 
 
-def show_certificate(field: str) -> str:
+def certificate_command(field: str) -> str:
     """Return the command that prints the `issuer` or `serial` of Patroni's certificate."""
-    return f"{show('cert')} | xargs openssl x509 -noout -{field} -in"
+    return f"{value_command('cert')} | xargs openssl x509 -noout -{field} -in"
 
 
-def show_trusted() -> str:
+def trusted_cas_command() -> str:
     """Return the command that prints the CAs that Patroni trusts."""
-    return f"{show('cacert')} | xargs openssl storeutl -noout -text | grep Subject:"
+    return f"{value_command('cacert')} | xargs openssl storeutl -noout -text | grep Subject:"

@@ -63,7 +63,7 @@ class Message:
         """Whether the message consists of steps to take after the update."""
         return self.afterwards == str(self)
 
-    def rendered(self, render: Callable[[str], str]) -> Message:
+    def map_texts(self, render: Callable[[str], str]) -> Message:
         """Return a copy with `render` applied to each of its texts."""
         return replace(
             self,

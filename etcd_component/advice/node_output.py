@@ -17,24 +17,24 @@ _OTHER_STACK = "the stack that created it"
 """The commands in a line with these words are not for the reader's stack."""
 
 
-def with_commands(output: str) -> str:
+def mark_commands(output: str) -> str:
     """Return the same text, with each quoted command marked as a command.
 
     A marked command is later adapted to the reader, who may have to name a stack.
     """
-    return join("\n", map(_read, output.split("\n"))) if _COMMAND.search(output) else output
+    return join("\n", map(_mark_line, output.split("\n"))) if _COMMAND.search(output) else output
 
 
-def in_document(value: Any) -> Any:
-    """Return decoded JSON with `with_commands` applied to its strings, which may be errors."""
+def mark_commands_in_json(value: Any) -> Any:
+    """Return decoded JSON with `mark_commands` applied to its strings, which may be errors."""
     if isinstance(value, list):
-        return [*map(in_document, value)]
+        return [*map(mark_commands_in_json, value)]
     if isinstance(value, dict):
-        return {key: in_document(each) for key, each in value.items()}
-    return with_commands(value) if isinstance(value, str) else value
+        return {key: mark_commands_in_json(each) for key, each in value.items()}
+    return mark_commands(value) if isinstance(value, str) else value
 
 
-def _read(line: str) -> str:
+def _mark_line(line: str) -> str:
     if _OTHER_STACK in line:
         return line
     pieces = _COMMAND.split(line)

@@ -133,7 +133,7 @@ class Remedy(Text):
             if not (isinstance(step, Manual) and step.action in _INDEFINITE)
         )
 
-    def otherwise(self, *alternatives: str) -> Remedy:
+    def with_alternatives(self, *alternatives: str) -> Remedy:
         """Return a remedy with the same steps, and the words of alternatives after its own."""
         words = join("; ", filter(None, (self, *alternatives)))
         remedy = Remedy("{words}", words=aside(words), first=self)

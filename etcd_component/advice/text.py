@@ -48,8 +48,8 @@ class Text(str):
     never within the template. `parameter` and `either` make the terms that no field can express.
 
     Nesting, `join`, `+` and `str` keep the parts, also `str` of an exception that was raised with
-    a text. An f-string and the methods of `str` give a plain string without them; see `in_both`.
-    The commands in such a string no longer get the reader's stack.
+    a text. An f-string and the methods of `str` give a plain string without them; see
+    `change_in_both`. The commands in such a string no longer get the reader's stack.
     """
 
     __slots__ = ("template", "values")
@@ -57,7 +57,7 @@ class Text(str):
     values: dict[str, object]
 
     def __new__(cls, template: str, /, **values: object) -> Text:  # noqa: D102
-        values = {name: _with_parts(value) for name, value in values.items()}
+        values = {name: _keep_parts(value) for name, value in values.items()}
         text = super().__new__(cls, template.format_map(_Fields(values, Terms.INVENTORY, str)))
         text.template, text.values = template, values
         return text
@@ -94,16 +94,16 @@ def aside(words: str) -> Text:
     return Text("{term}", term=_Aside(words))
 
 
-def in_both(change: Callable[[str], str], text: str) -> str:
+def change_in_both(change: Callable[[str], str], text: str) -> str:
     """Apply a string function, such as truncation, to a message in both vocabularies."""
     if not isinstance(text, Text):
         return change(text)
     return Text("{term}", term=_Changed(change, text))
 
 
-def capitalised(text: str) -> str:
+def capitalise(text: str) -> str:
     """Return a message with its first letter in upper case. The message keeps its parts."""
-    return Text("{words}", words=in_both(_capitalise, text), of=text)
+    return Text("{words}", words=change_in_both(_capitalise, text), of=text)
 
 
 def _capitalise(words: str) -> str:
@@ -118,7 +118,10 @@ def join(separator: str, texts: Iterable[str]) -> Text:
 
 
 def render(text: str, terms: Terms) -> str:
-    """Return a message in the reader's terms. `spelled` can still adapt its commands later."""
+    """Return a message in the reader's terms.
+
+    `spell_commands` can still adapt its commands later.
+    """
     commands = []
 
     def collect(line: str) -> str:
@@ -129,7 +132,7 @@ def render(text: str, terms: Terms) -> str:
     return Text("{term}", term=_InTerms(text, terms)) if commands else words
 
 
-def spelled(text: str, spell: Spelling) -> str:
+def spell_commands(text: str, spell: Spelling) -> str:
     """Return a message with its commands as the reader types them. It keeps both vocabularies."""
     inventory, arguments = (flatten(text, terms, spell) for terms in Terms)
     return inventory if inventory == arguments else either(inventory, arguments)
@@ -151,7 +154,7 @@ def flatten(text: str, terms: Terms, spell: Spelling = str) -> str:
     return template.format_map(_Fields(text.values, terms, spell))
 
 
-def in_argument_terms(text: str) -> str:
+def render_for_arguments(text: str) -> str:
     """Return a message in the terms of a program with arguments."""
     return render(text, Terms.ARGUMENTS)
 
@@ -167,7 +170,7 @@ def parts(text: str) -> Iterator[Part]:
             yield value
 
 
-def _with_parts(value: object) -> object:
+def _keep_parts(value: object) -> object:
     """Return `str(value)` if that is a `Text`, as it may be for an error; else the value."""
     words = str(value)
     return words if isinstance(words, Text) else value

@@ -61,7 +61,7 @@ COMMANDS = {
         removes=True,
     ),
     "hand-back": Subcommand(
-        "install.uninstall:after_hand_back",
+        "install.uninstall:run_hand_back",
         "return an adopted member to its former unit, and uninstall the rest",
         options.LeaveOptions,
         for_people=True,
@@ -183,7 +183,7 @@ COMMANDS = {
         "keep logins and certificates (stdin) valid during a credential rotation",
     ),
     "outdated-logins": Subcommand(
-        "rbac.credential_rotation:outdated",
+        "rbac.credential_rotation:print_outdated_users",
         "the users that lack their new passwords (stdin), as JSON",
         AccountOptions,
         locks=(),
@@ -371,7 +371,7 @@ def _require_known_format(given: options.Options) -> None:
 def _require_disks(run: Run) -> None:
     data = required_disks.recorded_data(run.paths)
     if data and required_disks.uses_data(run):
-        data_disk.require_answer(claim_file.held(run.paths).name, Path(data))
+        data_disk.require_answer(claim_file.read_holder(run.paths).name, Path(data))
     required_disks.require(run)
 
 

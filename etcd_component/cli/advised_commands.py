@@ -26,16 +26,16 @@ def with_arguments(stack: str, *, asks_sudo: bool) -> Iterator[None]:
         _Running.arguments = TypedArguments()
 
 
-def typed() -> TypedArguments:
+def typed_arguments() -> TypedArguments:
     """Return the arguments of the running command that advice repeats."""
     return _Running.arguments
 
 
 def line(name: str, *words: str) -> str:
     """Return an `etcd-cluster` command line, with `-K` if the command needs it."""
-    return shlex.join([PROGRAM, name, *words, *typed().sudo_flag(name)])
+    return shlex.join([PROGRAM, name, *words, *typed_arguments().sudo_flag(name)])
 
 
-def of_node(output: str) -> str:
+def render_node_output(output: str) -> str:
     """Return the output of the agent or a launcher, with its commands as the user types them."""
-    return typed().render(node_output.with_commands(output))
+    return typed_arguments().render(node_output.mark_commands(output))

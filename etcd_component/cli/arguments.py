@@ -191,7 +191,7 @@ _LOADING: Final = (
 )
 
 
-def _filled(text: str, label: str = "") -> str:
+def _wrap(text: str, label: str = "") -> str:
     """Wrap a paragraph beside a label, without breaking text in backquotes."""
     width = max(_NARROWEST, min(shutil.get_terminal_size().columns - 1, _WIDEST))
     return textwrap.fill(
@@ -213,7 +213,7 @@ class _Parser(argparse.ArgumentParser):
         self.refuse(message, f"`{self.prog} --help` explains the arguments.")
 
     def refuse(self, problem: str, *advice: str) -> NoReturn:
-        lines = map(_filled, (f"{self.prog}: {problem}", *advice))
+        lines = map(_wrap, (f"{self.prog}: {problem}", *advice))
         self.exit(UNREADABLE, "\n".join(lines) + "\n")
 
 
@@ -221,11 +221,11 @@ class _MainParser(_Parser):
     def format_help(self) -> str:
         """Return the help that lists all commands by subject."""
         usage = f"usage: {PROGRAM} COMMAND [ARGUMENT ...]\n       {PROGRAM} --help | --version"
-        parts = [usage, _filled(_INTRODUCTION)]
+        parts = [usage, _wrap(_INTRODUCTION)]
         for heading, names in GROUPS.items():
-            lines = (_filled(COMMANDS[name][2], f"    {name:<18}") for name in names.split())
+            lines = (_wrap(COMMANDS[name][2], f"    {name:<18}") for name in names.split())
             parts.append("\n".join([f"{heading}:", *lines]))
-        return "\n\n".join([*parts, _EXAMPLES, *map(_filled, _NOTES)]) + "\n"
+        return "\n\n".join([*parts, _EXAMPLES, *map(_wrap, _NOTES)]) + "\n"
 
 
 def main_parser() -> _Parser:
@@ -245,9 +245,9 @@ def exit_statuses(name: str) -> dict[int, str]:
 
 def _details(name: str) -> str:
     if statuses := exit_statuses(name):
-        lines = (_filled(meaning, f"  {status}  ") for status, meaning in statuses.items())
+        lines = (_wrap(meaning, f"  {status}  ") for status, meaning in statuses.items())
         return "\n".join(["exit status:", *lines])
-    return _filled(_PASSED_ON if name in PASS_ON else _LOADING if name == "completion" else "")
+    return _wrap(_PASSED_ON if name in PASS_ON else _LOADING if name == "completion" else "")
 
 
 def _epilog(name: str) -> str:
@@ -256,12 +256,12 @@ def _epilog(name: str) -> str:
     return "\n\n".join(filter(None, parts))
 
 
-def parser_of(name: str) -> _Parser:
+def command_parser(name: str) -> _Parser:
     """Return the parser for a command's arguments."""
     function, arguments, purpose = COMMANDS[name]
     parser = _Parser(
         prog=f"{PROGRAM} {name}",
-        description=_filled(f"{purpose[0].upper()}{purpose[1:]}."),
+        description=_wrap(f"{purpose[0].upper()}{purpose[1:]}."),
         epilog=_epilog(name),
         formatter_class=argparse.RawDescriptionHelpFormatter,
         # As an abbreviation, --root-password would invite a password on the command line.
@@ -289,18 +289,18 @@ def parse(words: list[str]) -> dict[str, Any]:
     if name not in COMMANDS:
         parser = main_parser()
         parser.parse_known_args([name])
-        parser.refuse(*suggestions.of_command(words, COMMANDS))
+        parser.refuse(*suggestions.explain_unknown_command(words, COMMANDS))
     passed_on = {}
     if "--" in rest and name in PASS_ON:
         end = rest.index("--")
         rest, passed_on = rest[:end], {"options": rest[end + 1 :]}
-    parser = parser_of(name)
+    parser = command_parser(name)
     found, extra = parser.parse_known_args(rest)
     if extra and "directory" in found:
         # In `monitoring prod --at X DIR`, argparse has taken `prod` for the directory.
         found, extra = parser.parse_known_intermixed_args(rest)
     if extra:
-        problem = suggestions.of_arguments(extra, COMMANDS[name][1].split())
+        problem = suggestions.explain_unknown_arguments(extra, COMMANDS[name][1].split())
         parser.error(f"{problem} {_PASSED_ON}" if name in PASS_ON else problem)
     if name == "init" and found.asks_sudo and found.files_only:
         parser.error("--files-only asks nothing, so it takes no -K")

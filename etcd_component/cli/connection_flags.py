@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from etcd_component.advice.codes import code_of
-from etcd_component.cli.stack import AGENT, checked
+from etcd_component.cli.stack import AGENT, check_flag
 from etcd_component.inventory.schema import value_types
 from etcd_component.inventory.stack_config import KEYS, FlagPath, parse_settings
 from etcd_component.inventory.values import rbac
@@ -34,7 +34,7 @@ def machines(
 
     `place` is the name of the hosts' argument, for error messages.
     """
-    hosts = [*dict.fromkeys(checked(place, value_types.SSH_HOST.read, host) for host in hosts)]
+    hosts = [*dict.fromkeys(check_flag(place, value_types.SSH_HOST.read, host) for host in hosts)]
     key = None if ssh_key in {None, AGENT} else str(Path(ssh_key or "").expanduser().absolute())
     settings, login = {}, {}
     for flag, value, setting, parameter in (
@@ -43,14 +43,14 @@ def machines(
         ("--ssh-key", key, "sshPrivateKeyFile", "ansible_ssh_private_key_file"),
     ):
         if value is not None:
-            settings[setting] = login[parameter] = checked(flag, KEYS[setting], str(value))
+            settings[setting] = login[parameter] = check_flag(flag, KEYS[setting], str(value))
     if key:
         settings["sshPrivateKeyFile"] = FlagPath(key)
     if sudo_password.is_given():
         ssh_transport = ssh_transport or Transport.OPENSSH.value
     nodes = _nodes(hosts, settings | {"sshTransport": ssh_transport})
     if key and any(node.login.uses_openssh for node in nodes):
-        login["ansible_ssh_private_key_file"] = paths.as_written(Path(key))
+        login["ansible_ssh_private_key_file"] = paths.to_stack_setting(Path(key))
     return nodes, login
 
 
@@ -65,7 +65,7 @@ def _nodes(hosts: Sequence[str], settings: Mapping[str, Any]) -> list[Node]:
             return Node(host.lower(), logins.login(host))
         except LoginError as error:
             return "".join(
-                f"\n  - {host}: {problem}. Fix: {_with_flag(fix)}"
+                f"\n  - {host}: {problem}. Fix: {_reword_as_flag(fix)}"
                 for problem, fix in error.findings
             )
 
@@ -76,7 +76,7 @@ def _nodes(hosts: Sequence[str], settings: Mapping[str, Any]) -> list[Node]:
     return [each for each in found if isinstance(each, Node)]
 
 
-def _with_flag(fix: str) -> str:
+def _reword_as_flag(fix: str) -> str:
     return "add --ssh-transport openssh" if code_of(fix) == USE_OPENSSH.code else fix
 
 
@@ -97,4 +97,4 @@ def root_password(file: Path | None, *, ask: bool) -> str | None:
         raise ReportedError(f"{flag}: the password cannot be read") from None
     if not (text := text.rstrip("\r\n")):
         raise ReportedError(f"{flag}: the password is empty")
-    return str(checked(flag, rbac.password, text))
+    return str(check_flag(flag, rbac.password, text))

@@ -69,12 +69,12 @@ def _run(arguments: dict[str, Any]) -> int:
                 return run(**arguments) or 0
             from etcd_component.cli.prompts import askpass
 
-            with askpass.provided(ask=arguments.pop("asks_sudo")):
+            with askpass.provide(ask=arguments.pop("asks_sudo")):
                 return run(**arguments) or 0
     except KeyboardInterrupt:
         return UNREADABLE
     except ReportedError as error:
-        say(f"{name}: " + _worded(error, arguments.get("stack")))
+        say(f"{name}: " + _render_error(error, arguments.get("stack")))
         return int(failure)
 
 
@@ -98,7 +98,7 @@ def _warn_of_namesake(stack: str) -> None:
         )
 
 
-def _worded(error: ReportedError, stack: str | None) -> str:
+def _render_error(error: ReportedError, stack: str | None) -> str:
     """Return an error's message, worded for the stack's inventory or program.
 
     The state is read only if the two wordings differ.

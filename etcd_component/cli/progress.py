@@ -21,7 +21,7 @@ class Progress:
         self._activity, self._detail, self._began = activity, "", time.monotonic()
         self._since = self._began
 
-    def tell(self, detail: str, *, since: float | None = None) -> None:
+    def update(self, detail: str, *, since: float | None = None) -> None:
         """Show `detail` instead of the activity; an empty text shows the activity again.
 
         The seconds count from the monotonic time `since`, by default from the activity's start.
@@ -35,7 +35,7 @@ class Progress:
 
 
 @contextlib.contextmanager
-def shown(activity: str, *, in_logs: bool = False) -> Iterator[Progress]:
+def show(activity: str, *, in_logs: bool = False) -> Iterator[Progress]:
     """Keep a progress line up to date on a terminal, and erase it at the end.
 
     Without a terminal, print the line twice a minute, but only with `in_logs`: scripts and cron

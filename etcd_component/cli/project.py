@@ -42,7 +42,7 @@ def stacks() -> list[str]:
     return sorted(each.stem.removeprefix("Pulumi.") for each in files)
 
 
-def parts_of(stack: str) -> StackName:
+def parse_stack_name(stack: str) -> StackName:
     """Return the parts of a stack's name. Its project is by default that of the project file."""
     return StackName.parse(stack, str(settings().get("name", "")))
 
@@ -77,12 +77,12 @@ def selected_namesake(stack: str) -> str:
     """
     if "/" not in stack and is_cloud(backend_url()):
         with ignoring(ReportedError):
-            if (selected := _shortest(backend.full_name(""))).endswith(f"/{stack}"):
+            if (selected := _shorten_stack_name(backend.full_name(""))).endswith(f"/{stack}"):
                 return selected
     return ""
 
 
-def _shortest(full_name: str) -> str:
+def _shorten_stack_name(full_name: str) -> str:
     """Return the shortest name that Pulumi expands to this full stack name.
 
     Pulumi is asked, because only it knows the default organization.
@@ -107,7 +107,7 @@ def selected_stack() -> str:
         # Pulumi may complete this variable with another organization than it adds to `--stack`.
         return selected_namesake(named) or named
     try:
-        return _shortest(backend.full_name(""))
+        return _shorten_stack_name(backend.full_name(""))
     except backend.PulumiError as error:
         if file() and not isinstance(error, backend.NoStackError):
             raise unreadable_state_error(error) from None

@@ -22,7 +22,7 @@ def require_current(stack: str, deployment: Mapping[str, Any], file: Path | None
     because after the import of an earlier state the stack file's key is the newer one.
     """
     recorded = deployment.get("secrets_providers")
-    declared = stack_file.top_level(stack, Path.cwd(), file)
+    declared = stack_file.top_level_keys(stack, Path.cwd(), file)
     if not (recorded and declared):
         return
     if _uses_passphrase(declared):

@@ -53,11 +53,14 @@ class Stack:
         ssh_key: str | None = None,
         ssh_transport: str | None = None,
     ) -> None:
-        ssh_user = ssh_user and checked("--ssh-user", KEYS["sshUser"], ssh_user)
+        ssh_user = ssh_user and check_flag("--ssh-user", KEYS["sshUser"], ssh_user)
         self.name, self.ssh_user, self.ssh_key = name, ssh_user, ssh_key
         self._flags: dict[str, Any] = {"sshUser": ssh_user} if ssh_user else {}
         if nodes or inventory:
-            self._flags |= {"inventory": nodes and inventory_of(nodes), "inventoryFile": inventory}
+            self._flags |= {
+                "inventory": nodes and build_inventory(nodes),
+                "inventoryFile": inventory,
+            }
         if ssh_key:
             file = None if ssh_key == AGENT else FlagPath(ssh_key)
             self._flags |= {"sshPrivateKeyFile": file, "sshPrivateKey": None}
@@ -72,7 +75,7 @@ class Stack:
     @cached_property
     def values(self) -> Mapping[str, str]:
         """The stack's configuration by full key; empty outside its project."""
-        own = project.parts_of(self.name).project
+        own = project.parse_stack_name(self.name).project
         is_here = project.file() and own == project.settings().get("name")
         return backend.configuration(self.name) if is_here else {}
 
@@ -217,7 +220,7 @@ class Stack:
         return from_export(self.exported, resource_types.CLUSTER)
 
 
-def checked(flag: str, read: Callable[[Any], Any], value: str) -> Any:
+def check_flag(flag: str, read: Callable[[Any], Any], value: str) -> Any:
     """Parse a flag's value with one of the inventory's readers. Raises ReportedError."""
     try:
         return read(value)
@@ -225,12 +228,12 @@ def checked(flag: str, read: Callable[[Any], Any], value: str) -> Any:
         raise ReportedError(str(invalid.at(flag))) from None
 
 
-def inventory_of(nodes: Sequence[str], **variables: object) -> dict[str, Any]:
+def build_inventory(nodes: Sequence[str], **variables: object) -> dict[str, Any]:
     """Return an inventory with the cluster `etcd` on the machines of `--node`.
 
     Raises ReportedError.
     """
-    addresses = (checked("--node", address, node) for node in nodes)
+    addresses = (check_flag("--node", address, node) for node in nodes)
     hosts = {host: {"etcd_seq": seq} for seq, host in enumerate(addresses, 1)}
     if len(hosts) < len(nodes):
         raise ReportedError("--node: an address is repeated; name each machine once")

@@ -42,13 +42,13 @@ _SYNONYMS: Final = {
 _FLAGS: Final = {"-y": "--yes", "--force": "--yes", "--format": "--json", "--host": "--node"}
 
 
-def _nearest(typed: str, known: Collection[str]) -> str | None:
+def _find_nearest(typed: str, known: Collection[str]) -> str | None:
     longer = [name for name in known if typed and name.startswith(typed)]
     similar = longer if len(longer) == 1 else difflib.get_close_matches(typed, known, 1, 0.8)
     return closest(typed, known, typos_only=True) or next(iter(similar), None)
 
 
-def of_command(words: Sequence[str], commands: Collection[str]) -> list[str]:
+def explain_unknown_command(words: Sequence[str], commands: Collection[str]) -> list[str]:
     """Return the error and the advice for a command line that begins with no command."""
     typed = words[0].partition("=")[0]
     by_word = {
@@ -69,7 +69,7 @@ def of_command(words: Sequence[str], commands: Collection[str]) -> list[str]:
         by_word["-v"] = f"The command comes first, as in `etcd-cluster {command} -v`."
     name = typed.lower()
     parts = (part for part in (name, *name.split("-")) if part in by_word)
-    meant = name if name in by_word else closest(name, commands) or _nearest(name, by_word)
+    meant = name if name in by_word else closest(name, commands) or _find_nearest(name, by_word)
     if meant := meant or next(parts, None):
         fix = by_word[meant]
     elif command:
@@ -79,7 +79,7 @@ def of_command(words: Sequence[str], commands: Collection[str]) -> list[str]:
     return [f"there is no command {typed!r}.", fix]
 
 
-def of_arguments(extra: Sequence[str], arguments: Sequence[str]) -> str:
+def explain_unknown_arguments(extra: Sequence[str], arguments: Sequence[str]) -> str:
     """Return the error for arguments that a command does not take.
 
     A flag's value is not repeated, because it may be a password.
@@ -96,5 +96,5 @@ def of_arguments(extra: Sequence[str], arguments: Sequence[str]) -> str:
         return f"{problem} Did you mean -v?"
     names = [each[2:] for each in (*arguments, "--help") if each.startswith("--")]
     typed = _FLAGS.get(flag, flag).lstrip("-").lower()
-    meant = _nearest(typed, names) or next((n for n in names if n.endswith(f"-{typed}")), None)
+    meant = _find_nearest(typed, names) or next((n for n in names if n.endswith(f"-{typed}")), None)
     return f"{problem} Did you mean --{meant}?" if meant else problem

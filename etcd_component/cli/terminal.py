@@ -47,12 +47,12 @@ def has_colours() -> bool:
 
 def show(*messages: str) -> None:
     """Print messages on standard output."""
-    _write("\n".join(map(_for_a_person, messages)) + "\n", sys.stdout)
+    _write("\n".join(map(_render_and_filter, messages)) + "\n", sys.stdout)
 
 
 def say(*messages: str, end: str = "\n") -> None:
     """Print messages on standard error, because standard output may be evaluated."""
-    _write("\n".join(map(_for_a_person, messages)) + end, sys.stderr)
+    _write("\n".join(map(_render_and_filter, messages)) + end, sys.stderr)
 
 
 def verbatim(document: str, *, end: str = "\n", stream: TextIO | None = None) -> None:
@@ -72,13 +72,13 @@ def pass_on(output: bytes, stream: TextIO) -> None:
 def paragraphs(*messages: str, stream: TextIO | None = None) -> None:
     """Print messages like `show`, but wrap long lines between words on a terminal."""
     stream = stream or sys.stdout
-    lines = "\n".join(map(_for_a_person, messages)).split("\n")
+    lines = "\n".join(map(_render_and_filter, messages)).split("\n")
     if stream.isatty():
-        lines = [wrapped(line, _width(stream)) for line in lines]
+        lines = [wrap_line(line, _width(stream)) for line in lines]
     _write("\n".join(lines) + "\n", stream)
 
 
-def wrapped(line: str, width: int) -> str:
+def wrap_line(line: str, width: int) -> str:
     """Wrap a filtered line with a hanging indent, without breaking text meant for copying."""
     if len(line) <= width or line.startswith(_CODE_INDENT):
         return line
@@ -107,8 +107,8 @@ def transient(line: str) -> None:
             _Screen.transient = line
 
 
-def _for_a_person(message: str) -> str:
-    return printable_message(advised_commands.typed().render(message))
+def _render_and_filter(message: str) -> str:
+    return printable_message(advised_commands.typed_arguments().render(message))
 
 
 def _write(text: str, stream: TextIO) -> None:

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 
 
 @contextlib.contextmanager
-def exported(variables: Mapping[str, str]) -> Iterator[None]:
+def set_temporarily(variables: Mapping[str, str]) -> Iterator[None]:
     """Set the variables during the block."""
     before = {name: os.environ[name] for name in variables if name in os.environ}
     os.environ.update(variables)

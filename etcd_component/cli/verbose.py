@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from etcd_component.cli import terminal
-from etcd_component.cli.variables import exported
+from etcd_component.cli.variables import set_temporarily
 from etcd_component.debug_log import handlers
 
 _POLL_SECONDS: Final = 0.05
@@ -26,7 +26,7 @@ def command_log(*, is_verbose: bool) -> Iterator[None]:
         if handlers.FILE_VARIABLE in os.environ:
             # The program may run in another directory, and need not repeat the warning.
             path = handlers.path_in(handlers.FILE_VARIABLE) if writers else ""
-            context.enter_context(exported({handlers.FILE_VARIABLE: path}))
+            context.enter_context(set_temporarily({handlers.FILE_VARIABLE: path}))
         if is_verbose:
             try:
                 writers.append(context.enter_context(_relay()))
@@ -61,7 +61,7 @@ def _relay() -> Iterator[handlers.Writer]:
 
     with (
         tempfile.NamedTemporaryFile(prefix="etcd-log-", buffering=0) as file,
-        exported({handlers.RELAY_VARIABLE: file.name}),
+        set_temporarily({handlers.RELAY_VARIABLE: file.name}),
     ):
         thread = threading.Thread(target=follow, daemon=True)
         thread.start()

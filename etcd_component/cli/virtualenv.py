@@ -20,7 +20,7 @@ _PROBE: Final = (
 )
 
 
-def has(folder: Path, *packages: str) -> bool:
+def has_packages(folder: Path, *packages: str) -> bool:
     """Return whether the environment's Python starts, is new enough, and finds the packages."""
     words = [str(folder.absolute() / "bin/python"), "-c", _PROBE, *packages]
     try:
@@ -35,7 +35,7 @@ def is_broken(folder: Path) -> bool:
 
     A missing environment is not broken, because Pulumi creates it.
     """
-    return (folder / "pyvenv.cfg").exists() and not has(folder, "pulumi")
+    return (folder / "pyvenv.cfg").exists() and not has_packages(folder, "pulumi")
 
 
 def interpreters(folder: Path) -> list[Path]:
@@ -52,11 +52,12 @@ def require_working(stack: str) -> None:
             if options.get("toolchain", "pip") == "pip" and is_broken(root / name):
                 raise ReportedError(
                     f"{root / name} has no working Python with the project's packages, as after an"
-                    f" upgrade of this machine's Python. Fix: run `{_repair(root, name, stack)}`"
+                    " upgrade of this machine's Python. Fix: run"
+                    f" `{_repair_command(root, name, stack)}`"
                 )
 
 
-def _repair(root: Path, name: str, stack: str) -> str:
+def _repair_command(root: Path, name: str, stack: str) -> str:
     if init_project.is_written(root) and Path(name) == Path("venv"):
         return shlex.join(["etcd-cluster", "init", str(root), "--stack", stack])
     # `venv --clear` would empty the folder, which may be the project's own or a shared one.

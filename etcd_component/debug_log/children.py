@@ -66,7 +66,7 @@ class _NamedLine(str):
     name: str
 
 
-def named(name: str, line: str) -> str:
+def with_name(name: str, line: str) -> str:
     """Return a remote command line that the log calls `name`."""
     result = _NamedLine(line)
     result.name = name
@@ -74,7 +74,7 @@ def named(name: str, line: str) -> str:
 
 
 def name_of(line: str) -> str:
-    """Return the name that `named` gave a remote command line, or else that of its program."""
+    """Return the name that `with_name` gave a remote command line, or else that of its program."""
     if isinstance(line, _NamedLine):
         return line.name
     return line.removeprefix("sudo -n ").partition(" ")[0].partition("=")[0]

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, cast
 
 from etcd_component.etcd_api.call_log import logged
-from etcd_component.etcd_api.connection import Connection, decoded, headers, whole
+from etcd_component.etcd_api.connection import Connection, decode_json, headers, read_body
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -35,7 +35,9 @@ class Caller:
         """Call a method. Raises ApiError."""
         return self.connection.call(method, body, self.token, self.seconds)
 
-    def pipelined(self, method: str, bodies: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    def call_pipelined(
+        self, method: str, bodies: Sequence[Mapping[str, Any]]
+    ) -> list[dict[str, Any]]:
         """Call a read-only method once for each body, by HTTP pipelining. Raises ApiError.
 
         After a failure, the remaining requests are sent one by one, so a lasting error is raised as
@@ -45,27 +47,27 @@ class Caller:
         if len(bodies) > 1:
             label = self.connection.label("POST", f"/v3/{method}")
             with contextlib.suppress(OSError, http.client.HTTPException), logged(label) as call:
-                answers.extend(self._answers(method, bodies))
+                answers.extend(self._iter_answers(method, bodies))
                 call.outcome = f"HTTP 200 for {len(answers)} of {len(bodies)} requests"
             if len(answers) < len(bodies):
                 self.connection.close()
         return answers + [self(method, body) for body in bodies[len(answers) :]]
 
-    def _answers(self, method: str, bodies: Sequence[Mapping[str, Any]]) -> Iterator[Any]:
+    def _iter_answers(self, method: str, bodies: Sequence[Mapping[str, Any]]) -> Iterator[Any]:
         line = self.connection.open_socket(self.seconds)
         with line.makefile("rb", buffering=0) as raw:
             shared = _SharedBuffer(raw)
             for start in range(0, len(bodies), _BATCH):
                 batch = bodies[start : start + _BATCH]
-                line.sendall(b"".join(self._request(method, body) for body in batch))
+                line.sendall(b"".join(self._encode_request(method, body) for body in batch))
                 for _ in batch:
                     with http.client.HTTPResponse(cast("Any", shared)) as response:
                         response.begin()
                         if response.status != http.client.OK:
                             return
-                        yield decoded(whole(response))
+                        yield decode_json(read_body(response))
 
-    def _request(self, method: str, body: Mapping[str, Any]) -> bytes:
+    def _encode_request(self, method: str, body: Mapping[str, Any]) -> bytes:
         content, host = json.dumps(body), self.connection.url.partition("://")[2]
         fields = {"Host": host, "Content-Length": len(content), **headers(self.token)}
         lines = (f"{name}: {value}" for name, value in fields.items())

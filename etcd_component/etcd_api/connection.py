@@ -124,12 +124,12 @@ class Connection:
         `body` is sent as JSON with the request.
         """
         content = None if body is None else json.dumps(body).encode()
-        return decoded(self._request("GET", path, content, {}, seconds)[1])
+        return decode_json(self._request("GET", path, content, {}, seconds)[1])
 
     def get_with_header(self, path: str, name: str, seconds: float) -> tuple[Any, str]:
         """Return the JSON of a GET response and its header `name`, or "". Raises ApiError."""
         response, content = self._request("GET", path, None, {}, seconds)
-        return decoded(content), response.getheader(name, "")
+        return decode_json(content), response.getheader(name, "")
 
     def post(self, path: str, header: Mapping[str, str], seconds: float) -> None:
         """Send a POST without a body, and ignore the response. Raises Unreachable."""
@@ -145,9 +145,9 @@ class Connection:
         """Call a method of the gRPC gateway, such as `cluster/member/list`. Raises ApiError."""
         content = json.dumps(body).encode()
         response, text = self._request("POST", f"/v3/{method}", content, headers(token), seconds)
-        status, answer = response.status, decoded(text)
+        status, answer = response.status, decode_json(text)
         if not isinstance(answer, dict):
-            raise UnexpectedAnswer(shortened(text))
+            raise UnexpectedAnswer(excerpt(text))
         if status != http.client.OK or "error" in answer:
             error = etcd_error(
                 str(answer.get("message") or answer.get("error") or f"HTTP status {status}")
@@ -185,12 +185,12 @@ class Connection:
                 line = self._connect(seconds)
                 line.request("POST", f"/v3/{method}", json.dumps(body).encode(), headers(token))
                 for record in line.getresponse():
-                    answer = decoded(record)
+                    answer = decode_json(record)
                     if not isinstance(answer, dict) or not isinstance(answer.get("result"), dict):
-                        raise _refusal(answer, record)
+                        raise _stream_error(answer, record)
                     yield answer["result"]
         except (OSError, http.client.HTTPException) as error:
-            raise reason(error, connected=True) from None
+            raise to_api_error(error, connected=True) from None
         finally:
             self.close()
 
@@ -243,10 +243,10 @@ class Connection:
             line.sock.settimeout(max(end - time.monotonic(), 0.1))
             line.request(verb, path, body, header)
             response = line.getresponse()
-            return response, whole(response)
+            return response, read_body(response)
         except (OSError, http.client.HTTPException) as error:
             self.close()
-            failure = reason(error, connected=True)
+            failure = to_api_error(error, connected=True)
         if kept and isinstance(failure, ConnectionLost):
             # The server may have closed the kept connection while it was idle, so send the request
             # again. etcd may then get it twice: a caller that must avoid that closes the connection
@@ -259,20 +259,20 @@ class Connection:
         try:
             plain = self.dial(host, port, min(seconds, CONNECT_SECONDS))
         except OSError as error:
-            raise reason(error, connected=False) from None
+            raise to_api_error(error, connected=False) from None
         plain.settimeout(seconds)
         try:
             served = self.tls.wrap_socket(plain, server_hostname=host)
         except OSError as error:
             plain.close()
-            raise reason(error, connected=True) from None
+            raise to_api_error(error, connected=True) from None
         line = http.client.HTTPConnection(host, port)
         line.sock = served
         self._http = line
         return line
 
 
-def whole(response: http.client.HTTPResponse) -> bytes:
+def read_body(response: http.client.HTTPResponse) -> bytes:
     """Read a response's body. Raises HTTPException if incomplete, OSError if too long."""
     content = bytearray()
     while piece := response.read(_PIECE):
@@ -293,7 +293,7 @@ def _host_and_port(url: str) -> tuple[str, int]:
     except ValueError:
         is_host = False
     if not is_host:
-        raise Unreachable(f"`{shortened(url.encode())}` is not a valid URL")
+        raise Unreachable(f"`{excerpt(url.encode())}` is not a valid URL")
     return host, port
 
 
@@ -303,29 +303,29 @@ def headers(token: str) -> dict[str, str]:
     return {"Content-Type": "application/json", **login}
 
 
-def decoded(text: bytes) -> Any:
+def decode_json(text: bytes) -> Any:
     """Decode JSON. Raises UnexpectedAnswer if it is invalid."""
     try:
         return json.loads(text)
     except ValueError:
-        raise UnexpectedAnswer(shortened(text)) from None
+        raise UnexpectedAnswer(excerpt(text)) from None
 
 
-def _refusal(answer: Any, record: bytes) -> ApiError:
+def _stream_error(answer: Any, record: bytes) -> ApiError:
     """Return the exception for an error that a stream sent instead of a record."""
     detail = answer.get("error", answer) if isinstance(answer, dict) else None
     message = detail.get("message") if isinstance(detail, dict) else detail
     if not message:
-        return UnexpectedAnswer(shortened(record))
+        return UnexpectedAnswer(excerpt(record))
     return etcd_error(str(message))
 
 
-def shortened(text: bytes) -> str:
+def excerpt(text: bytes) -> str:
     """Return the beginning of a response on one line, for messages."""
     return " ".join(text[:600].decode(errors="replace").split())[:200] or "nothing"
 
 
-def reason(error: Exception, *, connected: bool) -> ApiError:
+def to_api_error(error: Exception, *, connected: bool) -> ApiError:
     """Convert an error of a socket, of TLS or of HTTP to an ApiError."""
     if isinstance(error, (TimeoutError, socket.timeout)):
         return AnswerTimeout("no answer in time") if connected else ConnectTimeout("no connection")
@@ -334,13 +334,13 @@ def reason(error: Exception, *, connected: bool) -> ApiError:
     if isinstance(error, _CLOSED):
         return ConnectionLost("the connection was closed before an answer came")
     if isinstance(error, ssl.SSLError):
-        return _tls_reason(error)
+        return _convert_tls_error(error)
     if isinstance(error, OSError):
         return Unreachable((error.strerror or str(error)).lower())
     return ConnectionLost(str(error) or type(error).__name__)
 
 
-def _tls_reason(error: ssl.SSLError) -> ApiError:
+def _convert_tls_error(error: ssl.SSLError) -> ApiError:
     if isinstance(error, ssl.SSLCertVerificationError):
         if error.verify_code == _EXPIRED:
             return CertificateExpired("its certificate has expired")

@@ -161,6 +161,6 @@ def etcd_error(message: str) -> EtcdError:
     return EtcdError(message)
 
 
-def may_pass(error: ApiError) -> bool:
+def is_transient(error: ApiError) -> bool:
     """Return whether the request may succeed if retried, perhaps after another login."""
     return isinstance(error, (Unreachable, TokenInvalid, Passing))

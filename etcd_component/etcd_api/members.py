@@ -136,7 +136,7 @@ def parse_members(answer: Any) -> tuple[Member, ...]:
     if not isinstance(records, list) or not records:
         raise UnexpectedAnswer("the member list cannot be read")
     try:
-        members = tuple(_member(record) for record in records)
+        members = tuple(_parse_member(record) for record in records)
     except (KeyError, TypeError, ValueError, AttributeError):
         raise UnexpectedAnswer("the member list cannot be read") from None
     if not all(member.peer_urls for member in members):
@@ -144,7 +144,7 @@ def parse_members(answer: Any) -> tuple[Member, ...]:
     return members
 
 
-def _member(record: Mapping[str, Any]) -> Member:
+def _parse_member(record: Mapping[str, Any]) -> Member:
     return Member.from_json(int(record["ID"] if "ID" in record else record["id"]), record)
 
 
@@ -190,7 +190,7 @@ def parse_alarms(answer: Mapping[str, Any]) -> tuple[Alarm, ...]:
         raise UnexpectedAnswer("the alarms cannot be read") from None
 
 
-def at_peer_url(members: Iterable[Member], urls: Sequence[str]) -> Member | None:
+def find_by_peer_url(members: Iterable[Member], urls: Sequence[str]) -> Member | None:
     """Return the member with one of these peer URLs, or None."""
     return next((member for member in members if member.is_at(urls)), None)
 

@@ -81,7 +81,7 @@ class Minor(NamedTuple):
         return next(reversed(self.refused_before), f"{self.name}.0")
 
 
-def checked(*records: Minor) -> dict[str, Minor]:
+def index_by_name(*records: Minor) -> dict[str, Minor]:
     """Return the records by name. Raises ValueError for a release of the wrong version.
 
     The check catches values that were left unchanged when a record was copied from another one.
@@ -119,7 +119,7 @@ def _is_release_of(name: str, value: object) -> bool:
     return minor == name and patch.isdigit()
 
 
-SUPPORTED = checked(
+SUPPORTED = index_by_name(
     Minor(
         name="3.5",
         upgrade_floor=None,
@@ -228,7 +228,7 @@ vulnerability.
 """
 
 
-def like(name: str) -> Minor:
+def record_or_newest(name: str) -> Minor:
     """Return the record of a minor version, or the newest record if it has none.
 
     An unknown version is assumed to behave like the newest. The releases in the record then do not

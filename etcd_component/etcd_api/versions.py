@@ -17,7 +17,7 @@ def minor_of(version: str) -> str:
     return match[1] if match else ""
 
 
-def older(first: str, second: str) -> bool:
+def is_older(first: str, second: str) -> bool:
     """Return whether the first version is older than the second. Accepts minor versions too."""
     return numbers(first) < numbers(second)
 
@@ -91,14 +91,14 @@ def defragments_without_flush(version: str) -> bool:
 
 def alarm_names_corrupt_member(version: str) -> bool:
     """Return whether the alarm CORRUPT names the right member. Accepts a minor version too."""
-    record = minors.like(minor_of(version) or version)
-    return not older(version, minors.OLDEST.name) and record.alarm_names_corrupt_member
+    record = minors.record_or_newest(minor_of(version) or version)
+    return not is_older(version, minors.OLDEST.name) and record.alarm_names_corrupt_member
 
 
 def _is_before(version: str, fixed: Callable[[minors.Minor], str]) -> bool:
     """Return whether a release precedes the fix; False for a minor version without a record."""
     minor = minors.SUPPORTED.get(minor_of(version))
-    return minor is not None and older(version, fixed(minor))
+    return minor is not None and is_older(version, fixed(minor))
 
 
 def _is_within(version: str, affected: Callable[[minors.Minor], tuple[str, str] | None]) -> bool:

@@ -18,7 +18,7 @@ from etcd_component.guest.programs.survey import ProgramSurvey
 from etcd_component.guest.steps import changes, placement, probing, reporting, writing
 from etcd_component.guest.steps.changes import Changes
 from etcd_component.guest.system import accounts, systemd
-from etcd_component.shared.io.output import Refusal, rendered
+from etcd_component.shared.io.output import Refusal, render_for_reader
 from etcd_component.shared.protocol.delivery import (
     LOOK,
     PASSWORD,
@@ -50,7 +50,7 @@ class Visit:
         self._errors: list[str] = []
         self._written: list[str] = []
         self._reloaded: set[tuple[str, str]] = set()
-        self._look()
+        self._observe()
 
     def run(self) -> DeliveryReport:
         """Do what the request's mode allows. Raises Refusal, OSError."""
@@ -62,10 +62,10 @@ class Visit:
 
     def _deliver(self) -> None:
         mode = self._request.mode
-        if mode == RELOAD or self._outdated():
+        if mode == RELOAD or self._outdated_paths():
             self._request = replace(self._request, tries_login=True)
             with memory.locked():
-                self._look()
+                self._observe()
                 self._write()
                 if mode == RELOAD:
                     self._reload()
@@ -74,11 +74,11 @@ class Visit:
                 memory.note_start(found)
         self._remove_unused_sets()
 
-    def _look(self) -> None:
+    def _observe(self) -> None:
         self._survey: ProgramSurvey = survey.take(self._request)
-        self._targets = [*map(self._target, self._survey.ours)] or [self._target(None)]
+        self._targets = [*map(self._build_target, self._survey.ours)] or [self._build_target(None)]
 
-    def _target(self, found: ProgramConfiguration | None) -> _Target:
+    def _build_target(self, found: ProgramConfiguration | None) -> _Target:
         place = placement.choose(self._request, self._survey, found, self._siblings)
         try:
             return _Target(found, changes.decide(self._request, place, found, self._survey.ours))
@@ -104,20 +104,22 @@ class Visit:
                         writing.apply(self._request, missing, found, affected)
                 except Refusal as refusal:
                     self._errors.append(str(refusal))
-                self._look()
-                self._written += [path for path in missing.paths if path not in self._outdated()]
+                self._observe()
+                self._written += [
+                    path for path in missing.paths if path not in self._outdated_paths()
+                ]
 
     def _remove_unused_sets(self) -> None:
         """Delete the replaced file sets, which hold old private keys and passwords.
 
         This includes the sets that an interrupted visit has left.
         """
-        is_unfinished = self._outdated() or any(each.error for each in self._targets)
+        is_unfinished = self._outdated_paths() or any(each.error for each in self._targets)
         in_doubt = any(changes.may_have_proxies(self._request, each) for each in self._survey.ours)
         if is_unfinished and in_doubt:
             return  # The next visit needs the former set to tell former members from proxies.
         for directory in (each.changes.place.directory for each in self._targets):
-            if file_set.unused(directory):
+            if file_set.list_unused(directory):
                 # If this is Patroni's configuration directory, the deletion changes its ctime. That
                 # must not count as a change of Patroni's login.
                 readers = (
@@ -149,7 +151,7 @@ class Visit:
                 self._reloaded.add((program.unit, program.config))
             except Refusal as refusal:
                 self._errors.append(str(refusal))
-        self._look()
+        self._observe()
 
     def _load(self, found: ProgramConfiguration | None, program: ClientProgram) -> None:
         if not program.settings.login_works:
@@ -171,40 +173,40 @@ class Visit:
                 f" Fix: see `journalctl -u {program.unit}` there"
             )
 
-    def _outdated(self) -> tuple[str, ...]:
+    def _outdated_paths(self) -> tuple[str, ...]:
         return tuple(dict.fromkeys(path for each in self._targets for path in each.changes.paths))
 
     def _report(self) -> DeliveryReport:
         request, first = self._request, self._targets[0].changes
         programs = [
-            reporting.of_program(request, each.changes, each.found)
+            reporting.describe_program(request, each.changes, each.found)
             for each in self._targets
             if each.found
         ]
         # A login costs etcd a hash of the password, so the same one is not tried twice.
-        settings = reporting.of_directory(replace(request, tries_login=False), first)
+        settings = reporting.describe_directory(replace(request, tries_login=False), first)
         if programs and not (settings.differs or programs[0].settings.differs):
             settings = programs[0].settings
         elif request.tries_login:
-            settings = reporting.of_directory(request, first)
+            settings = reporting.describe_directory(request, first)
         if service := self._survey.service:
-            programs.append(reporting.of_service(request, first, service, settings))
+            programs.append(reporting.describe_service(request, first, service, settings))
         programs += [
-            reporting.of_other(request, other)
+            reporting.describe_other(request, other)
             for other in self._survey.others
             if not (other.has_other_scope and self._survey.ours)
         ]
         errors = [*self._errors, *(each.error for each in self._targets if each.error)]
         return DeliveryReport(
             request.client,
-            error="; ".join(rendered(each) for each in dict.fromkeys(errors)),
+            error="; ".join(render_for_reader(each) for each in dict.fromkeys(errors)),
             directory=str(first.place.directory),
             settings=settings,
             programs=tuple(
                 replace(each, was_reloaded=(each.unit, each.config) in self._reloaded)
                 for each in programs
             ),
-            outdated=self._outdated(),
+            outdated=self._outdated_paths(),
             written=tuple(self._written),
             notes=tuple(self._notes(programs)),
         )

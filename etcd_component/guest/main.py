@@ -44,15 +44,15 @@ def serve(requests: Sequence[DeliveryRequest]) -> list[DeliveryReport]:
     """Return the reports. One client's failure does not affect the next."""
     names = {request.client for request in requests}
     return [
-        _served(request, names - {request.client, *request.former_names}) for request in requests
+        _serve_one(request, names - {request.client, *request.former_names}) for request in requests
     ]
 
 
-def _served(request: DeliveryRequest, siblings: set[str]) -> DeliveryReport:
+def _serve_one(request: DeliveryRequest, siblings: set[str]) -> DeliveryReport:
     logins: tuple[StoredLogin, ...] = ()
     visit = None
     try:
-        logins = tuple(stored_logins.tried(request))
+        logins = tuple(stored_logins.probe_all(request))
         visit = Visit(request, siblings)
         return replace(visit.run(), stored_logins=logins)
     except Refusal as refusal:
@@ -61,5 +61,5 @@ def _served(request: DeliveryRequest, siblings: set[str]) -> DeliveryReport:
         problem = f"{error.filename or 'a file'} cannot be used ({error.strerror})"
         problem += ". Fix: correct that there, and update again"
     except Exception as error:  # noqa: BLE001 - its text may quote a password
-        problem = crashes.described(error)
+        problem = crashes.describe(error)
     return DeliveryReport(request.client, problem, stored_logins=logins, is_cut_short=bool(visit))

@@ -64,7 +64,7 @@ class Configuration:
     placeholders: tuple[str, ...] = ()
     """The `unknown` arguments that have a made-up value, because the state records none."""
     checksums: releases.Checksums = field(
-        default_factory=releases.published, repr=False, compare=False
+        default_factory=releases.published_checksums, repr=False, compare=False
     )
     """The checksums of all known releases, since an adopted cluster may run any of them."""
 
@@ -130,18 +130,20 @@ def load(
     if settings.inventory_file:
         stack_secrets.warn_of_plain_text(groups, diagnostics)
     if settings.secrets:
-        groups = stack_secrets.applied(settings.secrets, groups, diagnostics)
+        groups = stack_secrets.apply(settings.secrets, groups, diagnostics)
     clusters, monitor = build(settings, groups, diagnostics)
     validate(clusters, monitor, diagnostics)
     if settings.secrets and settings.site_secrets and not diagnostics.errors:
         stack_secrets.check_site(settings.site_secrets, settings.secrets, clusters, diagnostics)
     if file := settings.inventory_file:
-        diagnostics.errors = [vars_folders.with_way_out(each, file) for each in diagnostics.errors]
+        diagnostics.errors = [
+            vars_folders.with_opt_out_advice(each, file) for each in diagnostics.errors
+        ]
     diagnostics.raise_errors()
     no_effect.check_settings(settings, clusters, diagnostics)
     misread_values.check_settings(settings, diagnostics)
     return Configuration(
-        _models(clusters),
+        _sorted_models(clusters),
         tuple(sorted(diagnostics.warnings)),
         monitor.monitor if monitor else None,
         settings.drift,
@@ -178,7 +180,7 @@ def load_clusters(
     clusters, _ = build(StackSettings(context), groups, diagnostics)
     validate(clusters, None, diagnostics)
     diagnostics.raise_errors()
-    return _models(clusters), tuple(sorted(diagnostics.warnings))
+    return _sorted_models(clusters), tuple(sorted(diagnostics.warnings))
 
 
 # --- parse
@@ -199,7 +201,7 @@ def _parse(settings: StackSettings, config_file: str, diagnostics: Diagnostics) 
         folders = None
         if settings.vars_folders:
             folders = vars_folders.VarsFolders(
-                file.parent, budget, diagnostics, playbook_folders.around(file)
+                file.parent, budget, diagnostics, playbook_folders.find_candidates(file)
             )
         return read_groups(tree, str(file), diagnostics, folders)
     except InvalidInventory as invalid:
@@ -216,7 +218,7 @@ def build(
     """Build the clusters and the monitor, with the SSH login of each machine."""
     clusters = [build_cluster(group, settings.context, diagnostics) for group in groups]
     look_up_logins(clusters, settings.context, diagnostics)
-    servers.add_to(clusters, settings.context, diagnostics)
+    servers.add_to_clients(clusters, settings.context, diagnostics)
     monitor = None
     if settings.monitor:
         monitor = build_monitor(settings.monitor, settings.context, diagnostics)
@@ -276,7 +278,7 @@ def validate(
     if monitor:
         # An invalid cluster has placeholders for its ports and paths, so compare the monitor with
         # the clusters only if there is no error.
-        models = () if diagnostics.errors else _models(clusters)
+        models = () if diagnostics.errors else _sorted_models(clusters)
         monitor.check(models, diagnostics)
     if not diagnostics.errors:
         backup_directories.check(clusters, monitor.monitor if monitor else None, diagnostics)
@@ -295,9 +297,9 @@ def _check_deliveries(clusters: Sequence[ClusterBuilder], diagnostics: Diagnosti
     for cluster in (each for each in clusters if each.settings.deliveries):
         location = cluster.group.vars["etcd_clients"].location
         diagnostics.errors += delivery_clashes.errors(
-            cluster.cluster(), _models(clusters), location
+            cluster.cluster(), _sorted_models(clusters), location
         )
 
 
-def _models(clusters: Iterable[ClusterBuilder]) -> tuple[Cluster, ...]:
+def _sorted_models(clusters: Iterable[ClusterBuilder]) -> tuple[Cluster, ...]:
     return tuple(sorted((cluster.cluster() for cluster in clusters), key=lambda model: model.name))

@@ -25,7 +25,7 @@ from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.values import Located, Reader, age_keys, network
 from etcd_component.inventory.values.network import MAX_PORT
 from etcd_component.model import AgeKey, Instance, releases
-from etcd_component.model.errors import Diagnostics, InvalidInventory, InvalidValue, shown_key
+from etcd_component.model.errors import Diagnostics, InvalidInventory, InvalidValue, redact_key
 from etcd_component.model.login import Transport
 from etcd_component.model.monitor import RUNBOOK_URL
 from etcd_component.model.suggestions import hint
@@ -57,7 +57,7 @@ class BuildContext:
     """The settings that are needed to build clusters from an inventory."""
 
     login_settings: ssh.LoginSettings = field(default_factory=ssh.LoginSettings)
-    checksums: releases.Checksums = field(default_factory=releases.published)
+    checksums: releases.Checksums = field(default_factory=releases.published_checksums)
     defaults: Mapping[str, Located] = field(default_factory=dict, repr=False)
     """The stack's settings that apply to each cluster without a value of its own."""
     base: Path = field(default_factory=Path)
@@ -92,7 +92,7 @@ class BuildContext:
         """
         settings, known = self.login_settings, self.previous.known_machines
         if self.offline:
-            return replace(settings.as_given(options), known_machines=known)
+            return replace(settings.declared_login(options), known_machines=known)
         has_moved = instance and self.previous.cluster(instance.cluster).has_moved(instance)
         if (
             settings.uses_openssh
@@ -117,7 +117,7 @@ class BuildContext:
     def key_file(self, path: str) -> Path:
         """Return the path of a private key in the inventory, as its transport needs it."""
         if self.login_settings.uses_openssh:
-            return _as_stored(path, self.base, self.login_settings.home)
+            return _key_path_for_openssh(path, self.base, self.login_settings.home)
         return self.resolve(path)
 
 
@@ -127,12 +127,12 @@ class FlagPath(str):
     __slots__ = ()
 
 
-def _as_stored(path: str, base: Path, home: Path) -> Path:
+def _key_path_for_openssh(path: str, base: Path, home: Path) -> Path:
     """Return a key's path for OpenSSH's transport, where relative paths start at the project."""
     if path.startswith(("/", "~/")):
         return Path(path)
     project = paths.program_directory()
-    file = paths.portable((base / path).absolute(), project, home)
+    file = paths.make_portable((base / path).absolute(), project, home)
     return Path(os.path.relpath(file, project)) if file.is_absolute() else file
 
 
@@ -154,7 +154,7 @@ def _bastion(value: Any) -> ssh.Bastion:
         r"(?:([^@]+(?:@[^@]+)?)@)?(\[[^]]+\]|[^:@]+)(?::(\d+))?", values.text(value)
     )
     if not match:
-        raise InvalidValue(f"{values.shown(value)} is not a bastion", fix)
+        raise InvalidValue(f"{values.format_value(value)} is not a bastion", fix)
     user, host, port = match.groups()
     return ssh.Bastion(
         user=network.user_name(user) if user else None,
@@ -171,7 +171,7 @@ def _key_text(value: Any) -> str:
 
 def _passphrase(value: Any) -> str:
     if isinstance(value, str) and value:
-        return values.not_from_date(value.removeprefix("\ufeff"))
+        return values.require_not_from_date(value.removeprefix("\ufeff"))
     raise InvalidValue(
         "it is not text", values.fix_for_text(value, "write the passphrase in quotes")
     )
@@ -187,13 +187,13 @@ def _runbook_url(value: Any) -> str:
     ):
         return url
     raise InvalidValue(
-        f"{values.shown(url)} is not the URL of a page",
+        f"{values.format_value(url)} is not the URL of a page",
         "write the address of your copy of docs/alerts.md without a #, such as"
         " https://git.example.com/infra/etcd/blob/main/docs/alerts.md",
     )
 
 
-def _shared_secret(row: Parameter) -> Declaration:
+def _declare_shared_secret(row: Parameter) -> Declaration:
     kind = "" if row.type is types.CERTIFICATE else "Secret: "
     return Declaration(
         row.name,
@@ -379,7 +379,7 @@ SETTINGS: Final = (
         "Path of a file like a release's `SHA256SUMS`, added to the checksums in the project.",
         example="SHA256SUMS",
     ),
-    *(_shared_secret(PARAMETERS[name]) for name in SECRETS),
+    *(_declare_shared_secret(PARAMETERS[name]) for name in SECRETS),
 )
 """Every setting of a stack. After a change run `make docs`."""
 
@@ -451,7 +451,7 @@ def parse_settings(
     for key, (setting, base) in located.items():
         with diagnostics.at(setting.location):
             if isinstance(setting.value, values.Foreign | Mapping):
-                values.plain(setting.value)
+                values.require_plain(setting.value)
             value = KEYS[key](setting.value)
             settings[key] = _resolve(value, base, home) if key.endswith("File") else value
     valid = {key: setting for key, (setting, _) in located.items() if key in settings}
@@ -469,10 +469,10 @@ def parse_settings(
         login_settings = _login_settings(
             settings, {} if context.get("offline") else environ, home, diagnostics
         )
-    checksums = releases.published()
+    checksums = releases.published_checksums()
     if "checksumsFile" in settings:
         with diagnostics.at(valid["checksumsFile"].location):
-            checksums = _with_sums(checksums, settings["checksumsFile"], diagnostics)
+            checksums = _add_checksums_from_file(checksums, settings["checksumsFile"], diagnostics)
     defaults = {key: Located(settings[key], f"etcd:{key}") for key in SECRETS if key in settings}
     if "archiveUrl" in valid:
         defaults["etcd_archive_url"] = valid["archiveUrl"]
@@ -527,7 +527,7 @@ def _warn_of_lost_fields(replaced: Located, own: Located, diagnostics: Diagnosti
     if isinstance(replaced.value, Mapping) and isinstance(own.value, Mapping):
         for key in replaced.value.keys() - own.value.keys():
             diagnostics.warn(
-                f"{replaced.location}.{shown_key(key, replaced.value[key])} has no effect:"
+                f"{replaced.location}.{redact_key(key, replaced.value[key])} has no effect:"
                 f" {own.location} replaces the whole mapping. Set it there too"
             )
 
@@ -552,7 +552,7 @@ def _read_site_file(
     for key, value in content.items():
         name = str(key).removeprefix(f"{NAMESPACE}:")
         if name not in KEYS:
-            diagnostics.error(f"{file}: {shown_key(key, value)}", *_unknown_key(name))
+            diagnostics.error(f"{file}: {redact_key(key, value)}", *_unknown_key(name))
         elif value is None and name in SECRET_SETTINGS:
             diagnostics.warn(
                 f"{file}: {key} has no value, so it is unset. If the value begins with # or &,"
@@ -614,7 +614,7 @@ def _unknown_key(name: str) -> tuple[str, str]:
     return "unknown setting", hint(name, KEYS, f"the settings are {', '.join(KEYS)}")
 
 
-def _with_sums(
+def _add_checksums_from_file(
     known: releases.Checksums, file: Path, diagnostics: Diagnostics
 ) -> releases.Checksums:
     try:
@@ -646,7 +646,7 @@ def _key_files(
             files[key] = (
                 _resolve(written, Path.cwd(), home)
                 if is_flag
-                else _as_stored(written, bases[key], home)
+                else _key_path_for_openssh(written, bases[key], home)
             )
             refusals += openssh_logins.key_file_refusals("it", files[key])
         for refusal in refusals:

@@ -46,7 +46,7 @@ def as_written(get: GetSetting, stack: str, project: Path, file: Path | None = N
 
     def get_as_written(key: str) -> Any | None:
         value, node = get(key), nodes.get(key)
-        return value if node is None else _as_written(value, node, is_text=key in _TEXTS)
+        return value if node is None else _restore_written_value(value, node, is_text=key in _TEXTS)
 
     return get_as_written
 
@@ -82,7 +82,7 @@ def warnings(stack: str, project: Path, file: Path | None = None) -> list[str]:
     return list(dict.fromkeys(found))
 
 
-def empty_secrets(
+def empty_secret_warnings(
     get: GetSetting, stack: str, project: Path, file: Path | None = None
 ) -> list[str]:
     """Return warnings about secrets set to an empty string, as by an unset shell variable.
@@ -124,7 +124,7 @@ def settings(stack: str, project: Path, file: Path | None = None) -> Mapping[str
         return {}
 
 
-def top_level(stack: str, project: Path, file: Path | None = None) -> Mapping[str, str]:
+def top_level_keys(stack: str, project: Path, file: Path | None = None) -> Mapping[str, str]:
     """Return the stack file's top-level keys, with each scalar's text; empty if unreadable."""
     nodes = _document(file or default_file(stack, project))
     return {key: n.value if isinstance(n, yaml.ScalarNode) else "" for key, n in nodes.items()}
@@ -170,15 +170,17 @@ def _children(node: yaml.Node | None) -> dict[str, yaml.Node]:
         return {}
 
 
-def _as_written(value: Any, node: yaml.Node, *, is_text: bool = False) -> Any:
+def _restore_written_value(value: Any, node: yaml.Node, *, is_text: bool = False) -> Any:
     if isinstance(value, Mapping):
         nodes = _children(node)
-        written = {_reading(key): key for key in nodes if key not in value}
+        written = {_read_like_pulumi(key): key for key in nodes if key not in value}
         keys: dict[Any, Any] = {
-            key: key if key in nodes else written.get(_reading(key), key) for key in value
+            key: key if key in nodes else written.get(_read_like_pulumi(key), key) for key in value
         }
         result = {
-            keys[key]: _as_written(child, nodes[keys[key]]) if keys[key] in nodes else child
+            keys[key]: _restore_written_value(child, nodes[keys[key]])
+            if keys[key] in nodes
+            else child
             for key, child in value.items()
         }
         if PARAMETERS.keys().isdisjoint(nodes):
@@ -189,14 +191,16 @@ def _as_written(value: Any, node: yaml.Node, *, is_text: bool = False) -> Any:
     if isinstance(value, list) and isinstance(node, yaml.SequenceNode):
         if len(value) != len(node.value):
             return value
-        return [_as_written(*pair) for pair in zip(value, node.value, strict=True)]
+        return [_restore_written_value(*pair) for pair in zip(value, node.value, strict=True)]
     is_tagged = isinstance(node, yaml.ScalarNode) and node.tag.startswith("!")
     if is_tagged and node.tag != "!unsafe" and (value or "") == node.value:
         # Pulumi drops the tag, which may be the first word of a password.
         return Foreign(node.tag)
     # Use the file's text only if it matches Pulumi's value. A different value comes from elsewhere,
     # such as `pulumi up -c`.
-    if _is_ambiguous(node, is_text=is_text) and _reading(str(value)) == _reading(node.value):
+    if _is_ambiguous(node, is_text=is_text) and _read_like_pulumi(str(value)) == _read_like_pulumi(
+        node.value
+    ):
         return node.value
     return value
 
@@ -207,14 +211,14 @@ def _is_plain(node: yaml.Node) -> bool:
 
 def _is_ambiguous(node: yaml.Node, *, is_text: bool) -> bool:
     """Return whether Pulumi reads a scalar differently than an inventory file's parser does."""
-    if not _is_plain(node) or node.value in _NULLS or _reading(node.value) == node.value:
+    if not _is_plain(node) or node.value in _NULLS or _read_like_pulumi(node.value) == node.value:
         return False
     if is_text:
         return not re.fullmatch(r"true|false|0|-?[1-9][0-9]{0,17}", node.value)
     return node.value not in _BOOLEANS and yaml_nodes.number(node.value) is None
 
 
-def _reading(text: str) -> Hashable:
+def _read_like_pulumi(text: str) -> Hashable:
     """Return the value that Pulumi reads from a plain scalar, in comparable form.
 
     The scalar and the text that Pulumi passes for it give the same result.

@@ -16,7 +16,7 @@ from etcd_component.inventory.schema import access_fields, backup_fields, parame
 from etcd_component.inventory.schema.declarations import Declaration
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.values import Located
-from etcd_component.model.errors import Diagnostics, InvalidValue, shown_key
+from etcd_component.model.errors import Diagnostics, InvalidValue, redact_key
 from etcd_component.model.suggestions import hint
 from etcd_component.model.words import join_words
 
@@ -81,13 +81,13 @@ def _plain_secrets(
 
 def _is_for_ansible(value: Any) -> bool:
     try:
-        values.plain(value)
+        values.require_plain(value)
     except InvalidValue:
         return True
     return False
 
 
-def applied(secrets: Located, groups: Sequence[Group], diagnostics: Diagnostics) -> list[Group]:
+def apply(secrets: Located, groups: Sequence[Group], diagnostics: Diagnostics) -> list[Group]:
     """Return the groups with these secrets, which replace the inventory's values.
 
     A secret whose cluster or entry is not in the inventory is an error. Otherwise a misspelt name
@@ -98,14 +98,16 @@ def applied(secrets: Located, groups: Sequence[Group], diagnostics: Diagnostics)
         if _is_set(name, secrets.value[name]):
             start = f"begin its path with the name of a cluster, such as {names[0]}"
             fix = hint(
-                name, names, Text("{start}, or {removal}", start=start, removal=_removal((name,)))
+                name,
+                names,
+                Text("{start}, or {removal}", start=start, removal=_removal_advice((name,))),
             )
-            location = path_text(secrets.location, shown_key(name, secrets.value[name]))
+            location = path_text(secrets.location, redact_key(name, secrets.value[name]))
             diagnostics.error(location, "the inventory has no such cluster", fix)
     result = []
     for name, group in zip(names, groups, strict=True):
         written = {key: located.value for key, located in group.vars.items()}
-        merged = _Merger(secrets.location, diagnostics).merged(
+        merged = _Merger(secrets.location, diagnostics).merge(
             written, secrets.value.get(name), _SHAPE, (name,)
         )
         vars_ = dict(group.vars)
@@ -148,9 +150,9 @@ def check_site(
     """
     by_name = {cluster.name: cluster for cluster in clusters}
     shape = dict.fromkeys(by_name, _SHAPE)
-    for path in _set_paths(site.value, shape) - _set_paths(own.value, shape):
+    for path in _paths_with_values(site.value, shape) - _paths_with_values(own.value, shape):
         cluster, location = by_name[path[0]], path_text(site.location, *path)
-        if not _has_place(cluster, path[1:]):
+        if not _has_entry_for(cluster, path[1:]):
             continue
         reason = f"{own.location} replaces all secrets of the site file"
         fix = Text(
@@ -175,7 +177,7 @@ def check_site(
         )
 
 
-def _has_place(cluster: ClusterBuilder, path: _Path) -> bool:
+def _has_entry_for(cluster: ClusterBuilder, path: _Path) -> bool:
     """Return whether the inventory has the user, target or other entry that owns a secret."""
     entry = {name: located.value for name, located in cluster.group.vars.items()}
     entry["etcd_backup"] = _backup_fields(entry.get("etcd_backup", False))
@@ -186,14 +188,14 @@ def _has_place(cluster: ClusterBuilder, path: _Path) -> bool:
     return True
 
 
-def _set_paths(value: Any, shape: "_Shape | Declaration") -> set[_Path]:
+def _paths_with_values(value: Any, shape: "_Shape | Declaration") -> set[_Path]:
     if isinstance(shape, Declaration):
         return set() if value is None else {()}
     return {
         (key, *path)
         for key, child in (value.items() if isinstance(value, Mapping) else ())
         if (inner := shape.get(_ANY) or shape.get(key))
-        for path in _set_paths(child, inner)
+        for path in _paths_with_values(child, inner)
     }
 
 
@@ -203,33 +205,35 @@ class _Merger:
     def __init__(self, location: str, diagnostics: Diagnostics) -> None:
         self._location, self._diagnostics = location, diagnostics
 
-    def merged(self, written: Mapping[Any, Any], secrets: Any, shape: _Shape, path: _Path) -> Any:
+    def merge(self, written: Mapping[Any, Any], secrets: Any, shape: _Shape, path: _Path) -> Any:
         """Return `written` with the valid `secrets` merged in, and report the invalid ones."""
         result = dict(written)
         if not _is_set(path[-1], secrets):
             return result
         with self._diagnostics.at(path_text(self._location, *path)):
-            for key, value in values.any_mapping(_removal(path))(secrets).items():
+            for key, value in values.any_mapping(_removal_advice(path))(secrets).items():
                 if _is_set(key, value):
-                    name = shown_key(key, value, shape)
+                    name = redact_key(key, value, shape)
                     with self._diagnostics.at(path_text(self._location, *path, name)):
-                        result[key] = self._child(written, value, shape, (*path, key))
+                        result[key] = self._merge_child(written, value, shape, (*path, key))
                 elif value is None and _ANY not in shape:
-                    location = path_text(self._location, *path, shown_key(key, value, shape))
+                    location = path_text(self._location, *path, redact_key(key, value, shape))
                     self._diagnostics.warn(
                         f"{location} has no value, so it is ignored. Write a secret in quotes if it"
                         " has a comma, or begins with # or &"
                     )
         return result
 
-    def _child(self, written: Mapping[Any, Any], secret: Any, shape: _Shape, path: _Path) -> Any:
+    def _merge_child(
+        self, written: Mapping[Any, Any], secret: Any, shape: _Shape, path: _Path
+    ) -> Any:
         """Return the new value of the last key of `path`. Raises InvalidValue."""
         key = path[-1]
         if not (inner := shape.get(_ANY) or shape.get(key)):
             fix = hint(key, shape, f"only {join_words(shape)} can be set here")
             raise InvalidValue("it is not a secret", fix)
         if isinstance(inner, Declaration):
-            inner.type.read(secret if isinstance(secret, str) else values.plain(secret))
+            inner.type.read(secret if isinstance(secret, str) else values.require_plain(secret))
             return values.Verbatim(secret) if isinstance(secret, str) else secret
         entry = written.get(key)
         if inner is _SHAPE["etcd_backup"] and entry is not None:
@@ -238,9 +242,9 @@ class _Merger:
             fix = hint(key, map(str, written), "") if _ANY in shape and key not in written else ""
             raise InvalidValue(
                 f"the inventory has no {'.'.join(path[1:])} for this cluster",
-                fix or "add it there, or " + _removal(path),
+                fix or "add it there, or " + _removal_advice(path),
             )
-        return self.merged(entry, secret, inner, path)
+        return self.merge(entry, secret, inner, path)
 
 
 def _backup_fields(value: Any) -> Any:
@@ -266,7 +270,7 @@ def _is_set(key: str, value: Any) -> bool:
     return value is not None or any(joint in str(key) for joint in ":= ")
 
 
-def _removal(path: _Path) -> str:
+def _removal_advice(path: _Path) -> str:
     return Text(
         "delete it with {pulumi:config rm --path '{key}'}",
         key=path_text(_SETTING, *path),

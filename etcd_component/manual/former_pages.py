@@ -48,7 +48,7 @@ TOPICS: Final[dict[str, str]] = _TABLES["pages"] | {
 """The current topic of each released page or section that was renamed."""
 
 
-def today(page: str, section: str) -> str:
+def current_topic(page: str, section: str) -> str:
     """Return the current topic of a page, or of its section if one is given."""
     present = TOPICS.get(page, page)
     if not section:

@@ -32,7 +32,7 @@ def messages() -> list[str]:
     return sorted((part for part in parts if " " in part), key=lambda part: (-len(part), part))
 
 
-def essence(line: str) -> str:
+def extract_message(line: str) -> str:
     """Return the message of a lower-case log line, without values that differ in each log."""
     return VALUE.sub(" ", " ".join(FIELD.findall(line)) or line)
 

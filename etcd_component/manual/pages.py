@@ -41,7 +41,7 @@ class PageSection:
     anchor: str
     text: str
 
-    def has(self, anchor: str) -> bool:
+    def has_anchor(self, anchor: str) -> bool:
         """Return whether an anchor is this section's, now or from an earlier heading."""
         return anchor == self.anchor or f'<a id="{anchor}">' in self.text
 
@@ -99,7 +99,7 @@ class Page:
         for section in self.sections:
             if taken and section.level <= taken[0].level:
                 break
-            if taken or section.has(anchor):
+            if taken or section.has_anchor(anchor):
                 taken.append(section)
         return "".join(section.text for section in taken)
 
@@ -137,6 +137,6 @@ def attachments() -> list[str]:
     return _paths(*_ATTACHMENTS)
 
 
-def general() -> list[Page]:
+def general_pages() -> list[Page]:
     """Return the pages that belong to no part, the README first."""
     return [page for page in by_path().values() if page.path in GENERAL]

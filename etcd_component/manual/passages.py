@@ -45,7 +45,7 @@ class Passage:
         return f" {' '.join(words.words(self.text))} "
 
 
-def _plain(markdown: str) -> str:
+def _strip_markup(markdown: str) -> str:
     return " ".join(pages.without_links(_MARKUP.sub(r"\1", markdown)).split())
 
 
@@ -68,9 +68,9 @@ def split(markdown: str) -> Iterator[Passage]:
     """Yield the passages of a section, without its heading."""
     for block in _BLOCK.finditer(_UNSEEN.sub("", markdown)):
         if block["prose"]:
-            for text in _SENTENCES.findall(_plain(block["prose"])):
+            for text in _SENTENCES.findall(_strip_markup(block["prose"])):
                 yield _sentence(text.strip(), is_before_code=bool(block["fence"]))
         elif block["row"]:
-            yield _row(_plain(block["row"]).split(" | "))
+            yield _row(_strip_markup(block["row"]).split(" | "))
         else:
             yield Passage(block["code"])

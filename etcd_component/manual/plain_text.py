@@ -115,5 +115,5 @@ class _Renderer:
             return f"<{link}>"
         path = self.page.resolve(link)
         if path.partition("#")[0] in pages.by_path():
-            return f"[help {topics.of_link(path)}]"
+            return f"[help {topics.from_link(path)}]"
         return f"[help {path}]" if path in pages.attachments() else f"({path} in the repository)"

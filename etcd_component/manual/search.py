@@ -86,7 +86,7 @@ class _Question:
 
     def __init__(self, typed: str, index: SearchIndex) -> None:
         line = typed.lower()
-        text = typos.corrected(log_lines.essence(line), index.terms, index.vocabulary)
+        text = typos.correct_text(log_lines.extract_message(line), index.terms, index.vocabulary)
         is_log_line = bool(log_lines.LOG_LINE.search(line))
         message = log_lines.known_message(text, index.messages, is_log_line=is_log_line)
         spelled, terms = words.words(message or text), words.terms(message or text)

@@ -55,13 +55,13 @@ def by_link() -> defaultdict[str, list[str]]:
     """Return the topics of each present page or section, by its link."""
     found, places = defaultdict(list), _places()
     for topic in names():
-        page, _, anchor = former_pages.today(topic, "").partition("/")
+        page, _, anchor = former_pages.current_topic(topic, "").partition("/")
         if page in places:
             found[places[page].at(anchor).link].append(topic)
     return found
 
 
-def of_link(link: str) -> str:
+def from_link(link: str) -> str:
     """Return the topic for a path in the repository, with or without an anchor."""
     path, _, anchor = posixpath.normpath(link).partition("#")
     return ManualPlace(Page(path), anchor).topic
@@ -79,26 +79,28 @@ def _page_topic(name: str) -> str:
 
 
 def _place(name: str, anchor: str) -> ManualPlace | None:
-    page, _, anchor = former_pages.today(_page_topic(name), pages.anchor_of(anchor)).partition("/")
+    page, _, anchor = former_pages.current_topic(
+        _page_topic(name), pages.anchor_of(anchor)
+    ).partition("/")
     place = _places().get(page)
     return place.at(anchor) if place else None
 
 
-def _trimmed(typed: str) -> str:
+def _strip_punctuation(typed: str) -> str:
     """Drop the punctuation that is copied with a part of a message."""
     return typed.lstrip(" `([./").rstrip(" `)].,;:/")
 
 
 def find(typed: str) -> ManualPlace | None:
     """Return the place for a topic, or for a path that any release's messages print."""
-    typed = _trimmed(typed)
+    typed = _strip_punctuation(typed)
     name, _, anchor = typed.partition("#")
     page, _, section = typed.rpartition("/")
     return _place(name, anchor) or _place(page, section)
 
 
-def attachment(typed: str) -> str | None:
+def find_attachment(typed: str) -> str | None:
     """Return the path of the only schema or example that ends with the typed path."""
-    end = PurePosixPath(_trimmed(typed)).parts
+    end = PurePosixPath(_strip_punctuation(typed)).parts
     found = [path for path in pages.attachments() if PurePosixPath(path).parts[-len(end) :] == end]
     return found[0] if len(found) == 1 else None

@@ -27,7 +27,7 @@ def _with_one_typo(word: str) -> re.Pattern[str]:
     return re.compile("|".join(forms))
 
 
-def corrected(text: str, known_terms: Collection[str], vocabulary: Sequence[str]) -> str:
+def correct_text(text: str, known_terms: Collection[str], vocabulary: Sequence[str]) -> str:
     """Replace each unknown word by the first word of the vocabulary that is one typo away."""
 
     def correct(found: re.Match[str]) -> str:

@@ -211,7 +211,7 @@ def words(text: str) -> list[str]:
 
 def terms(text: str) -> list[str]:
     """Return the stems of the words that carry meaning, in order."""
-    text = SPELLING.sub(lambda found: _usual(found[0]), text.lower())
+    text = SPELLING.sub(lambda found: _usual_spelling(found[0]), text.lower())
     return list(filter(None, map(_stem, words(text))))
 
 
@@ -243,7 +243,7 @@ def synonyms(term: str) -> frozenset[str]:
 
 
 @functools.cache
-def _usual(phrase: str) -> str:
+def _usual_spelling(phrase: str) -> str:
     return next(word for pattern, word in SPELLINGS.items() if re.fullmatch(pattern, phrase))
 
 

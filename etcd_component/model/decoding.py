@@ -11,17 +11,17 @@ _T = TypeVar("_T")
 def from_json(kind: type[_T], record: Any) -> _T:
     """Invert `asdict`. Unknown keys are ignored, and no value is validated."""
     hints = get_type_hints(kind)
-    return kind(**{name: _value(hints[name], record[name]) for name in hints if name in record})
+    return kind(**{name: _decode(hints[name], record[name]) for name in hints if name in record})
 
 
-def _value(hint: Any, value: Any) -> Any:
+def _decode(hint: Any, value: Any) -> Any:
     origin, arguments = get_origin(hint), get_args(hint)
     if origin is UnionType:
-        return None if value is None else _value(arguments[0], value)
+        return None if value is None else _decode(arguments[0], value)
     if origin is tuple:
-        return tuple(_value(arguments[0], item) for item in value)
+        return tuple(_decode(arguments[0], item) for item in value)
     if origin is dict:
-        return {key: _value(arguments[1], item) for key, item in value.items()}
+        return {key: _decode(arguments[1], item) for key, item in value.items()}
     if isinstance(hint, type) and issubclass(hint, Enum):
         return hint(value)
     return from_json(hint, value) if isinstance(hint, type) and is_dataclass(hint) else value

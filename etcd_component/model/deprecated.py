@@ -69,7 +69,7 @@ def warn(former: str, current: str, frames: int = 1) -> None:
 # ---- inventories
 
 
-def variable(name: str, value: Any, report: _Warn) -> tuple[str, Any]:
+def translate_variable(name: str, value: Any, report: _Warn) -> tuple[str, Any]:
     """Return the current name and value of an inventory variable."""
     if name in PARAMETERS:
         report(message(name, PARAMETERS[name]))
@@ -80,18 +80,18 @@ def variable(name: str, value: Any, report: _Warn) -> tuple[str, Any]:
 
     if name == "etcd_clients" and isinstance(value, Mapping):
         return name, {
-            client: {key: _value(key, each, renamed) for key, each in body.items()}
+            client: {key: _translate_value(key, each, renamed) for key, each in body.items()}
             if isinstance(body, Mapping)
             else body
             for client, body in value.items()
         }
     is_ours = name.startswith("etcd_ca_")
-    return name, _value(name.removeprefix("etcd_"), value, renamed) if is_ours else value
+    return name, _translate_value(name.removeprefix("etcd_"), value, renamed) if is_ours else value
 
 
-def _value(field: str, value: Any, report: Callable[[str, str], None]) -> Any:
+def _translate_value(field: str, value: Any, report: Callable[[str, str], None]) -> Any:
     if field in _VALUES and isinstance(value, list | tuple):
-        return type(value)(_value(field, each, report) for each in value)
+        return type(value)(_translate_value(field, each, report) for each in value)
     if isinstance(value, str) and (current := _VALUES.get(field, {}).get(value)):
         report(value, current)
         return current
@@ -127,7 +127,9 @@ def fields(**renamed: str) -> Callable[[_Class], _Class]:
                 named[renamed[former]] = named.pop(former)
             initialize(self, *arguments, **named)
             for field in with_values:
-                value = _value(field, getattr(self, field), functools.partial(warn, frames=2))
+                value = _translate_value(
+                    field, getattr(self, field), functools.partial(warn, frames=2)
+                )
                 object.__setattr__(self, field, value)
 
         cls.__init__ = accepting

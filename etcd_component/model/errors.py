@@ -56,7 +56,7 @@ class ConfigurationError:
         return ConfigurationError(*(render(part, terms) for part in parts))
 
 
-def shown_key(key: object, value: object, known: Container[str] = ()) -> str:
+def redact_key(key: object, value: object, known: Container[str] = ()) -> str:
     """Return a key for an error's location, hiding any part that may be a secret.
 
     A key without a value may be a mistyped `pasword:x`, or the `y` of `{password: x,y}`.
@@ -66,7 +66,7 @@ def shown_key(key: object, value: object, known: Container[str] = ()) -> str:
     return str(key) if name == key or value not in (None, "") else f"{name}<hidden>"
 
 
-def masked(text: str) -> str:
+def mask_secret(text: str) -> str:
     """Cut off a text where a secret seems to begin, as in `password=x`."""
     # Return the same object if there is no secret, so that a `Text` keeps its terms.
     return _SECRET.sub(r"\1<hidden>", text) if _SECRET.search(text) else text
@@ -76,7 +76,7 @@ def _without_secret(error: ConfigurationError) -> ConfigurationError:
     """Return the error, reduced to its location if a typing error has put a secret into it."""
     if not any(map(_SECRET.search, (error.location, error.problem, _URN.sub("URN", error.fix)))):
         return error
-    location = masked(error.location)
+    location = mask_secret(error.location)
     name = "".join(re.findall(r"\b(\w+)<hidden>", location)) or "NAME"
     fix = f"write `{name}: VALUE` with a space, at the right depth; quote a value that has a comma"
     return ConfigurationError(location, "it is mistyped or misplaced, and may hold a secret", fix)

@@ -11,6 +11,6 @@ def expires_soon(end: float, now: float) -> bool:
     return end - now <= timedelta(days=EXPIRY_DAYS).total_seconds()
 
 
-def described_end(end: float, now: float) -> str:
+def describe_expiry(end: float, now: float) -> str:
     """Return `expires on DATE` or `expired on DATE`, for a sentence about a certificate."""
     return f"{'expired' if end < now else 'expires'} on {datetime.fromtimestamp(end, UTC):%Y-%m-%d}"

@@ -48,7 +48,7 @@ class Monitor:
     @property
     def listen(self) -> str:
         """The listen address of VictoriaMetrics as `host:port`."""
-        return f"{_in_url(self.listen_address)}:{self.port}"
+        return f"{_url_host(self.listen_address)}:{self.port}"
 
     @property
     def url(self) -> str:
@@ -63,7 +63,7 @@ class Monitor:
     def _url(self, host: str) -> str:
         """Return the monitor's URL, with `host` in place of a wildcard listen address."""
         if not ipaddress.ip_address(self.listen_address).is_unspecified:
-            host = _in_url(self.listen_address)
+            host = _url_host(self.listen_address)
         return f"{'http' if self.is_local else 'https'}://{host}:{self.port}"
 
     @property
@@ -81,5 +81,5 @@ class Monitor:
         return tuple(sorted({"127.0.0.1", "::1"} | addresses))
 
 
-def _in_url(address: str) -> str:
+def _url_host(address: str) -> str:
     return f"[{address}]" if ":" in address else address

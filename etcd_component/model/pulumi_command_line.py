@@ -46,7 +46,7 @@ class PulumiCommandLine:
     @classmethod
     def parse(cls, arguments: Sequence[str], environment: Mapping[str, str]) -> Self:
         """Parse `arguments`, which begin with `pulumi`. `environment` may set flags too."""
-        commands, flags, words = [], [*_of_variables(environment)], iter(arguments[1:])
+        commands, flags, words = [], [*_flags_from_environment(environment)], iter(arguments[1:])
         for word in words:
             if word == "--":
                 break
@@ -56,7 +56,7 @@ class PulumiCommandLine:
                     value = next(words, "") if name in _WITH_VALUE else "true"
                 flags.append((name, value))
             elif word.startswith("-"):
-                flags += _of_letters(word[1:], words)
+                flags += _parse_short_flags(word[1:], words)
             elif word in _COMMANDS:
                 commands.append(word)
         return cls(commands[0] if commands else "up", flags)
@@ -101,7 +101,7 @@ class PulumiCommandLine:
         return bool(has_plan) or self.is_on("expect-no-changes")
 
 
-def _of_letters(letters: str, following: Iterator[str]) -> Iterator[tuple[str, str]]:
+def _parse_short_flags(letters: str, following: Iterator[str]) -> Iterator[tuple[str, str]]:
     """Yield the flags in a word such as `-fyt`. The first flag that takes a value ends it."""
     for index, letter in enumerate(letters, 1):
         name, rest = _SHORT.get(letter, letter), letters[index:]
@@ -114,7 +114,7 @@ def _of_letters(letters: str, following: Iterator[str]) -> Iterator[tuple[str, s
         yield name, "true"
 
 
-def _of_variables(environment: Mapping[str, str]) -> Iterator[tuple[str, str]]:
+def _flags_from_environment(environment: Mapping[str, str]) -> Iterator[tuple[str, str]]:
     """Yield the flags that environment variables set. Pulumi reads a list as a CSV record."""
     for variable, text in environment.items():
         if variable.startswith(_VARIABLE):

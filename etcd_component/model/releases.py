@@ -13,10 +13,10 @@ from etcd_component.advice.text import Text, either
 from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import (
     defragments_unsafely,
+    is_older,
     leaks_watch_events,
     lists_members_without_login,
     minor_of,
-    older,
 )
 from etcd_component.model.errors import InvalidValue
 
@@ -47,7 +47,7 @@ def number(version: str) -> tuple[int, int, int]:
     return int(match[1]), int(match[2]), int(match[3])
 
 
-def supported(text: str) -> str:
+def require_supported(text: str) -> str:
     """Return a release in the form `3.6.14`; `text` may begin with `v`.
 
     Raises InvalidValue if it is not a release, or not a supported one. The reasons come from etcd's
@@ -68,11 +68,11 @@ def supported(text: str) -> str:
 
 def why_too_old(version: str) -> str:
     """Return why a release is too old to be supported; empty if it is not too old."""
-    if older(version, minors.OLDEST.name):
+    if is_older(version, minors.OLDEST.name):
         return f"{minor_of(version)} has reached its end of life"
     minor = minors.SUPPORTED.get(minor_of(version))
     refused = minor.refused_before if minor else {}
-    return next((reason for first, reason in refused.items() if older(version, first)), "")
+    return next((reason for first, reason in refused.items() if is_older(version, first)), "")
 
 
 def _example(text: str) -> str:
@@ -81,7 +81,7 @@ def _example(text: str) -> str:
     return f'write a release such as "{example}", in quotes'
 
 
-def advice(version: str) -> str | None:
+def vulnerability_warning(version: str) -> str | None:
     """Return a warning about a supported release with a known vulnerability, else None."""
     if not leaks_watch_events(version):
         return None
@@ -100,12 +100,12 @@ def _table(name: str) -> dict[str, Any]:
     return {version.removeprefix("v"): entry for version, entry in table.items()}
 
 
-def published() -> Checksums:
+def published_checksums() -> Checksums:
     """Return the checksums of etcd's official Linux archives."""
     return _table("checksums")
 
 
-def second_hand() -> Mapping[str, str]:
+def second_hand_sources() -> Mapping[str, str]:
     """Return the releases whose checksums are not from their SHA256SUMS, with each source.
 
     Any checksums that the user has for such a release replace the project's.
@@ -115,7 +115,7 @@ def second_hand() -> Mapping[str, str]:
 
 def newest(minor: str, checksums: Checksums | None = None) -> str | None:
     """Return the newest release of a minor version that has a checksum, without the `v`."""
-    versions = published() if checksums is None else checksums
+    versions = published_checksums() if checksums is None else checksums
     return max(
         (version for version in versions if minor_of(version) == minor), key=number, default=None
     )
@@ -136,7 +136,7 @@ def checksums_url(version: str) -> str:
     return f"https://github.com/etcd-io/etcd/releases/download/v{version}/SHA256SUMS"
 
 
-def how_to_add(version: str) -> Remedy:
+def missing_checksums_remedy(version: str) -> Remedy:
     """Return the remedy for a release whose checksums are unknown."""
     return by_hand(Action.OTHER, "set " + checksums_to_set(version))
 
@@ -180,5 +180,7 @@ def with_sums(
         )
     merged = dict(checksums)
     for version, sums in own.items():
-        merged[version] = sums if version in second_hand() else {**merged.get(version, {}), **sums}
+        merged[version] = (
+            sums if version in second_hand_sources() else {**merged.get(version, {}), **sums}
+        )
     return merged

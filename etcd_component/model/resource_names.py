@@ -172,7 +172,7 @@ def declared_access(cluster: str) -> str:
 
 def root_password(cluster: str, generation: int) -> str:
     """Return the name of the Stash with root's password of a generation."""
-    return _numbered(f"{cluster}-root-password", generation)
+    return _with_number(f"{cluster}-root-password", generation)
 
 
 def root_password_generation(cluster: str, name: str) -> int | None:
@@ -187,7 +187,7 @@ def user_password(cluster: str, user: str, generation: int) -> str:
 
 def generated_ca(cluster: str, number: int) -> str:
     """Return the name of the key and the certificate of a generated CA."""
-    return _numbered(f"{cluster}-ca", number)
+    return _with_number(f"{cluster}-ca", number)
 
 
 def ca_number(cluster: str, name: str) -> int | None:
@@ -202,7 +202,7 @@ def ca_step(cluster: str, labels: Iterable[str], step: Literal["signs", "trusted
 
 def token_key(cluster: str, generation: int) -> str:
     """Return the name of the key that signs auth tokens."""
-    return _numbered(f"{cluster}-token", generation)
+    return _with_number(f"{cluster}-token", generation)
 
 
 def token_generation(cluster: str, names: Iterable[str]) -> int:
@@ -260,13 +260,13 @@ def key_generations(certificate: str, names: Iterable[str]) -> tuple[int, int]:
     return own, shared
 
 
-def _numbered(name: str, number: int) -> str:
+def _with_number(name: str, number: int) -> str:
     """Return `name` for number 1, and `name-NUMBER` for all higher numbers."""
     return f"{name}-{number}" if number > 1 else name
 
 
 def _number(first: str, name: str) -> int | None:
-    """Return the number in a name from `_numbered`; None if `name` is not of that kind."""
+    """Return the number in a name from `_with_number`; None if `name` is not of that kind."""
     if name == first:
         return 1
     number = name.removeprefix(f"{first}-")

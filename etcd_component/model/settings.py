@@ -228,11 +228,11 @@ class Settings:
 
     def archive_url_for(self, arch: str) -> str:
         """Return the URL of the release archive for an architecture."""
-        return _filled(self.archive_url, self.version, arch)
+        return _fill_template(self.archive_url, self.version, arch)
 
     def archive_file_for(self, arch: str) -> str | None:
         """Return the local path of the release archive for an architecture."""
-        return self.archive_file and _filled(self.archive_file, self.version, arch)
+        return self.archive_file and _fill_template(self.archive_file, self.version, arch)
 
     @property
     def deliveries(self) -> dict[str, Delivery]:
@@ -245,5 +245,5 @@ class Settings:
         return replace(self, clients=tuple(clients))
 
 
-def _filled(template: str, version: str, arch: str) -> str:
+def _fill_template(template: str, version: str, arch: str) -> str:
     return template.replace("{version}", version).replace("{arch}", arch)

@@ -27,14 +27,18 @@ _WITHOUT_PATHS: Final = (
 """What is stored instead of an obstacle that names a file, since the path may be personal."""
 
 
-def encoded(deliveries: Mapping[str, Delivery], terms: Terms = Terms.INVENTORY) -> str:
+def encode(deliveries: Mapping[str, Delivery], terms: Terms = Terms.INVENTORY) -> str:
     """Encode the deliveries of a cluster, keyed by client, as JSON."""
 
     def recorded(server: Node) -> Node:
         obstacle = tuple(flatten(each, terms) for each in server.login.obstacle)
         if server.login.uses_openssh and any("/" in each for each in obstacle):
             obstacle = _WITHOUT_PATHS
-        login = replace(_keyless(server.login), obstacle=obstacle) if obstacle else server.login
+        login = (
+            replace(_without_private_keys(server.login), obstacle=obstacle)
+            if obstacle
+            else server.login
+        )
         return replace(server, login=login)
 
     def lasting(fields: list[tuple[str, object]]) -> dict[str, object]:
@@ -50,16 +54,16 @@ def encoded(deliveries: Mapping[str, Delivery], terms: Terms = Terms.INVENTORY) 
     )
 
 
-def _keyless(login: Login) -> Login:
+def _without_private_keys(login: Login) -> Login:
     """Return the login without its private keys and those of its bastion.
 
     The caller stores this for a server that has an obstacle, to keep unused keys out of the state.
     """
-    bastion = _keyless(login.bastion) if login.bastion else None
+    bastion = _without_private_keys(login.bastion) if login.bastion else None
     return replace(login, private_key=None, private_key_passphrase=None, bastion=bastion)
 
 
-def decoded(text: str) -> dict[str, Delivery]:
+def decode(text: str) -> dict[str, Delivery]:
     """Decode the deliveries by client; none for an empty text."""
-    stored = node_output.in_document(json.loads(text or "{}"))
+    stored = node_output.mark_commands_in_json(json.loads(text or "{}"))
     return {name: from_json(Delivery, each) for name, each in stored.items()}

@@ -40,14 +40,14 @@ def closest(name: object, known: Iterable[str], *, typos_only: bool = False) -> 
     words = _words(str(name))
     distances: dict[str, int] = {}
     for candidate in known:
-        distance = _typos(*_without_shared_head(words, _words(candidate)))
+        distance = _count_typos(*_without_shared_head(words, _words(candidate)))
         if distance is not None:
             distances[candidate] = distance
     least = min(distances.values(), default=0)
     nearest = [candidate for candidate, distance in distances.items() if distance == least]
     if nearest or typos_only:
         return nearest[0] if len(nearest) == 1 else None
-    return _extended(words, known)
+    return _match_by_prefix(words, known)
 
 
 def hint(name: object, known: Iterable[str], otherwise: str) -> str:
@@ -68,7 +68,7 @@ def _without_shared_head(first: list[str], second: list[str]) -> tuple[str, str]
     return "_".join(first[start:]), "_".join(second[start:])
 
 
-def _typos(misspelt: str, known: str) -> int | None:
+def _count_typos(misspelt: str, known: str) -> int | None:
     """Count the typing errors between two names; None if there are too many."""
     longest = max(len(misspelt), len(known))
     allowed = min(max(1, longest // _LETTERS_PER_TYPO), _MOST_TYPOS, len(known) - 1)
@@ -96,7 +96,7 @@ def _distance(source: str, target: str) -> int:
     return row[-1]
 
 
-def _extended(name: list[str], known: Iterable[str]) -> str | None:
+def _match_by_prefix(name: list[str], known: Iterable[str]) -> str | None:
     """Return the known name that `name` extends by filler words, or the one extending `name`."""
     candidates = {candidate: _words(candidate) for candidate in known}
     shorter = [

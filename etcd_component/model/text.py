@@ -41,7 +41,7 @@ def unix_lines(text: str) -> str:
     return re.sub(r"\r\n?", "\n", text).replace("\n\ufeff", "\n").lstrip("\ufeff")
 
 
-def pasted_file(text: str) -> str:
+def repair_pasted_file(text: str) -> str:
     """Recover the text of an ASCII file that was set with `pulumi config set < FILE`.
 
     Pulumi reads any bytes as UTF-8. From UTF-16, that leaves a NUL beside each character, and
@@ -50,6 +50,6 @@ def pasted_file(text: str) -> str:
     return unix_lines(text.replace("\0", "").replace("\ufffd", ""))
 
 
-def trimmed(text: str) -> str:
+def trim(text: str) -> str:
     """Return the text without spaces and invisible characters at its ends."""
     return text.strip().strip(_INVISIBLE).strip()

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from itertools import takewhile
 from typing import Final
 
-from etcd_component.advice.text import spelled
+from etcd_component.advice.text import spell_commands
 
 _WRAPPED: Final = ("preview", "up", "destroy")
 """The commands of Pulumi that `etcd-cluster` has too."""
@@ -36,22 +36,22 @@ class TypedArguments:
 
     def render(self, text: str) -> str:
         """Return a message whose commands have these arguments. A plain string stays as it is."""
-        return spelled(text, self.spell)
+        return spell_commands(text, self.spell)
 
     def spell(self, line: str) -> str:
         """Return a command line with these arguments, keeping a stack that it already names."""
         match line.split(" "):
             case ["pulumi", name, *arguments]:
-                return self._wrapped(name, arguments) or self._pulumi(line)
+                return self._spell_as_wrapper(name, arguments) or self._spell_pulumi(line)
             case ["etcd-cluster", name, *arguments]:
-                return self._own(name, arguments)
+                return self._spell_own(name, arguments)
         return line
 
     def sudo_flag(self, name: str) -> list[str]:
         """Return `-K` if the user has given it and the command takes it."""
         return ["-K"] if self.asks_sudo and name in _WITH_SUDO else []
 
-    def _own(self, name: str, arguments: list[str]) -> str:
+    def _spell_own(self, name: str, arguments: list[str]) -> str:
         own = [*takewhile(lambda word: word != "--", arguments)]
         operands = [*takewhile(lambda word: not word.startswith("-"), own)]
         lacks_stack = name not in _WITHOUT_STACK and len(operands) == _OPERANDS_AFTER_STACK.get(
@@ -61,7 +61,7 @@ class TypedArguments:
         sudo = [flag for flag in self.sudo_flag(name) if flag not in own]
         return " ".join(["etcd-cluster", name, *stack, *own, *sudo, *arguments[len(own) :]])
 
-    def _wrapped(self, name: str, options: list[str]) -> str | None:
+    def _spell_as_wrapper(self, name: str, options: list[str]) -> str | None:
         """Return the `etcd-cluster` equivalent of a Pulumi command; None if there is none."""
         if name not in _WRAPPED:
             return None
@@ -71,10 +71,10 @@ class TypedArguments:
             stack, options = options[at + 1 : at + 2], options[:at] + options[at + 2 :]
         own = [*stack, *(each for each in options if each in _WRAPPED_FLAGS)]
         if passed := [each for each in options if each not in _WRAPPED_FLAGS]:
-            return None if name == "destroy" else self._own(name, [*own, "--", *passed])
-        return self._own(name, own)
+            return None if name == "destroy" else self._spell_own(name, [*own, "--", *passed])
+        return self._spell_own(name, own)
 
-    def _pulumi(self, line: str) -> str:
+    def _spell_pulumi(self, line: str) -> str:
         command, redirection, file = line.partition(" < ")
         words = command.split()[1:]
         takes_stack = all(words[: len(each)] != each for each in _PULUMI_WITHOUT_STACK)

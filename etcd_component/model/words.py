@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterable, Sequence, Sized
 
 from etcd_component.advice.remedy import Action, by_hand
-from etcd_component.advice.text import Text, either, in_both, join
+from etcd_component.advice.text import Text, change_in_both, either, join
 
 
 def join_words(words: Iterable[str]) -> str:
@@ -23,15 +23,15 @@ def some_of(words: Iterable[str], most: int = 3) -> str:
     return join_words(listed)
 
 
-def agreeing(template: str, subjects: Sized) -> str:
+def inflect(template: str, subjects: Sized) -> str:
     """Return the template with each `<singular|plural>` chosen by the number of subjects."""
     form = r"\2" if len(subjects) > 1 else r"\1"
-    return in_both(lambda words: re.sub(r"<(.*?)\|(.*?)>", form, words), template)
+    return change_in_both(lambda words: re.sub(r"<(.*?)\|(.*?)>", form, words), template)
 
 
 def sentence(subjects: Sequence[str], template: str) -> str:
     """Return the subjects followed by a predicate that agrees with them, like `restart<s|>`."""
-    return join_words(subjects) + " " + agreeing(template, subjects)
+    return join_words(subjects) + " " + inflect(template, subjects)
 
 
 OMIT = either("delete the line", "omit it")

@@ -16,7 +16,7 @@ class Zones:
     leader: str | None = None
 
     @classmethod
-    def of(cls, cluster: Cluster) -> Self:
+    def from_cluster(cls, cluster: Cluster) -> Self:
         """Return the zones that a cluster declares, including those of its lost instances."""
         named = {each.name: each.zone for each in cluster.instances if each.zone}
         return cls(named, cluster.settings.leader_zone)
@@ -28,14 +28,14 @@ class Zones:
         """Return the zones of these instances, sorted."""
         return sorted({self.by_instance[each] for each in instances if each in self.by_instance})
 
-    def within(self, zone: str | None, instances: Iterable[str]) -> list[str]:
+    def instances_in(self, zone: str | None, instances: Iterable[str]) -> list[str]:
         """Return the instances that are in a zone; with None, the instances without a zone."""
         return [each for each in instances if self.by_instance.get(each) == zone]
 
-    def outside(self, zone: str, instances: Iterable[str]) -> list[str]:
+    def instances_outside(self, zone: str, instances: Iterable[str]) -> list[str]:
         """Return the instances that survive the loss of a zone, including those without one."""
         return [each for each in instances if self.by_instance.get(each) != zone]
 
-    def preferred(self, instances: Iterable[str]) -> list[str]:
+    def preferred_leaders(self, instances: Iterable[str]) -> list[str]:
         """Return the instances in the leader's zone; none if that zone is not set."""
-        return self.within(self.leader, instances) if self.leader else []
+        return self.instances_in(self.leader, instances) if self.leader else []

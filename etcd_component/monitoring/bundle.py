@@ -38,8 +38,8 @@ def monitor_files(monitor: Monitor, clusters: Sequence[MonitoredCluster]) -> dic
     The clusters' certificates are not used, so they may be empty.
     """
     return {
-        STORE: units.store(monitor),
-        ALERTS: units.alerts(monitor),
+        STORE: units.store_unit(monitor),
+        ALERTS: units.alerts_unit(monitor),
         "url": f"{monitor.own_url}\n",
         **config(clusters, units.DIRECTORY, monitor.runbook_url),
     }

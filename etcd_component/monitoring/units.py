@@ -28,7 +28,7 @@ _TLS_FLAGS = (
 )
 
 
-def store(monitor: Monitor) -> str:
+def store_unit(monitor: Monitor) -> str:
     """Return the unit of VictoriaMetrics, which scrapes and stores the metrics.
 
     It also serves queries, dashboards and the pages of vmalert.
@@ -57,7 +57,7 @@ def store(monitor: Monitor) -> str:
     )
 
 
-def alerts(monitor: Monitor) -> str:
+def alerts_unit(monitor: Monitor) -> str:
     """Return the unit of vmalert, which evaluates the rules.
 
     vmalert writes the results to VictoriaMetrics. After a restart it reads back from there how long
@@ -93,7 +93,7 @@ def _client_flags(monitor: Monitor) -> Iterator[str]:
 def _unit(
     name: str, description: str, words: list[str], memory: str, after: str, writable: str = ""
 ) -> str:
-    command = " \\\n  ".join(map(_quoted, words))
+    command = " \\\n  ".join(map(_quote, words))
     return f"""\
 # Written by etcd-monitor. Changes will be overwritten: use `systemctl edit {name}`.
 [Unit]
@@ -121,7 +121,7 @@ WantedBy=multi-user.target
 """
 
 
-def _quoted(flag: str) -> str:
+def _quote(flag: str) -> str:
     """Quote one word for systemd, where `%` begins a specifier and `$` a variable."""
     for special, escaped in (("\\", "\\\\"), ('"', '\\"'), ("%", "%%"), ("$", "$$")):
         flag = flag.replace(special, escaped)

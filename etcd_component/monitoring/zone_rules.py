@@ -23,7 +23,7 @@ def zone_rules(cluster: MonitoredCluster, runbook_url: str) -> Iterator[dict[str
     for zone in zones.names(voters):
         # Select instances by name, because for some minutes after a change of its zone an instance
         # has two series.
-        others = zones.outside(zone, voters)
+        others = zones.instances_outside(zone, voters)
         outside = f'cls="{cluster.name}", ins=~"{"|".join(others)}"'
         up = f'up{{job="{JOB}", {outside}}} == 1 unless on (cls, ins) etcd_server_is_learner == 1'
         margin = f"(count(max by (ins) ({up})) or vector(0)) - {needed}"

@@ -81,7 +81,7 @@ class DriftObserver:
         Only the clusters in the state are reported, and new nodes are not waited for. Call
         `clean_up` after the last report.
         """
-        self._allow(GRACE)
+        self._extend_deadline(GRACE)
         self._is_awaited = True
         self._wait_for(self._members_thread)
         if self._has_unreached:
@@ -99,7 +99,7 @@ class DriftObserver:
         self.problem = self._error or ("" if is_complete else "timed out while querying a member")
         return [analyze(self._with_facts(observation)) for observation in observations]
 
-    def _allow(self, seconds: float) -> None:
+    def _extend_deadline(self, seconds: float) -> None:
         self._deadline = max(self._deadline, time.monotonic() + seconds)
 
     def _wait_for(self, thread: threading.Thread) -> None:
@@ -130,7 +130,7 @@ class DriftObserver:
                 sharing.drop_if_dead(login, _CONNECT_SECONDS)
                 seconds = SECONDS + _PROXY_SECONDS * route.is_proxied(login)
                 seconds += sudo_password.SECONDS * sudo_password.is_usable(login)
-                self._allow(seconds)
+                self._extend_deadline(seconds)
             self._relays[instance.name] = partial(relay.dial, node)
             self._facts[instance.name] = nodes.inspect(instance.cluster, instance.data_dir, node)
         except WorkstationError as error:
@@ -162,12 +162,13 @@ class DriftObserver:
             unreached = {url: each for url, each in direct.items() if not each.reached}
             if unreached:
                 # Only the nodes can tell a closed port from a dead member, so wait for their facts.
-                self._allow(nodes.SECONDS)
+                self._extend_deadline(nodes.SECONDS)
                 self._has_unreached = True
             if relays := {
                 member.client_url: self._relays[node]
                 for member in cluster.members
-                if member.client_url in unreached and (node := self._way_to(member.name, cluster))
+                if member.client_url in unreached
+                and (node := self._find_relay_node(member.name, cluster))
             }:
                 # Query the reachable members again too, so that all Raft indexes are from about the
                 # same moment.
@@ -180,7 +181,7 @@ class DriftObserver:
         except OSError as error:
             self._error = error.strerror or str(error)
 
-    def _way_to(self, name: str, cluster: DesiredCluster) -> str:
+    def _find_relay_node(self, name: str, cluster: DesiredCluster) -> str:
         """Return the instance whose node can reach a member, if any: its own, or else a peer."""
         if name in self._node_threads:
             self._wait_for(self._node_threads[name])

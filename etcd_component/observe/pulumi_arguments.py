@@ -30,7 +30,7 @@ def invocation(project: Path, inline_stack: str = "") -> Invocation:
     `pulumi` instead, and passes its stack's full name as `inline_stack`.
     """
     processes = dict(children()) if inline_stack else {}
-    arguments = _serving(inline_stack, processes.values()) if inline_stack else ()
+    arguments = _find_inline_runner(inline_stack, processes.values()) if inline_stack else ()
     if not arguments:
         processes = dict(parents())
         arguments = nearest_pulumi(processes.values())
@@ -54,7 +54,7 @@ def to_replace(arguments: Sequence[str], environment: Mapping[str, str]) -> tupl
     return PulumiCommandLine.parse(arguments, environment).replaced
 
 
-def _serving(stack: str, command_lines: Iterable[Sequence[str]]) -> Sequence[str]:
+def _find_inline_runner(stack: str, command_lines: Iterable[Sequence[str]]) -> Sequence[str]:
     """Return the command line that runs a stack's inline program; empty unless just one does."""
     organization, _, name = stack.split("/")
     names, found = {stack, name, f"{organization}/{name}"}, []

@@ -66,7 +66,7 @@ def _plan_cluster(
     restore_number = progress.last_number(previous, cluster, destroy)
     mode = _mode(previous, adopted)
     founding = bootstrap.build_plan(previous, cluster, adopted, restore_number, destroy)
-    pki, access = _credentials(previous, cluster, now)
+    pki, access = _plan_credentials(previous, cluster, now)
     declared = membership.build_plan(
         previous, cluster, mode, pki, restoring, restore_number, destroy, postponed
     )
@@ -77,9 +77,9 @@ def _plan_cluster(
         mode=mode,
         bootstrap=founding,
         members=declared,
-        undeclared=membership.undeclared(previous, cluster),
-        lost_removals=membership.lost_removals(previous, cluster, restoring),
-        unjoined_removals=bootstrap.unjoined(previous, cluster, restoring, destroy),
+        undeclared=membership.find_undeclared(previous, cluster),
+        lost_removals=membership.find_lost_removals(previous, cluster, restoring),
+        unjoined_removals=bootstrap.find_unjoined_removals(previous, cluster, restoring, destroy),
         deletes_instances=bool(previous.instances.keys() - declared.keys()),
         restore=restoring,
         restore_number=restore_number,
@@ -98,7 +98,7 @@ def _plan_cluster(
     )
     return replace(
         plan,
-        operations=tuple(operations.asked(plan)),
+        operations=tuple(operations.list_requested(plan)),
         client_needs=tuple(client_needs.build_plan(plan)),
         trust_change=trust_change.build_plan(plan),
         departures=tuple(departures.find_all(plan)),
@@ -106,7 +106,7 @@ def _plan_cluster(
     )
 
 
-def _credentials(
+def _plan_credentials(
     previous: ClusterRecord, cluster: Cluster, now: float
 ) -> tuple[PkiPlan, AccessPlan]:
     """Plan PKI and access together: logins depend on the CAs, and certificates on the logins."""
@@ -119,11 +119,11 @@ def _credentials(
     issued = certificates.build_plan(previous.pki, cluster, trusted, revoked, switching, now)
     pki = PkiPlan(
         trust=trusted,
-        expired_ca=ca_renewal.expired(previous.pki, cluster.settings, now),
+        expired_ca=ca_renewal.find_expired(previous.pki, cluster.settings, now),
         rotation=ca_rotation.build_plan(previous.pki, cluster),
         certificates=issued,
         revocations=revoked,
-        token_key=trust_bundle.token_key(previous.pki, cluster),
+        token_key=trust_bundle.plan_token_key(previous.pki, cluster),
         former_files=former_files.build_plan(previous, cluster, issued),
     )
     return pki, access

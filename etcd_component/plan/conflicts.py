@@ -16,10 +16,10 @@ from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Situation, Trouble
 
 
-def must_wait(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_conflicts(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse each operation that must wait for another one."""
     situation = plan.previous.situation
-    for request in operations.reverted(plan):
+    for request in operations.find_reverted(plan):
         alone = replace(situation, under_way=frozenset({request.operation}))
         decision = table.decide(alone, Operation.REVERT)
         if decision.is_refused:
@@ -33,16 +33,16 @@ def must_wait(plan: ClusterPlan) -> Iterator[Problem]:
         # another is down. So a version change that has reached no member cannot block the move.
         minor = {Operation.UPGRADE, Operation.DOWNGRADE}
         situation = replace(situation, under_way=situation.under_way - minor)
-    if found := [*_refused(plan, situation, asked)]:
+    if found := [*_refuse_requests(plan, situation, asked)]:
         yield from found
     else:
         # The table lets a join that is under way continue. Decide again without that join, because
         # a further new member must still wait for the other operations.
         others = replace(situation, under_way=situation.under_way - {Operation.GROW})
-        yield from _refused(plan, others, operations.further(plan))
+        yield from _refuse_requests(plan, others, operations.find_further_joins(plan))
 
 
-def _refused(
+def _refuse_requests(
     plan: ClusterPlan, situation: Situation, asked: Iterable[OperationRequest]
 ) -> Iterator[Problem]:
     update = [each.operation for each in plan.operations]
@@ -56,16 +56,16 @@ def _refusal(plan: ClusterPlan, request: OperationRequest, decision: table.Decis
     """Return the refusal of a request, with advice that undoes no other edit."""
     undo = undo_advice.build_step(plan, request)
     ways = tuple(way.with_step(UNDO, undo) for way in decision.ways)
-    return Problem.at(plan.place, replace(decision, ways=ways).finding(request.denial))
+    return Problem.from_finding(plan.place, replace(decision, ways=ways).finding(request.denial))
 
 
-def must_wait_for_adoption(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_during_adoption(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse conflicts early during an adoption, where the advice of later checks is wrong."""
     if plan.adopting:
-        yield from must_wait(plan)
+        yield from refuse_conflicts(plan)
 
 
-def must_wait_for_valid_ca(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_while_ca_is_expired(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse the operations that must wait for a valid CA, in one message for all edits."""
     expired = plan.pki.expired_ca
     if expired is None:
@@ -85,16 +85,16 @@ def must_wait_for_valid_ca(plan: ClusterPlan) -> Iterator[Problem]:
             edit=Edit("etcd_version", running.version),
             version=running.version,
         )
-        yield Problem(plan.place, text, decision.named(keep))
+        yield Problem(plan.place, text, decision.append_rule(keep))
         return
-    for operation in _needing_etcd(plan):
+    for operation in _operations_needing_etcd(plan):
         if (decision := table.decide(situation, operation, recovery)).is_refused:
             denial = Coded("ca-expired", "its CA has expired,")
-            yield Problem.at(plan.place, decision.finding(denial))
+            yield Problem.from_finding(plan.place, decision.finding(denial))
             return
 
 
-def _needing_etcd(plan: ClusterPlan) -> list[Operation]:
+def _operations_needing_etcd(plan: ClusterPlan) -> list[Operation]:
     """Return the operations that connect to etcd, also within a creation or an adoption."""
     asked = {
         Operation.RESTART: bool(plan.restarting),

@@ -34,7 +34,7 @@ class HostingMachine:
     moves: bool = False
     """Its member had another address."""
 
-    def delay(self, answer: Answer) -> str:
+    def reason_to_wait(self, answer: Answer) -> str:
         """Return the reason to wait for this machine; empty if there is none."""
         may_boot = self.is_replaced or (self.moves and self.node.login.boot_seconds)
         if answer.is_of_password or not (self.is_new or (may_boot and not answer.mismatch)):

@@ -13,7 +13,7 @@ from etcd_component.shared.members import version
 from etcd_component.shared.operations.operations import DETAILS, Operation, minor_change
 
 
-def asked(plan: ClusterPlan) -> list[OperationRequest]:
+def list_requested(plan: ClusterPlan) -> list[OperationRequest]:
     """Return the operations by which the declared cluster differs from the recorded one."""
     previous, cluster = plan.previous, plan.cluster
     requests = []
@@ -22,17 +22,17 @@ def asked(plan: ClusterPlan) -> list[OperationRequest]:
             OperationRequest(Operation.RESTORE, Text("{etcd_restore} cannot replace the data"))
         )
     if previous.adoption.has_begun and previous.adoption.is_pending:
-        return [*requests, *_during_adoption(plan), *_of_access(plan)]
+        return [*requests, *_adoption_requests(plan), *_access_requests(plan)]
     if cluster.settings.adopt and not previous.adoption.is_finished:
         return [*requests, OperationRequest(Operation.ADOPTION, "the cluster cannot be adopted")]
     if not previous.members:
         return [*requests, OperationRequest(Operation.CREATE, "the cluster cannot be created")]
     return [
         *requests,
-        *_of_members(plan),
-        *_of_version(plan),
-        *_of_settings(plan),
-        *_of_access(plan),
+        *_member_requests(plan),
+        *_version_requests(plan),
+        *_setting_requests(plan),
+        *_access_requests(plan),
     ]
 
 
@@ -53,7 +53,7 @@ def only_removes_clients(plan: ClusterPlan) -> bool:
     return not (previous.under_way or operations)
 
 
-def reverted(plan: ClusterPlan) -> Iterator[OperationRequest]:
+def find_reverted(plan: ClusterPlan) -> Iterator[OperationRequest]:
     """Yield a request for each unfinished operation whose edit the inventory has undone.
 
     Only operations that can block others are considered.
@@ -82,25 +82,25 @@ def reverted(plan: ClusterPlan) -> Iterator[OperationRequest]:
     is_tried = (each.name in previous.instances for each in plan.joining)
     if Operation.GROW in previous.under_way and not any(is_tried):
         yield OperationRequest(Operation.GROW, "the new member cannot be taken back")
-    running = {minor_of(each) for each in _running(plan)}
+    running = {minor_of(each) for each in _running_versions(plan)}
     for change in previous.under_way & {Operation.UPGRADE, Operation.DOWNGRADE}:
         if running == {settings.minor}:
             yield OperationRequest(change, Text("{etcd_version} cannot go back"))
 
 
-def further(plan: ClusterPlan) -> Iterator[OperationRequest]:
+def find_further_joins(plan: ClusterPlan) -> Iterator[OperationRequest]:
     """Yield a request for the joins of further instances, while another join is under way."""
     new = [each.name for each in plan.joining if each.name not in plan.previous.instances]
     if Operation.GROW in plan.previous.under_way:
-        yield from _named(Operation.GROW, new, "cannot join")
+        yield from _request_for(Operation.GROW, new, "cannot join")
 
 
 def has_reached_version(plan: ClusterPlan) -> bool:
     """Return whether a member is known to run the declared minor version."""
-    return plan.cluster.settings.minor in map(minor_of, _running(plan))
+    return plan.cluster.settings.minor in map(minor_of, _running_versions(plan))
 
 
-def _named(operation: Operation, names: list[str], denial: str) -> Iterator[OperationRequest]:
+def _request_for(operation: Operation, names: list[str], denial: str) -> Iterator[OperationRequest]:
     if names:
         text = Coded(
             "operation-denied",
@@ -112,7 +112,7 @@ def _named(operation: Operation, names: list[str], denial: str) -> Iterator[Oper
         yield OperationRequest(operation, text, tuple(names))
 
 
-def _during_adoption(plan: ClusterPlan) -> Iterator[OperationRequest]:
+def _adoption_requests(plan: ClusterPlan) -> Iterator[OperationRequest]:
     """Yield the operations during an adoption.
 
     The members come from the adoption's record, because not all have joined in the state.
@@ -128,44 +128,48 @@ def _during_adoption(plan: ClusterPlan) -> Iterator[OperationRequest]:
     ]
     lost = names_of(plan.lost)
     yield OperationRequest(Operation.ADOPTION, "the cluster cannot be adopted")
-    yield from _named(Operation.GROW, sorted(declared.keys() - adopted.members), "cannot join")
-    yield from _named(Operation.SHRINK, sorted(adopted.members - declared.keys()), "cannot leave")
-    yield from _named(Operation.MOVE, moved, "cannot get a new address")
-    yield from _named(Operation.REMOVE_LOST, lost, "cannot be marked lost")
+    yield from _request_for(
+        Operation.GROW, sorted(declared.keys() - adopted.members), "cannot join"
+    )
+    yield from _request_for(
+        Operation.SHRINK, sorted(adopted.members - declared.keys()), "cannot leave"
+    )
+    yield from _request_for(Operation.MOVE, moved, "cannot get a new address")
+    yield from _request_for(Operation.REMOVE_LOST, lost, "cannot be marked lost")
     if adopted.version:
-        yield from _change(adopted.version, cluster.settings.version)
+        yield from _request_version_change(adopted.version, cluster.settings.version)
 
 
-def _of_members(plan: ClusterPlan) -> Iterator[OperationRequest]:
+def _member_requests(plan: ClusterPlan) -> Iterator[OperationRequest]:
     moving = names_of(each for each in plan.staying if each.begins_move)
     repaired = names_of(each for each in plan.staying if each.repairs)
     lost = names_of(plan.members_to(MemberAction.REMOVE_LOST))
     if Operation.CREATE not in plan.previous.under_way:
-        yield from _named(Operation.GROW, names_of(plan.joining), "cannot join")
-    yield from _named(Operation.SHRINK, names_of(plan.undeclared), "cannot leave")
-    yield from _named(Operation.MOVE, moving, "cannot get a new address")
-    yield from _named(Operation.REJOIN, names_of(plan.rejoining), "cannot rejoin")
-    yield from _named(Operation.REPAIR, repaired, "cannot be repaired")
-    yield from _named(Operation.REMOVE_LOST, lost, "cannot be removed")
+        yield from _request_for(Operation.GROW, names_of(plan.joining), "cannot join")
+    yield from _request_for(Operation.SHRINK, names_of(plan.undeclared), "cannot leave")
+    yield from _request_for(Operation.MOVE, moving, "cannot get a new address")
+    yield from _request_for(Operation.REJOIN, names_of(plan.rejoining), "cannot rejoin")
+    yield from _request_for(Operation.REPAIR, repaired, "cannot be repaired")
+    yield from _request_for(Operation.REMOVE_LOST, lost, "cannot be removed")
 
 
-def _running(plan: ClusterPlan) -> list[str]:
-    rollouts = (plan.previous.of(each.name).rollout for each in plan.present)
+def _running_versions(plan: ClusterPlan) -> list[str]:
+    rollouts = (plan.previous.instance(each.name).rollout for each in plan.present)
     return [rollout.version for rollout in rollouts if rollout and rollout.version]
 
 
-def _of_version(plan: ClusterPlan) -> Iterator[OperationRequest]:
+def _version_requests(plan: ClusterPlan) -> Iterator[OperationRequest]:
     wanted = plan.cluster.settings.version
-    behind = [each for each in _running(plan) if version.is_change(each, wanted)]
+    behind = [each for each in _running_versions(plan) if version.is_change(each, wanted)]
     if behind:
         # A change that skips a minor version has a refusal of its own.
         if not version.skip_objection(minor_of(behind[0]), minor_of(wanted)):
-            yield from _change(behind[0], wanted)
+            yield from _request_version_change(behind[0], wanted)
     elif release := plan.previous.release:
-        yield from _change(release.version, wanted)
+        yield from _request_version_change(release.version, wanted)
 
 
-def _change(running: str, wanted: str) -> Iterator[OperationRequest]:
+def _request_version_change(running: str, wanted: str) -> Iterator[OperationRequest]:
     denial = Text("{etcd_version} cannot change from {running}", running=running)
     if version.is_change(running, wanted):
         yield OperationRequest(minor_change(running, wanted), denial)
@@ -173,9 +177,9 @@ def _change(running: str, wanted: str) -> Iterator[OperationRequest]:
         yield OperationRequest(Operation.PATCH_RELEASE, denial)
 
 
-def _of_settings(plan: ClusterPlan) -> Iterator[OperationRequest]:
+def _setting_requests(plan: ClusterPlan) -> Iterator[OperationRequest]:
     previous, cluster = plan.previous, plan.cluster
-    yield from _named(Operation.RESTART, names_of(plan.restarting), "cannot restart")
+    yield from _request_for(Operation.RESTART, names_of(plan.restarting), "cannot restart")
     if any(each.raises_quota for each in plan.present):
         yield OperationRequest(Operation.RAISE_QUOTA, Text("{etcd_quota} cannot be raised"))
     # An edit that skips steps has a refusal of its own, which names them all.
@@ -189,7 +193,7 @@ def _of_settings(plan: ClusterPlan) -> Iterator[OperationRequest]:
         yield OperationRequest(Operation.PORT_CHANGE, Text("{etcd_peer_port} cannot change"))
 
 
-def _of_access(plan: ClusterPlan) -> Iterator[OperationRequest]:
+def _access_requests(plan: ClusterPlan) -> Iterator[OperationRequest]:
     if plan.access.cert_logins.turns_off:
         yield OperationRequest(
             Operation.END_CERT_LOGINS, Text("{etcd_cert_logins} cannot be turned off")
@@ -201,4 +205,4 @@ def _of_access(plan: ClusterPlan) -> Iterator[OperationRequest]:
         if plan.access.root.changes:
             yield OperationRequest(Operation.PASSWORD_ROTATION, "root's password cannot change")
         removed = [*map(str, plan.access.dropped)]
-        yield from _named(Operation.REMOVE_ACCESS, removed, "cannot be removed")
+        yield from _request_for(Operation.REMOVE_ACCESS, removed, "cannot be removed")

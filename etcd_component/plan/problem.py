@@ -33,7 +33,7 @@ class Problem:
     """What the message has between the text and the remedy."""
 
     @classmethod
-    def at(cls, place: str, finding: MachineFinding) -> Self:
+    def from_finding(cls, place: str, finding: MachineFinding) -> Self:
         """Return a refusal at `place` from the finding of a rule that is shared with the agent."""
         return cls(place, finding.problem, finding.fix)
 

@@ -417,7 +417,7 @@ class StackPlan:
     run: RunContext = field(default_factory=RunContext)
     observed: Observations = field(default_factory=Observations, repr=False)
     refusals: tuple[Problem, ...] = ()
-    """The refusals of the stages that `checks.checked` has run. It sets `warnings` too."""
+    """The refusals of the stages that `checks.run_stages` has run. It sets `warnings` too."""
     warnings: tuple[Problem, ...] = ()
 
     def cluster(self, name: str) -> ClusterPlan:

@@ -19,7 +19,7 @@ def remark(plan: ClusterPlan, report: Report) -> str:
     return parts and f"cluster {plan.cluster.name}: the nodes are ahead of the state: {parts}"
 
 
-def up_to_date(plan: ClusterPlan, report: Report) -> list[str]:
+def up_to_date_members(plan: ClusterPlan, report: Report) -> list[str]:
     """Name the members that run with all that the update installs, and so will not restart."""
     facts = {row.name: row.facts for row in report.rows if row.facts}
     return [
@@ -29,9 +29,12 @@ def up_to_date(plan: ClusterPlan, report: Report) -> list[str]:
     ]
 
 
-def remaining(plan: ClusterPlan, report: Report) -> ClusterPlan:
+def remaining_plan(plan: ClusterPlan, report: Report) -> ClusterPlan:
     """Return the plan without the restarts that are already done, which no gate can refuse."""
-    over = {name: replace(plan.members[name], restarts=False) for name in up_to_date(plan, report)}
+    over = {
+        name: replace(plan.members[name], restarts=False)
+        for name in up_to_date_members(plan, report)
+    }
     return replace(plan, members={**plan.members, **over})
 
 
@@ -62,7 +65,7 @@ def _parts(plan: ClusterPlan, report: Report) -> Iterator[str]:
             if each.is_rejoin_raised and facts[each.name].rejoin >= each.instance.rejoin
         ],
         "run<s|> with the declared version and files already, and <does|do> not restart": [
-            name for name in up_to_date(plan, report) if plan.members[name].restarts
+            name for name in up_to_date_members(plan, report) if plan.members[name].restarts
         ],
     }
     return (sentence(names, outcome) for outcome, names in outcomes.items() if names)

@@ -37,7 +37,7 @@ def warnings(report: Report, plan: ClusterPlan) -> Iterator[Message]:
     is_failing = (report.sides or (reached and not report.has_quorum)) and not plan.restore
     rank = Rank.URGENT if is_failing else Rank.WARNING
     if findings:
-        yield replace(_drift(report, plan, findings), rank=rank)
+        yield replace(_drift_warning(report, plan, findings), rank=rank)
     yield from map(Message, _notes_on_updates(report))
     place = f"cluster {report.cluster.name}: "
     for loss in split_brain.losses(report.sides, plan):
@@ -48,7 +48,7 @@ def warnings(report: Report, plan: ClusterPlan) -> Iterator[Message]:
             yield Message(text, code="refusal", rank=rank)
 
 
-def _drift(report: Report, plan: ClusterPlan, findings: Sequence[Finding]) -> Message:
+def _drift_warning(report: Report, plan: ClusterPlan, findings: Sequence[Finding]) -> Message:
     if all(finding.type is NOT_INSPECTED for finding in findings):
         verdict = "was not fully checked for drift"
         if not any(row.ssh_failure for row in report.rows):

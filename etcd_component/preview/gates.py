@@ -15,7 +15,7 @@ from etcd_component.model.words import join_words
 from etcd_component.plan.types import ClusterPlan, names_of
 from etcd_component.preview import split_brain
 from etcd_component.shared.diagnosis import reconnect
-from etcd_component.shared.machine.finding import in_sentences
+from etcd_component.shared.machine.finding import format_sentences
 from etcd_component.shared.members import gate, leaving, next_start
 from etcd_component.shared.members import version as decide
 from etcd_component.shared.observation.member import ObservedMember
@@ -28,10 +28,10 @@ from etcd_component.status.results import Report, Row
 
 def refusals(report: Report, plan: ClusterPlan) -> Iterator[str]:
     """Yield the reasons why the nodes would refuse the update."""
-    if reason := _hand_back(report, plan) or _missing_disk(report, plan):
+    if reason := _check_hand_back(report, plan) or _check_disks(report, plan):
         yield reason
         return
-    if plan.restore and (reason := _restore(report, plan)):
+    if plan.restore and (reason := _check_restore(report, plan)):
         yield reason
     if plan.restore or plan.pki.replaces_expired_ca:
         return
@@ -41,28 +41,28 @@ def refusals(report: Report, plan: ClusterPlan) -> Iterator[str]:
         yield from filter(None, [split_brain.refusal(report.sides, plan, raises_quota=is_higher)])
         return
     rows = [row for row in report.rows if row.observed.listed or row.observed.is_voter]
-    if reason := _lower_quota(rows, plan):
+    if reason := _check_quota(rows, plan):
         yield reason
         return
     for lost in [row for row in rows if row.name in names_of(plan.lost)]:
         rows.remove(lost)
-        verdict = leaving.remove_lost(lost.observed, _members(rows))
+        verdict = leaving.decide_remove_lost(lost.observed, _members(rows))
         if isinstance(verdict, Refuse):
             yield f"{lost.name} could not be removed: {verdict.reason}"
             return
     # A node checks a new version before the rejoins, but waits for members that are starting.
-    rows = _with_healthy(rows, _started(rows, plan))
-    if reason := _version(report, rows, plan):
+    rows = _with_healthy(rows, _started_early(rows, plan))
+    if reason := _check_version(report, rows, plan):
         yield reason
         return
     rejoins = names_of(plan.rejoining)
     rows, report = _with_healthy(rows, rejoins), _without_cured_alarms(report, rejoins)
-    yield from _restarting(report, rows, plan)
-    yield from _joining(report, rows, names_of(plan.joining))
-    yield from _leaving(rows, plan)
+    yield from _check_restarts(report, rows, plan)
+    yield from _check_joins(report, rows, names_of(plan.joining))
+    yield from _check_removals(rows, plan)
 
 
-def _started(rows: Sequence[Row], plan: ClusterPlan) -> set[str]:
+def _started_early(rows: Sequence[Row], plan: ClusterPlan) -> set[str]:
     """Return the stopped members that the update starts before it needs the cluster."""
     stopped = {row.name for row in rows if _is_stopped(row)}
     # A member's own restart starts it too, but comes after all joins and earlier restarts.
@@ -81,7 +81,7 @@ def _with_healthy(rows: list[Row], names: Collection[str]) -> list[Row]:
     regains_quorum = not has_quorum and len(voters & running) >= quorum.quorum(len(voters))
     applied = max((row.observed.applied for row in rows), default=0)
 
-    def healthy(row: Row) -> Row:
+    def assume_healthy(row: Row) -> Row:
         observed = replace(
             row.observed,
             error="",
@@ -95,7 +95,7 @@ def _with_healthy(rows: list[Row], names: Collection[str]) -> list[Row]:
         return replace(row, observed=observed)
 
     back = running if regains_quorum else names
-    return [healthy(row) if row.name in back else row for row in rows]
+    return [assume_healthy(row) if row.name in back else row for row in rows]
 
 
 def _without_cured_alarms(report: Report, rejoins: Collection[str]) -> Report:
@@ -114,7 +114,7 @@ def _without_cured_alarms(report: Report, rejoins: Collection[str]) -> Report:
     return replace(report, raised=tuple(raised))
 
 
-def _hand_back(report: Report, plan: ClusterPlan) -> str:
+def _check_hand_back(report: Report, plan: ClusterPlan) -> str:
     """Return why a hand-back that is under way blocks the update; empty if none does.
 
     A hand-back is the only operation that leaves no trace in the state.
@@ -123,10 +123,10 @@ def _hand_back(report: Report, plan: ClusterPlan) -> str:
     situation = Situation(seen.under_way & only, irreversible=seen.irreversible & only)
     decisions = (table.decide(situation, each.operation) for each in plan.operations)
     decision = next((each for each in decisions if each.is_refused), None)
-    return decision.named(decision.reason + "; " + decision.remedy) if decision else ""
+    return decision.append_rule(decision.reason + "; " + decision.remedy) if decision else ""
 
 
-def _missing_disk(report: Report, plan: ClusterPlan) -> str:
+def _check_disks(report: Report, plan: ClusterPlan) -> str:
     """Return why a member that the update would start cannot run; empty if all have disks."""
     early = (each for each in plan.present if each.starts_early)
     started = names_of([*early, *plan.rejoining, *plan.restarting, *plan.joining])
@@ -138,7 +138,7 @@ def _missing_disk(report: Report, plan: ClusterPlan) -> str:
     return ""
 
 
-def _restore(report: Report, plan: ClusterPlan) -> str:
+def _check_restore(report: Report, plan: ClusterPlan) -> str:
     """Return why no running member could restore the data.
 
     The text is empty if a member could, or if the cluster has only one member.
@@ -150,7 +150,7 @@ def _restore(report: Report, plan: ClusterPlan) -> str:
     return reasons[0] if len(reasons) > 1 and all(reasons) else ""
 
 
-def _lower_quota(rows: Sequence[Row], plan: ClusterPlan) -> str:
+def _check_quota(rows: Sequence[Row], plan: ClusterPlan) -> str:
     """Return why the new quota is too low for the largest database; empty if it is not."""
     wanted = plan.cluster.settings.quota_bytes
     reasons = (
@@ -161,7 +161,7 @@ def _lower_quota(rows: Sequence[Row], plan: ClusterPlan) -> str:
     return next(filter(None, reasons), "")
 
 
-def _version(report: Report, rows: Sequence[Row], plan: ClusterPlan) -> str:
+def _check_version(report: Report, rows: Sequence[Row], plan: ClusterPlan) -> str:
     """Return why no member can change its minor version; empty if one can, or none has to."""
     wanted = plan.cluster.settings.version
     running = [row for row in rows if row.declared is not None and row.observed.version]
@@ -171,28 +171,28 @@ def _version(report: Report, rows: Sequence[Row], plan: ClusterPlan) -> str:
     survey = decide.Survey(_members(rows), alarms=report.raised)
     change = decide.VersionChange(changing[0].name, changing[0].observed.version, wanted, survey)
     reason = (
-        in_sentences(decide.skip_objection(change.begin, change.desired))
+        format_sentences(decide.skip_objection(change.begin, change.desired))
         or decide.survey_fault(survey, wanted)
-        or in_sentences(decide.objection(change))
+        or format_sentences(decide.objection(change))
     )
     return reason and f"no member can change to etcd {wanted}: " + reason
 
 
-def _restarting(report: Report, rows: Sequence[Row], plan: ClusterPlan) -> Iterator[str]:
+def _check_restarts(report: Report, rows: Sequence[Row], plan: ClusterPlan) -> Iterator[str]:
     # A member that is down restarts without the gate.
     gated = [row for row in rows if row.name in names_of(plan.restarting) and _is_active(row)]
     if gated and gate.alarm_fault(report.raised):
         yield f"no member restarts while an alarm is raised ({join_words(report.alarms)})"
     alarms = tuple(alarm for alarm in report.raised if alarm.kind == NOSPACE)
     # The gate disarms NOSPACE if all members have room.
-    if not defrag.keeps_alarm(_members(rows)):
+    if not defrag.describe_full_members(_members(rows)):
         alarms = ()
     blocked: dict[str, list[str]] = {}
     for row in gated:
         view = _view(row, rows, alarms, plan.cluster.settings.quota_bytes)
-        verdict = gate.refusal(view)
+        verdict = gate.find_refusal(view)
         if not verdict and (
-            reason := _no_next_start(row, plan) or _cannot_reconnect(row, report, view)
+            reason := _check_next_start(row, plan) or _check_reconnect(row, report, view)
         ):
             yield reason
             return
@@ -200,12 +200,12 @@ def _restarting(report: Report, rows: Sequence[Row], plan: ClusterPlan) -> Itera
             yield Text("no member restarts while {reason}", reason=verdict.reason)
             return
         if isinstance(verdict, Refuse):
-            blocked.setdefault(_unhealthy(rows) or verdict.reason, []).append(row.name)
+            blocked.setdefault(_describe_unhealthy(rows) or verdict.reason, []).append(row.name)
     for fault, names in blocked.items():
         yield fault + f", so {join_words(names)} would not restart"
 
 
-def _no_next_start(row: Row, plan: ClusterPlan) -> str:
+def _check_next_start(row: Row, plan: ClusterPlan) -> str:
     """Return why a member's data would not survive its restart; empty if it would.
 
     Other obstacles to its start are ignored, because the update may fix them first.
@@ -216,7 +216,7 @@ def _no_next_start(row: Row, plan: ClusterPlan) -> str:
     return next_start.objection(row.name, of_data, has_backups=bool(row.facts.backups))
 
 
-def _cannot_reconnect(row: Row, report: Report, view: gate.View) -> str:
+def _check_reconnect(row: Row, report: Report, view: gate.View) -> str:
     """Return why the member could not connect to the other voters again; empty if it could."""
     voters = {each.name for each in view.members if each.is_voter}
     # Ignore the links to members that do not answer now. The update may yet start or move them, so
@@ -258,16 +258,16 @@ def _members(rows: Sequence[Row]) -> tuple[ObservedMember, ...]:
     return tuple(row.observed for row in rows)
 
 
-def _joining(report: Report, rows: Sequence[Row], joins: Sequence[str]) -> Iterator[str]:
+def _check_joins(report: Report, rows: Sequence[Row], joins: Sequence[str]) -> Iterator[str]:
     """Yield why etcd itself would refuse these joins; the agent has no decision for them."""
     voters = [row for row in rows if row.observed.is_voter]
     if joins and any(alarm.kind == CORRUPT for alarm in report.raised):
         yield f"the alarm CORRUPT is raised, so {join_words(joins)} could not join"
     elif joins and not quorum.may_add(len(voters), sum(row.observed.healthy for row in voters)):
-        yield f"{_unhealthy(rows)}, so {join_words(joins)} could not join"
+        yield f"{_describe_unhealthy(rows)}, so {join_words(joins)} could not join"
 
 
-def _leaving(rows: Sequence[Row], plan: ClusterPlan) -> Iterator[str]:
+def _check_removals(rows: Sequence[Row], plan: ClusterPlan) -> Iterator[str]:
     # Members leave last, so the new voters have joined by then.
     voters = {
         name: ObservedMember(name, error="", healthy=True) for name in names_of(plan.cluster.voters)
@@ -275,11 +275,11 @@ def _leaving(rows: Sequence[Row], plan: ClusterPlan) -> Iterator[str]:
     voters |= {each.name: each for each in _members(rows) if each.is_voter}
     for name in names_of(plan.leaving):
         own = voters.pop(name, None)
-        if own and isinstance(verdict := leaving.leave(own, [*voters.values()]), Refuse):
+        if own and isinstance(verdict := leaving.decide_leave(own, [*voters.values()]), Refuse):
             yield f"{name} could not leave: {verdict.reason}"
             return
 
 
-def _unhealthy(rows: Sequence[Row]) -> str:
+def _describe_unhealthy(rows: Sequence[Row]) -> str:
     voters = (row for row in rows if row.observed.is_voter and not row.observed.healthy)
     return join_words(f"{row.name} is unhealthy ({row.observed.health})" for row in voters)

@@ -8,8 +8,8 @@ from types import MappingProxyType
 
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Cluster
-from etcd_component.model.words import agreeing, join_words, sentence
-from etcd_component.plan.members.removals import by_cluster, successor, undeclared
+from etcd_component.model.words import inflect, join_words, sentence
+from etcd_component.plan.members.removals import find_undeclared, group_by_cluster, successor
 from etcd_component.plan.observations import Occupants
 from etcd_component.plan.restore import fence_warnings
 from etcd_component.plan.types import ClusterPlan
@@ -19,7 +19,7 @@ from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.state.records.stack import StackRecord
 
 
-def leaving(
+def describe_leaving(
     previous: StackRecord,
     plans: Sequence[ClusterPlan] = (),
     handed_back: Mapping[str, bool] = MappingProxyType({}),
@@ -31,42 +31,43 @@ def leaving(
     `handed_back` has the answer for the instances whose nodes were asked.
     """
     clusters = [plan.cluster for plan in plans]
-    for name, instances in by_cluster(undeclared(previous, clusters)).items():
+    for name, instances in group_by_cluster(find_undeclared(previous, clusters)).items():
         # An instance whose node was never contacted has nothing to remove.
         installed = [each for each in instances if each.is_installed]
-        yield from replaced(installed, occupants)
+        yield from describe_replaced(installed, occupants)
         contacted = [each for each in installed if not successor(each, occupants)]
         plan = next((each for each in plans if each.cluster.name == name), None)
         whole = plan is None
         if kept := [each for each in contacted if (each.retained if whole else each.stays_member)]:
             contacted = [each for each in contacted if each not in kept]
             yield (
-                retain_option.of_members(plan, kept)
+                retain_option.describe_members(plan, kept)
                 if plan
-                else retain_option.of_cluster(name, kept)
+                else retain_option.describe_cluster(name, kept)
             )
         returning = previous.cluster(name).adoption.returning
         if kept := [each for each in contacted if each.name in returning]:
             yield f"the unfinished adoption of cluster {name} is undone: " + sentence(
-                _named(kept), "<is|are> handed back, and keep<s|> running with <its|their> data"
+                _names_with_addresses(kept),
+                "<is|are> handed back, and keep<s|> running with <its|their> data",
             )
         others = [each for each in contacted if each.name not in returning]
         if gone := [each for each in others if handed_back.get(each.name)]:
             yield sentence(
-                _named(gone),
+                _names_with_addresses(gone),
                 f"of cluster {name} <was|were> handed back, and <is|are> removed from the state"
                 " only; <it keeps|they keep> running with <its|their> data",
             )
         if removed := [each for each in others if each not in gone]:
-            clauses = [*_removal(name, removed, whole=whole)]
+            clauses = [*_removal_clauses(name, removed, whole=whole)]
             unasked = {each.name for each in removed} - handed_back.keys()
             if whole and unasked & {*previous.cluster(name).adoption.from_other_tool}:
                 clauses.append("only members that were handed back keep running with their data")
-            unless = retain_option.if_deleted_with(each.deleted_with for each in removed)
+            unless = retain_option.deleted_with_caveat(each.deleted_with for each in removed)
             yield join("; ", [*clauses, *unless])
         if lost := [each for each in instances if each.lost]:
             yield sentence(
-                _named(lost),
+                _names_with_addresses(lost),
                 Text(
                     "of cluster {name}, marked {etcd_lost}, <is|are> removed from the state only;"
                     " nothing changes on <its node|their nodes>",
@@ -74,10 +75,10 @@ def leaving(
                 ),
             )
         if whole:
-            yield from fence_warnings.of_destroy(previous.cluster(name))
+            yield from fence_warnings.warn_of_destroy(previous.cluster(name))
 
 
-def replaced(instances: Iterable[InstanceRecord], occupants: Occupants) -> Iterator[str]:
+def describe_replaced(instances: Iterable[InstanceRecord], occupants: Occupants) -> Iterator[str]:
     """Yield a sentence for each instance whose machine was seen to hold another instance."""
     for instance in instances:
         if other := successor(instance, occupants):
@@ -87,19 +88,24 @@ def replaced(instances: Iterable[InstanceRecord], occupants: Occupants) -> Itera
             )
 
 
-def _removal(cluster: str, removed: Sequence[InstanceRecord], *, whole: bool) -> Iterator[str]:
+def _removal_clauses(
+    cluster: str, removed: Sequence[InstanceRecord], *, whole: bool
+) -> Iterator[str]:
     """Yield the clauses of a sentence on who is removed, and what happens to the data."""
     if whole:
-        yield f"cluster {cluster} is destroyed: {sentence(_named(removed), 'stop<s|>')}"
+        yield (
+            f"cluster {cluster} is destroyed:"
+            f" {sentence(_names_with_addresses(removed), 'stop<s|>')}"
+        )
     else:
-        yield sentence(_named(removed), f"leave<s|> cluster {cluster}")
+        yield sentence(_names_with_addresses(removed), f"leave<s|> cluster {cluster}")
     if kept := [each for each in removed if each.retained]:
-        yield f"{_data(kept)} is kept, and nothing is uninstalled (retain_on_delete)"
+        yield f"{_name_data(kept)} is kept, and nothing is uninstalled (retain_on_delete)"
         removed = [each for each in removed if not each.retained]
     if deleted := [each for each in removed if each.removes_data]:
-        yield Text("{data} is deleted ({etcd_rm_data})", data=_data(deleted))
+        yield Text("{data} is deleted ({etcd_rm_data})", data=_name_data(deleted))
     if kept := [each for each in removed if not each.removes_data]:
-        yield Text("{data} is kept ({etcd_rm_data:false})", data=_data(kept))
+        yield Text("{data} is kept ({etcd_rm_data:false})", data=_name_data(kept))
     if whole and deleted and any(each.final_snapshot for each in removed):
         yield f"a final snapshot stays in {FINAL_SNAPSHOTS} on each node"
     elif whole and deleted:
@@ -108,16 +114,16 @@ def _removal(cluster: str, removed: Sequence[InstanceRecord], *, whole: bool) ->
         )
 
 
-def _data(instances: Sequence[InstanceRecord]) -> str:
+def _name_data(instances: Sequence[InstanceRecord]) -> str:
     known = [instance for instance in instances if instance.data_dir]
     directories = sorted({instance.data_dir for instance in known})
     if len(directories) > 1:
         directories = [f"{instance.data_dir} on {instance.address}" for instance in known]
     where = f" in {join_words(directories)}" if directories else ""
-    return agreeing("<its|their> data", instances) + where
+    return inflect("<its|their> data", instances) + where
 
 
-def safeguards(previous: StackRecord, clusters: Sequence[Cluster]) -> Iterator[str]:
+def announce_safeguards(previous: StackRecord, clusters: Sequence[Cluster]) -> Iterator[str]:
     """Yield a sentence for each cluster that `etcd_safeguard` begins to protect."""
     for cluster in clusters:
         if cluster.settings.safeguard and not previous.cluster(cluster.name).protected:
@@ -128,5 +134,5 @@ def safeguards(previous: StackRecord, clusters: Sequence[Cluster]) -> Iterator[s
             )
 
 
-def _named(instances: Sequence[InstanceRecord]) -> list[str]:
+def _names_with_addresses(instances: Sequence[InstanceRecord]) -> list[str]:
     return [instance.located for instance in instances]

@@ -7,13 +7,13 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.quorum import quorum
-from etcd_component.model.words import agreeing, sentence
-from etcd_component.plan.engine.retain_option import STATE_ONLY, real_removal
+from etcd_component.model.words import inflect, sentence
+from etcd_component.plan.engine.retain_option import STATE_ONLY, advise_real_removal
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.instance import InstanceRecord
 
 
-def of_members(plan: ClusterPlan, kept: Sequence[InstanceRecord]) -> str:
+def describe_members(plan: ClusterPlan, kept: Sequence[InstanceRecord]) -> str:
     """Describe the retained members, which are no longer declared but do not leave."""
     effect = f"STAY<S|> IN cluster {plan.cluster.name}, and keep<s|> running with <its|their> data"
     if plan.restore:
@@ -29,11 +29,11 @@ def of_members(plan: ClusterPlan, kept: Sequence[InstanceRecord]) -> str:
         what=sentence(
             [each.located for each in kept], f"<is|are> {STATE_ONLY}: <it|they> {effect}"
         ),
-        way=real_removal(agreeing("<it|them>", kept)),
+        way=advise_real_removal(inflect("<it|them>", kept)),
     )
 
 
-def of_cluster(name: str, kept: Sequence[InstanceRecord]) -> str:
+def describe_cluster(name: str, kept: Sequence[InstanceRecord]) -> str:
     """Describe the retained instances of a cluster that is destroyed."""
     what = sentence(
         [each.located for each in kept],
@@ -41,10 +41,10 @@ def of_cluster(name: str, kept: Sequence[InstanceRecord]) -> str:
         " data, and no final snapshot is taken there. The stack forgets its keys and passwords, so"
         " only an adoption can manage <it|them> again",
     )
-    return Text("{what}. {way}", what=what, way=real_removal("the cluster"))
+    return Text("{what}. {way}", what=what, way=advise_real_removal("the cluster"))
 
 
-def if_deleted_with(resources: Iterable[str]) -> Iterator[str]:
+def deleted_with_caveat(resources: Iterable[str]) -> Iterator[str]:
     """Yield a caveat if the uninstall is skipped when Pulumi deletes another resource.
 
     It is not known here whether Pulumi deletes that resource.

@@ -11,7 +11,7 @@ from etcd_component.shared.members.sides import Side
 
 def losses(found: Sequence[Side], plan: ClusterPlan) -> Iterator[str]:
     """Yield a warning for each side that the update gives up."""
-    gone = _losing_data(plan)
+    gone = _members_losing_data(plan)
     for side in found:
         if gone.issuperset(side.names):
             yield (
@@ -29,7 +29,7 @@ def refusal(found: Sequence[Side], plan: ClusterPlan, *, raises_quota: bool) -> 
         side
         for side in found
         if not ({*side.names} <= {*names_of(plan.rejoining)} and sides.side_to_join(side, found))
-        if side.running or not {*side.names} <= _losing_data(plan)
+        if side.running or not {*side.names} <= _members_losing_data(plan)
     ]
     lost = [name for name in names_of(plan.lost) if sides.side_of(name, found)]
     # The restart gate lets a higher quota pass, but no update starts a stopped side.
@@ -42,5 +42,5 @@ def refusal(found: Sequence[Side], plan: ClusterPlan, *, raises_quota: bool) -> 
     )
 
 
-def _losing_data(plan: ClusterPlan) -> set[str]:
+def _members_losing_data(plan: ClusterPlan) -> set[str]:
     return {*names_of([*plan.rejoining, *plan.leaving, *plan.lost])}

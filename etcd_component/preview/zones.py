@@ -12,23 +12,27 @@ from etcd_component.plan.types import ClusterPlan
 
 def changes(plan: ClusterPlan) -> Iterator[str]:
     """Name the zones of a running cluster that change."""
-    zones, reassigned = Zones.of(plan.cluster), plan.zones.reassigned
+    zones, reassigned = Zones.from_cluster(plan.cluster), plan.zones.reassigned
     for zone in (*zones.names(reassigned), None):
-        if names := zones.within(zone, reassigned):
-            yield f"{join_words(names)} {'are' if names[1:] else 'is'} now in {_described(zone)}"
+        if names := zones.instances_in(zone, reassigned):
+            yield (
+                f"{join_words(names)} {'are' if names[1:] else 'is'} now in {_describe_zone(zone)}"
+            )
     if plan.zones.changes_leader_zone:
-        yield f"leader transfers now prefer {_described(zones.leader)}"
+        yield f"leader transfers now prefer {_describe_zone(zones.leader)}"
 
 
-def _described(zone: str | None) -> str:
+def _describe_zone(zone: str | None) -> str:
     if has_placeholder(zone):
         return "a zone that is not known yet"
     return f"zone {zone}" if zone else "no zone"
 
 
-def leader_transfer(cluster: Cluster, leader: str, *, only_with_changes: bool = False) -> str:
+def announce_leader_transfer(
+    cluster: Cluster, leader: str, *, only_with_changes: bool = False
+) -> str:
     """Return a sentence if the update will take the leadership from `leader`; else empty."""
-    preferred = Zones.of(cluster).preferred(each.name for each in cluster.voters)
+    preferred = Zones.from_cluster(cluster).preferred_leaders(each.name for each in cluster.voters)
     if not leader or not preferred or leader in preferred:
         return ""
     if only_with_changes:

@@ -37,10 +37,10 @@ def agent() -> bytes:
     The bytes must be the same on every colleague's machine. So line endings are normalised, and the
     archive is not compressed, because the result would depend on the version of zlib.
     """
-    return packed(Path(__file__).parents[1])
+    return pack(Path(__file__).parents[1])
 
 
-def packed(directory: Path) -> bytes:
+def pack(directory: Path) -> bytes:
     """Return an archive of the agent's packages in `directory`."""
     contents = {"__main__.py": _MAIN.encode(), "etcd_component/__init__.py": b""}
     for package in PACKAGES:

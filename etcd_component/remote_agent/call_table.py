@@ -15,7 +15,7 @@ class Call(NamedTuple):
     key: str = ""
     """A key of the JSON document that the command must print, if any."""
     has_proof: bool = True
-    """Whether the command must print the line that `command_line.proves` looks for."""
+    """Whether the command must print the line that `command_line.has_proof` looks for."""
     name_flag: str = "--name"
     """The option that takes the instance's name; empty if the command applies to any."""
     answers_despite_failure: Callable[[Mapping[str, Any]], bool] = lambda _: False

@@ -26,7 +26,7 @@ from etcd_component.shared.values.json_object import json_object
 from etcd_component.ssh import client
 from etcd_component.ssh.client import SshClient
 from etcd_component.ssh.diagnosis.command_failures import failure_reason
-from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merged
+from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
 from etcd_component.ssh.diagnosis.failures import Kind, failure, kind_of
 from etcd_component.ssh.errors import InspectionError, StalledError
 from etcd_component.ssh.exchange import ProgramOffer
@@ -78,7 +78,7 @@ class CallAnswer:
     document: dict[str, Any] = field(repr=False)
     """The JSON document; empty for a command that prints none."""
 
-    def decoded(self, kind: type[_T]) -> _T:
+    def decode(self, kind: type[_T]) -> _T:
         """Return the document as a dataclass. Raises CallError."""
         try:
             return from_json(kind, self.document)
@@ -98,7 +98,7 @@ class Agent:
     """The stack's ID, which the node compares with its claim."""
 
     @classmethod
-    def of(cls, instance: Instance, owner: str = "") -> "Agent":
+    def from_instance(cls, instance: Instance, owner: str = "") -> "Agent":
         """Return the agent on the node of an instance."""
         return cls(instance.node.login, instance.cluster, instance.name, owner)
 
@@ -120,29 +120,31 @@ class Agent:
         flags = (word for pair in subject.items() if all(pair) for word in pair)
         with _connecting(self):
             ended = _send(self, [command, *flags, *options], seconds or call.seconds, stdin)
-        return _answer(self, call, ended)
+        return _parse_answer(self, call, ended)
 
     def call_installed(self, command: str, line: str, stdin: str) -> CallAnswer:
         """Run a step's command line with whichever agent is installed. Raises CallError."""
         call = CALLS[command]
-        line = children.named(f"etcd-node {command}", line)
+        line = children.with_name(f"etcd-node {command}", line)
         with _connecting(self):
             ended = client.run_once(self.login, line, stdin.encode(), call.seconds)
-        return _answer(self, call, ended)
+        return _parse_answer(self, call, ended)
 
 
-def guest(login: Login, requests: str = "[]", seconds: float = GUEST.seconds) -> CallAnswer:
+def run_guest(login: Login, requests: str = "[]", seconds: float = GUEST.seconds) -> CallAnswer:
     """Run the guest on a server with these JSON requests. Raises CallError."""
     server = Agent(login)
     line, program = command_line.guest(sudo=login.sudo)
     with _connecting(server):
         ended = client.run_once(login, line, program + requests.encode(), seconds)
     if ended[0] == NOT_ROOT_STATUS:
-        raise CallError(server, sudoers.not_root(route.effective(login)), NOT_ROOT_STATUS)
-    return _answer(server, GUEST, ended)
+        raise CallError(
+            server, sudoers.not_root_failure(route.effective_login(login)), NOT_ROOT_STATUS
+        )
+    return _parse_answer(server, GUEST, ended)
 
 
-def uploads(node: SshClient, sizes: Sequence[int], stdin: str) -> tuple[str, CallAnswer]:
+def run_uploads_script(node: SshClient, sizes: Sequence[int], stdin: str) -> tuple[str, CallAnswer]:
     """Run `first_contact/uploads.py`; return the startup files' output and the answer.
 
     Raises CallError.
@@ -150,8 +152,8 @@ def uploads(node: SshClient, sizes: Sequence[int], stdin: str) -> tuple[str, Cal
     agent = Agent(node)
     line, script = command_line.script("uploads", [*map(str, sizes)], sudo=node.login.sudo)
     with _connecting(agent):
-        done = client.session(node, line, script + stdin.encode(), UPLOADS.seconds)
-    return done.greeting, _answer(agent, UPLOADS, (done.status, done.stdout, done.stderr))
+        done = client.run_session(node, line, script + stdin.encode(), UPLOADS.seconds)
+    return done.greeting, _parse_answer(agent, UPLOADS, (done.status, done.stdout, done.stderr))
 
 
 def first_answer(
@@ -176,14 +178,16 @@ def summary(errors: Sequence[CallError], problem: str = "", advice: str = "") ->
 
     A refused password for sudo is returned alone, because the advice would mislead.
     """
-    shared = merged(MachineFailure(e.agent.name, e.agent.login.host, e.reason) for e in errors)
+    shared = merge_failures(
+        MachineFailure(e.agent.name, e.agent.login.host, e.reason) for e in errors
+    )
     text = join("; ", (f"{join_words(e.names)}: " + e.words + e.likewise for e in shared))
     whole = problem + " (" + text + ")" + advice if problem else text
-    return sudoers.first_of_password(each.named for each in errors) or whole
+    return sudoers.first_password_failure(each.named for each in errors) or whole
 
 
 def _send(agent: Agent, words: Sequence[str], seconds: float, stdin: str | BinaryIO) -> _Ended:
-    line, program = command_line.loaded(words, sudo=agent.login.sudo)
+    line, program = command_line.with_loader(words, sudo=agent.login.sudo)
     rest = io.BytesIO(stdin.encode()) if isinstance(stdin, str) else stdin
     rest.seek(0)
     sent = ProgramOffer(program, rest)
@@ -204,10 +208,10 @@ def _connecting(agent: Agent) -> Iterator[None]:
         raise CallError(agent, reason) from None
 
 
-def _answer(agent: Agent, call: Call, ended: _Ended) -> CallAnswer:
+def _parse_answer(agent: Agent, call: Call, ended: _Ended) -> CallAnswer:
     status, stdout, stderr = ended
     document, output = _split(stdout, call.key)
-    has_ended = not call.has_proof or command_line.proves(stdout)
+    has_ended = not call.has_proof or command_line.has_proof(stdout)
     if status == 0 and has_ended and (document or not call.key):
         return CallAnswer(agent, output, document)
     if status and document and call.answers_despite_failure(document):
@@ -215,7 +219,9 @@ def _answer(agent: Agent, call: Call, ended: _Ended) -> CallAnswer:
     # A forced command may echo its input, so quote only the first line up to any `{`. Secrets are
     # only in JSON, or follow the program.
     first = stdout.strip().partition("\n")[0].partition("{")[0].strip()[:200]
-    reason = failure_reason(agent.login, status, stderr, first) if status else _not_run(first)
+    reason = (
+        failure_reason(agent.login, status, stderr, first) if status else _not_run_failure(first)
+    )
     raise CallError(agent, reason, status, is_lost=client.WENT_AWAY in stderr)
 
 
@@ -226,11 +232,13 @@ def _split(stdout: str, key: str) -> tuple[dict[str, Any], str]:
         # Another program may have printed text without a newline before it.
         _, start, rest = lines[index].partition('{"')
         if key in (document := json_object(start + rest)):
-            return node_output.in_document(document), "\n".join(lines[:index] + lines[index + 1 :])
+            return node_output.mark_commands_in_json(document), "\n".join(
+                lines[:index] + lines[index + 1 :]
+            )
     return {}, stdout
 
 
-def _not_run(printed: str) -> str:
+def _not_run_failure(printed: str) -> str:
     quote = f" (it printed `{printed}`)" if printed and printed.isprintable() else ""
     fix = "remove the key's forced command, or give the user a login shell that runs commands"
     return failure(f"its login did not run the command{quote}", by_hand(Action.OTHER, fix))

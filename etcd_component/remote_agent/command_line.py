@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from importlib import resources
 
 from etcd_component.advice.text import Text
-from etcd_component.debug_log.children import named
+from etcd_component.debug_log.children import with_name
 from etcd_component.remote_agent import agent_file, guest_file
 from etcd_component.shared.machine import monitor_paths, paths
 from etcd_component.shared.machine.python import INSTALL_PYTHON, MINORS, TRIAL
@@ -57,7 +57,7 @@ _RECEIVE = (
 )
 
 
-def quoted(word: str) -> str:
+def quote(word: str) -> str:
     """Quote a word for sh, bash, zsh, fish and tcsh.
 
     `shlex.quote` is not enough: fish expands a backslash in quotes, tcsh an exclamation mark, and
@@ -77,7 +77,7 @@ def command_line(argv: Sequence[str], options: Sequence[str | Sequence[str]] = (
     Each of `options` is a flag, or a flag with its values.
     """
     lines = [[option] if isinstance(option, str) else option for option in options]
-    return " \\\n  ".join(" ".join(map(quoted, line)) for line in [argv, *lines])
+    return " \\\n  ".join(" ".join(map(quote, line)) for line in [argv, *lines])
 
 
 def with_option(line: str, *option: str) -> str:
@@ -88,7 +88,7 @@ def with_option(line: str, *option: str) -> str:
 _SUDO = ("sudo", "-n")
 
 
-def as_root(*, sudo: bool) -> Sequence[str]:
+def sudo_prefix(*, sudo: bool) -> Sequence[str]:
     """Return the words that prefix a command line: `sudo -n` if `sudo`, else none."""
     return _SUDO if sudo else ()
 
@@ -100,15 +100,15 @@ def without_sudo(line: str) -> str:
 
 def with_sudo(line: str, *, sudo: bool) -> str:
     """Return the command line with a leading sudo if `sudo`, else without."""
-    return " ".join([*as_root(sudo=sudo), without_sudo(line)])
+    return " ".join([*sudo_prefix(sudo=sudo), without_sudo(line)])
 
 
 def receive(path: str, sha256: str, *, sudo: bool) -> str:
     """Return the command line that stores its input at `path` if that has the given SHA-256."""
-    return command_line([*as_root(sudo=sudo), "sh", "-c", _RECEIVE, "sh"], [path, sha256])
+    return command_line([*sudo_prefix(sudo=sudo), "sh", "-c", _RECEIVE, "sh"], [path, sha256])
 
 
-def loaded(argv: Sequence[str], *, sudo: bool = False) -> tuple[str, bytes]:
+def with_loader(argv: Sequence[str], *, sudo: bool = False) -> tuple[str, bytes]:
     """Return the command line and the program that run `etcd-node ARGV` without installing it.
 
     The program is this package's agent, for a `ProgramOffer`. The loader is part of the line, so
@@ -118,36 +118,38 @@ def loaded(argv: Sequence[str], *, sudo: bool = False) -> tuple[str, bytes]:
     installed = [str(paths.PROGRAM), str(monitor_paths.PROGRAM)]
     arguments = json.dumps([installed, agent_file.sha256(), len(program), INSTALL_PYTHON])
     loader = f"exec({_source('loader')!r});main(*{arguments})"
-    return named(" ".join(["etcd-node", *argv[:1]]), _python(loader, argv, sudo=sudo)), program
+    return with_name(" ".join(["etcd-node", *argv[:1]]), _python(loader, argv, sudo=sudo)), program
 
 
 def script(module: str, argv: Sequence[str], *, sudo: bool = False) -> tuple[str, bytes]:
     """Return the command line and the start of the input for a script of `agent/first_contact`."""
-    return _piped(module, _source(module).encode(), argv, sudo=sudo)
+    return _pipe_program(module, _source(module).encode(), argv, sudo=sudo)
 
 
 def guest(*, sudo: bool) -> tuple[str, bytes]:
     """Return the command line and the start of the input for the guest, like `script`."""
-    return _piped("guest", guest_file.guest(), (), sudo=sudo)
+    return _pipe_program("guest", guest_file.guest(), (), sudo=sudo)
 
 
-def _piped(name: str, program: bytes, argv: Sequence[str], *, sudo: bool) -> tuple[str, bytes]:
+def _pipe_program(
+    name: str, program: bytes, argv: Sequence[str], *, sudo: bool
+) -> tuple[str, bytes]:
     loader = f"import sys;exec(sys.stdin.buffer.read({len(program)}))"
-    return named(name, _python(loader, argv, sudo=sudo)), program
+    return with_name(name, _python(loader, argv, sudo=sudo)), program
 
 
 def _python(code: str, argv: Sequence[str], *, sudo: bool) -> str:
     # RHEL's sudo removes /usr/local from PATH.
     shell = f'PATH=/usr/local/bin:$PATH; {_CHOOSE_PYTHON}; exec "$python" -ISXutf8 -c "$@"'
-    return command_line([*as_root(sudo=sudo), "sh", "-c", shell, "sh", code, *argv])
+    return command_line([*sudo_prefix(sudo=sudo), "sh", "-c", shell, "sh", code, *argv])
 
 
-def log_in(name: str) -> str:
+def login_script(name: str) -> str:
     """Return the script for `sh -s` that creates the upload directory for program `name`."""
     return _start(name, "login")
 
 
-def start(name: str) -> str:
+def start_script(name: str) -> str:
     """Return the script that claims or uninstalls, even if program `name` is not installed.
 
     It runs as `sh -s -- STEP FILE CHECK OPTIONS...`. For `claim` it runs FILE, whose SHA-256 must
@@ -157,7 +159,7 @@ def start(name: str) -> str:
     return _start(name, "program")
 
 
-def if_present(instance: str) -> str:
+def if_present_script(instance: str) -> str:
     """Return the script for `sh -s -- COMMAND OPTIONS...` that succeeds on a wiped node too.
 
     Like `uninstall`, it runs the installed agent, or else the agent that was uploaded for
@@ -173,7 +175,7 @@ def if_present(instance: str) -> str:
     )
 
 
-def if_claimed() -> str:
+def if_claimed_script() -> str:
     """Return the script for `sh -s -- COMMAND OPTIONS...` that ignores the agent's failure.
 
     It is for a step that precedes the claim, on a machine that may be wiped or new.
@@ -192,10 +194,10 @@ def _start(name: str, module: str) -> str:
 
 def _source(module: str) -> str:
     file = resources.files("etcd_component") / "agent" / "first_contact" / f"{module}.py"
-    return _condensed(file.read_text(encoding="utf-8"))
+    return _condense(file.read_text(encoding="utf-8"))
 
 
-def _condensed(source: str) -> str:
+def _condense(source: str) -> str:
     """Strip comments, one-line docstrings and indentation width from a Python program.
 
     The state holds many copies of the result.
@@ -208,7 +210,7 @@ def _condensed(source: str) -> str:
     return "\n".join([*lines, ""])
 
 
-def proves(stdout: str) -> bool:
+def has_proof(stdout: str) -> bool:
     """Return whether this output is from a completed run of the agent.
 
     Exit status 0 is no proof: the key may have a forced command, or the login shell may ignore its
@@ -218,12 +220,12 @@ def proves(stdout: str) -> bool:
     return _SUCCESS.search(stdout) is not None
 
 
-def labelled(stdout: str, label: str) -> str:
+def labelled_value(stdout: str, label: str) -> str:
     """Return the value that a script has printed as `LABEL: VALUE` among other text, if any."""
     return stdout.partition(f"{label}: ")[2].partition("\n")[0]
 
 
-def no_proof(name: str, where: str, output: str | None) -> str:
+def no_proof_message(name: str, where: str, output: str | None) -> str:
     """Return the error for a step that succeeded although the agent did not run.
 
     `output` is None if it may be secret.

@@ -76,7 +76,7 @@ def subject(step: str) -> str:
     return resource_names.subject_of(step, SERVICES)
 
 
-def of_step(step: str, line: str) -> str:
+def prefix_subject(step: str, line: str) -> str:
     """Prefix a line with the step's subject, unless it already begins with a member's name."""
     if member := _MEMBER.match(line):
         # The step for a lost member runs on another member of its cluster.
@@ -93,12 +93,12 @@ def warnings(step: str, lines: Iterable[str]) -> Iterator[Message]:
         if line.startswith(ANNOTATION):
             annotation = _RESULT.sub("", line, count=1)
         elif line.startswith(WARNING) and not _PROOF.fullmatch(line):
-            headline = of_step(step, line.removeprefix(WARNING).rstrip())
-            yield _annotated(Message(node_output.with_commands(headline)), annotation)
+            headline = prefix_subject(step, line.removeprefix(WARNING).rstrip())
+            yield _apply_annotation(Message(node_output.mark_commands(headline)), annotation)
             annotation = ""
 
 
-def _annotated(plain: Message, annotation: str) -> Message:
+def _apply_annotation(plain: Message, annotation: str) -> Message:
     if not annotation:
         return plain
     # Another program of the login may have written into the annotation's line and damaged it.

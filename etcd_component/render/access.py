@@ -28,7 +28,9 @@ def logins(
 ) -> list[EtcdLogin]:
     """Return the logins of the users that have a password, for `restore-prepare`."""
     granted = {
-        role.name: [each.as_json() for each in permissions.desired(map(_range, role.permissions))]
+        role.name: [
+            each.as_json() for each in permissions.merge_grants(map(_range, role.permissions))
+        ]
         for role in roles
     }
     return [
@@ -44,7 +46,7 @@ def logins(
 
 def _range(permission: Permission) -> permissions.RangePermission:
     access, scope, *keys = permission_words(permission)
-    return permissions.RangePermission.of(
+    return permissions.RangePermission.from_bytes(
         access, *key_range(scope, *(key.encode() for key in keys))
     )
 

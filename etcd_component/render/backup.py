@@ -48,16 +48,16 @@ def settings(
         "tick": min(max(backup.every // _TICKS, 60), 600),
         "rank": voters.index(instance.name),
         "voters": len(voters),
-        "keep": keep(backup),
+        "keep": retention_counts(backup),
         "recipients": backup.encrypted_for,
         "root_password_generation": cluster.settings.root_password_generation,
         "login": {"name": USER, "password": password},
-        "targets": stores(backup, cluster.settings),
+        "targets": store_arguments(backup, cluster.settings),
     }
     return json.dumps(document)
 
 
-def keep(backup: Backup) -> dict[str, int]:
+def retention_counts(backup: Backup) -> dict[str, int]:
     """Return how many backups are kept, by the fields of the agent's `Keep`."""
     return {
         "last": backup.keep_last,
@@ -72,7 +72,7 @@ def stack_id(cluster: Cluster, owner: str) -> str:
     return cluster.settings.backup_stack or stack_of(owner)
 
 
-def stores(backup: Backup, settings: Settings | None = None) -> dict[str, dict[str, Any]]:
+def store_arguments(backup: Backup, settings: Settings | None = None) -> dict[str, dict[str, Any]]:
     """Return the arguments of `open_store` by target, including the keys and the proxy."""
     return {
         target.name: {
@@ -97,7 +97,7 @@ def _proxy(target: BackupTarget, settings: Settings | None) -> dict[str, str]:
     return {"proxy": settings.proxy, "proxy_login": settings.proxy_login or ""}
 
 
-def guarded(cluster: Cluster) -> str:
+def risky_settings(cluster: Cluster) -> str:
     """Return the settings that are hard to undo, as one word.
 
     A backup is taken before they change.

@@ -101,7 +101,7 @@ def _patroni(bundle: ClientBundle, directory: str) -> str:
         "password": bundle.password,
     }
     lines += ["  protocol: https", *(f"  {key}: {_yaml(text)}" for key, text in settings.items())]
-    return _joined(lines)
+    return _join_lines(lines)
 
 
 def _vip_manager(bundle: ClientBundle, directory: str) -> str:
@@ -119,7 +119,7 @@ def _vip_manager(bundle: ClientBundle, directory: str) -> str:
         "etcd-cert-file": f"{directory}/{CERTIFICATE}",
         "etcd-key-file": f"{directory}/{KEY}",
     }
-    return _joined([*lines, *(f"{key}: {_yaml(text)}" for key, text in settings.items())])
+    return _join_lines([*lines, *(f"{key}: {_yaml(text)}" for key, text in settings.items())])
 
 
 def _kubeadm(bundle: ClientBundle, directory: str) -> str:
@@ -134,19 +134,19 @@ def _kubeadm(bundle: ClientBundle, directory: str) -> str:
         *(f"      - {_yaml(url)}" for url in _urls(bundle)),
         *(f"    {key}: {_yaml(f'{directory}/{file}')}" for key, file in files.items()),
     ]
-    return _joined(lines)
+    return _join_lines(lines)
 
 
 def _k3s(bundle: ClientBundle, directory: str) -> str:
     settings = {"endpoint": ",".join(_urls(bundle)), **_kubernetes_paths(directory)}
     lines = (f"datastore-{key}: {_yaml(text)}" for key, text in settings.items())
-    return _joined(["# For /etc/rancher/k3s/config.yaml.d on each server.", *lines])
+    return _join_lines(["# For /etc/rancher/k3s/config.yaml.d on each server.", *lines])
 
 
 def _api_server(bundle: ClientBundle, directory: str) -> str:
     """Return the API server's arguments, one on each line and without quotes."""
     settings = {"servers": ",".join(_urls(bundle)), **_kubernetes_paths(directory)}
-    return _joined(f"--etcd-{key}={text}" for key, text in settings.items())
+    return _join_lines(f"--etcd-{key}={text}" for key, text in settings.items())
 
 
 def _kubernetes_paths(directory: str) -> dict[str, str]:
@@ -176,7 +176,7 @@ def shell_lines(variables: Mapping[str, str]) -> str:
     if "ETCDCTL_USER" not in variables:
         # Unset any user that the shell still has, because etcd would prefer it to the certificate.
         exports.append("unset ETCDCTL_USER ETCDCTL_PASSWORD")
-    return _joined([*exports, f'export NO_PROXY="${{NO_PROXY:-${{no_proxy:-}}}},{hosts}"'])
+    return _join_lines([*exports, f'export NO_PROXY="${{NO_PROXY:-${{no_proxy:-}}}},{hosts}"'])
 
 
 def _urls(bundle: ClientBundle) -> list[str]:
@@ -188,5 +188,5 @@ def _yaml(text: str) -> str:
     return yaml.safe_dump(text, default_style='"', allow_unicode=True, width=2**30).rstrip("\n")
 
 
-def _joined(lines: Iterable[str]) -> str:
+def _join_lines(lines: Iterable[str]) -> str:
     return "".join(f"{line}\n" for line in lines)

@@ -57,7 +57,7 @@ def _settings(settings: Settings) -> dict[str, Any]:
 
 def _corruption_checks(settings: Settings) -> dict[str, Any]:
     """Return the configured feature gates, with the corruption checks on by default."""
-    if not minors.like(settings.minor).feature_gates:
+    if not minors.record_or_newest(settings.minor).feature_gates:
         return {
             "experimental-initial-corrupt-check": True,
             "experimental-compact-hash-check-enabled": True,

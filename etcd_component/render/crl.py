@@ -7,7 +7,7 @@ etcd read DER (3.5 also PEM). etcd only checks the serials: not signature, issue
 from collections.abc import Iterable
 
 
-def signed(ca_cert: str, ca_key: str, serials: Iterable[int]) -> bytes:
+def sign(ca_cert: str, ca_key: str, serials: Iterable[int]) -> bytes:
     """Return a CRL in DER with these serials, signed by the CA (PEM) and valid as long as it."""
     # This import takes 0.1 s, which the preview of a new cluster can do without.
     from cryptography import x509

@@ -17,7 +17,7 @@ SCHEMA = 1
 
 def cluster_document(cluster: Cluster) -> dict[str, Any]:
     """Return the desired roles, users, clients, timers, zones and proxy, as stored in the state."""
-    defrag, zones = cluster.settings.defrag, Zones.of(cluster)
+    defrag, zones = cluster.settings.defrag, Zones.from_cluster(cluster)
     proxy = {"url": cluster.settings.proxy, "exempt": list(cluster.settings.no_proxy)}
     accepted = list(cluster.settings.accept_demotion)
     return {

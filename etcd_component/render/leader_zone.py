@@ -6,4 +6,4 @@ from etcd_component.model.zones import Zones
 
 def is_due(cluster: Cluster, instance: Instance) -> bool:
     """Return whether the update writes the preference on this node."""
-    return bool(Zones.of(cluster).leader) and not instance.keeps_preference
+    return bool(Zones.from_cluster(cluster).leader) and not instance.keeps_preference

@@ -27,11 +27,11 @@ def renderer(service: NodeService) -> Renderer:
     return cast("Renderer", importlib.import_module(f"etcd_component.render.{module}"))
 
 
-def due(cluster: Cluster, instance: Instance) -> list[NodeService]:
+def list_due(cluster: Cluster, instance: Instance) -> list[NodeService]:
     """Return the services that an instance is to have."""
     return [each for each in SERVICES if renderer(each).is_due(cluster, instance)]
 
 
 def preflight_flags(cluster: Cluster, instance: Instance) -> list[tuple[str, str]]:
     """Return the flags that make a preflight check that the services' unit names are free."""
-    return [("--service", each.name) for each in due(cluster, instance) if each.units]
+    return [("--service", each.name) for each in list_due(cluster, instance) if each.units]

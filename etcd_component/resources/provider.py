@@ -28,7 +28,7 @@ from etcd_component.resources.components.monitor import Monitor, MonitorArgs
 from etcd_component.resources.components.provider_names import (
     camel_case,
     in_schema_terms,
-    python_arguments,
+    to_python_arguments,
 )
 from etcd_component.resources.engine import run
 from etcd_component.resources.guards import failed_steps
@@ -94,9 +94,9 @@ class Components(Provider):
         self._run = run.current()
         sdk.rewrite_log(in_schema_terms)
         if resource_type == resource_types.CLUSTER:
-            return self._cluster(name, python_arguments(inputs, CLUSTER), options)
+            return self._cluster(name, to_python_arguments(inputs, CLUSTER), options)
         if resource_type == resource_types.MONITOR:
-            return self._monitor(name, python_arguments(inputs, MONITOR), options)
+            return self._monitor(name, to_python_arguments(inputs, MONITOR), options)
         raise display.run_error(f"{resource_type} cannot be declared. Fix: use Cluster or Monitor")
 
     def require_success(self) -> None:

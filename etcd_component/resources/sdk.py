@@ -151,7 +151,7 @@ def hide_exit_code() -> None:
 def as_run_error() -> Iterator[None]:
     """Turn InvalidInventory or a local failure into a RunError, which has no traceback."""
     try:
-        with local_failures.reported():
+        with local_failures.translate_errors():
             yield
     except (InvalidInventory, WorkstationError) as errors:
         raise display.run_error(str(errors)) from None
@@ -171,13 +171,13 @@ def watch_end_of_program(clusters: Sequence[pulumi.Resource]) -> None:
         def register_at_end(outputs: Any) -> None:
             root.has_failed = sys.exception() is not None
             if clusters[1:] and not pulumi.runtime.is_dry_run():
-                _sync_await(_settled(clusters))
+                _sync_await(_await_registrations(clusters))
             register(outputs)
 
         root.register_outputs = register_at_end
 
 
-async def _settled(resources: Sequence[pulumi.Resource]) -> None:
+async def _await_registrations(resources: Sequence[pulumi.Resource]) -> None:
     """Wait until each resource is registered or its dependency failed. Stop at any other error."""
     for registered in asyncio.as_completed([each.urn.future() for each in resources]):
         try:

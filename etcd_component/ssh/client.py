@@ -71,7 +71,7 @@ _CAUSE = re.compile(
 )
 
 
-def _without_prompts() -> dict[str, str]:
+def _promptless_environment() -> dict[str, str]:
     """Return an environment in which OpenSSH runs no askpass program.
 
     DISPLAY is removed, because releases before 8.4 run ssh-askpass even if it is empty.
@@ -118,11 +118,11 @@ class SshClient:
         else:
             sharing.log_in(self.login, self.dial_seconds, seconds)
             argv = launcher.for_command(self.login, self.dial_seconds, before, options)
-        with local_failures.reported():
+        with local_failures.translate_errors():
             return children.start(
                 [*argv, line],
                 label=label,
-                env=_without_prompts() | sudo_password.environment(),
+                env=_promptless_environment() | sudo_password.environment(),
                 cwd=paths.program_directory(),  # The stack's key file may be relative.
                 # With a bastion, `ssh` starts a second process, which must be killed too.
                 start_new_session=True,
@@ -162,7 +162,7 @@ def prepare(
     needs_agent = any(host_login.agent for logins in hosts.values() for host_login in logins)
     if needs_agent and not os.environ.get("SSH_AUTH_SOCK"):
         raise InspectionError(NO_AGENT)
-    with local_failures.reported(local_failures.temporary_directory()):
+    with local_failures.translate_errors(local_failures.temporary_directory()):
         return _write_client(login, hosts, directory, dial_seconds, key_type)
 
 
@@ -186,9 +186,9 @@ def _write_client(
 
 
 @contextlib.contextmanager
-def prepared(login: Login, parent: Path | None = None, **options: Any) -> Iterator[SshClient]:
+def open_temporary(login: Login, parent: Path | None = None, **options: Any) -> Iterator[SshClient]:
     """Yield a client that is prepared in a private temporary directory; see `prepare`."""
-    with local_failures.reported(local_failures.temporary_directory()):
+    with local_failures.translate_errors(local_failures.temporary_directory()):
         directory = tempfile.TemporaryDirectory(prefix="etcd-login-", dir=parent)
     with directory as name:
         yield prepare(login, Path(name, "ssh"), **options)
@@ -198,7 +198,7 @@ def run_once(
     login: Login, line: str, stdin: bytes | exchange.ProgramOffer, seconds: float
 ) -> tuple[int, str, str]:
     """Prepare a temporary client, and run one command with it; see `run_command`."""
-    with prepared(login) as client:
+    with open_temporary(login) as client:
         return run_command(client, line, stdin, seconds)
 
 
@@ -219,7 +219,7 @@ def _host_section(alias: str, logins: Sequence[Login], directory: Path, key_type
         "Port": str(login.port),
         "User": f'"{login.user}"',
         "HostKeyAlias": alias,
-        "UserKnownHostsFile": _quoted(known_hosts),
+        "UserKnownHostsFile": _quote_path(known_hosts),
         "GlobalKnownHostsFile": "/dev/null",
         "StrictHostKeyChecking": "yes" if login.host_key else "no",
         "PreferredAuthentications": "publickey",
@@ -239,12 +239,12 @@ def _host_section(alias: str, logins: Sequence[Login], directory: Path, key_type
     if not any(login.agent for login in logins):
         options |= {"IdentitiesOnly": "yes", "IdentityAgent": "none"}
     lines = [f"{key} {value}" for key, value in options.items()]
-    key_files = [_quoted(file) for file in _write_keys(alias, logins, directory)]
+    key_files = [_quote_path(file) for file in _write_keys(alias, logins, directory)]
     lines += [f"IdentityFile {file}" for file in key_files or ["none"]]
     return f"Host {alias}\n" + "".join(f"  {line}\n" for line in lines)
 
 
-def _quoted(path: Path) -> str:
+def _quote_path(path: Path) -> str:
     """Quote a path for ssh_config(5). The path may have blanks and `%`."""
     return '"' + str(path).replace("%", "%%") + '"'
 
@@ -278,7 +278,7 @@ def _decrypt(key: Path, passphrase: str) -> bool:
     done = children.run(
         ["ssh-keygen", "-p", "-N", "", "-f", str(key)],
         input=f"{passphrase}\n".encode(),
-        env=_without_prompts(),
+        env=_promptless_environment(),
         # Without a terminal, it reads the passphrase from its standard input.
         start_new_session=True,
         capture_output=True,
@@ -313,8 +313,8 @@ def run_command(
     *,
     verbose: bool = False,
 ) -> tuple[int, str, str]:
-    """Run a command like `session`, and return its exit status, stdout and stderr."""
-    done = session(client, command, stdin, seconds, verbose=verbose)
+    """Run a command like `run_session`, and return its exit status, stdout and stderr."""
+    done = run_session(client, command, stdin, seconds, verbose=verbose)
     return done.status, done.stdout, done.stderr
 
 
@@ -329,7 +329,7 @@ class SshSession:
     """What the shell's startup files have printed before `stdout`."""
 
 
-def session(
+def run_session(
     client: SshClient,
     command: str,
     stdin: bytes | exchange.ProgramOffer,
@@ -339,15 +339,15 @@ def session(
 ) -> SshSession:
     """Run a command on a node.
 
-    If the machine asks for another user, the login counts as refused; see `other_user`. Raises
-    InspectionError if the command takes longer than `seconds`, and WorkstationError if this machine
-    has failed.
+    If the machine asks for another user, the login counts as refused; see `other_user_advice`.
+    Raises InspectionError if the command takes longer than `seconds`, and WorkstationError if this
+    machine has failed.
     """
     has_sudo = command.startswith(_SUDO)
     line = _SUDO_WITH_MARK + command.removeprefix(_SUDO) if has_sudo else command
     start = partial(
         client.start,
-        children.named(children.name_of(command), line),
+        children.with_name(children.name_of(command), line),
         *(["-v"] if verbose else []),
         before=f"echo {_STARTED}; ",
         seconds=seconds,
@@ -362,7 +362,7 @@ def session(
         if client.shares and _is_stuck(client, process):
             # Restarting is safe: the input is not sent yet, and no command changes anything without
             # its input.
-            end(process)
+            abort(process)
             process = start()
     except NoLoginError as failed:
         return SshSession(UNREACHABLE, "", failed.log)
@@ -371,14 +371,14 @@ def session(
     try:
         stdout, stderr = exchange.communicate(process, stdin, seconds)
     except OSError:  # The file with the input cannot be read.
-        end(process)
+        abort(process)
         raise
     except subprocess.TimeoutExpired as expired:
-        end(process)
+        abort(process)
         stdout, stderr = expired.stdout or b"", expired.stderr or b""
         if not _OTHER_USER.search(stdout.decode(errors="replace")):
             if starts := stdout.count(_STARTED.encode()):
-                reason = _stalled(client.login, seconds, has_sudo=has_sudo, starts=starts)
+                reason = _timeout_failure(client.login, seconds, has_sudo=has_sudo, starts=starts)
                 raise StalledError(reason) from None
             raise InspectionError(f"ssh timed out after {seconds:g} s") from None
     output, log = stdout.decode(errors="replace"), stderr.decode(errors="replace")
@@ -388,8 +388,12 @@ def session(
     greeting, has_started, own = output.partition(f"{_STARTED}\n")
     if not has_started:
         if process.returncode == UNREACHABLE:
-            denials.note(client.login, log)
-            log += _cause(client, deadline - time.monotonic()) if _NO_CAUSE.fullmatch(log) else ""
+            denials.remember(client.login, log)
+            log += (
+                _diagnose_closed_connection(client, deadline - time.monotonic())
+                if _NO_CAUSE.fullmatch(log)
+                else ""
+            )
         elif client.shares:
             # An open connection keeps its forced command and its login shell even after they are
             # corrected, so log in again next time.
@@ -408,7 +412,7 @@ def _raise_if_local(login: Login, ended: SshSession, *, has_sudo: bool) -> None:
         launcher.require_own_directory(ended.stderr)
 
 
-def _stalled(login: Login, seconds: float, *, has_sudo: bool, starts: int) -> Failure:
+def _timeout_failure(login: Login, seconds: float, *, has_sudo: bool, starts: int) -> Failure:
     """Return the failure of a command that timed out after printing `starts` marks."""
     if has_sudo and starts == 1:
         problem = Coded(
@@ -446,7 +450,7 @@ def _is_stuck(client: SshClient, process: subprocess.Popen[bytes]) -> bool:
         return sharing.identity(client.login) != used and not output.select(0)
 
 
-def _cause(client: SshClient, seconds: float) -> str:
+def _diagnose_closed_connection(client: SshClient, seconds: float) -> str:
     """Connect again without a key, and return the log lines that show who closes the connection.
 
     The command itself cannot run with `-v`, because that adds sshd's `Banner` to its standard
@@ -463,7 +467,7 @@ def _cause(client: SshClient, seconds: float) -> str:
         log = process.communicate(timeout=seconds)[1].decode(errors="replace")
     except subprocess.TimeoutExpired:
         log_ignored()
-        end(process)
+        abort(process)
         return ""
     lines = [found[0] for found in _CAUSE.finditer(log)]
     greetings = [line for line in lines if line.startswith(GREETED)]
@@ -488,12 +492,12 @@ def try_sftp(client: SshClient, seconds: float) -> tuple[bool, str]:
     try:
         printed, _ = process.communicate(timeout=seconds)
     except subprocess.TimeoutExpired:
-        end(process)
+        abort(process)
         raise InspectionError(f"SFTP timed out after {seconds:g} s") from None
     return process.returncode == 0, printed.decode(errors="replace")
 
 
-def other_user(log: str) -> str:
+def other_user_advice(log: str) -> str:
     """Return the problem and its fix if a cloud image asks for another user; else empty."""
     refusal = _OTHER_USER.search(log)
     if refusal is None:
@@ -513,7 +517,7 @@ def kill(process: subprocess.Popen[bytes]) -> None:
         os.killpg(process.pid, signal.SIGKILL)
 
 
-def end(process: subprocess.Popen[bytes]) -> None:
+def abort(process: subprocess.Popen[bytes]) -> None:
     """Kill an `ssh` process like `kill`, and wait for it."""
     kill(process)
     # A shared connection holds the pipes until its machine answers, so they are not read.

@@ -71,12 +71,12 @@ def host_key_types(login: Login) -> frozenset[str]:
         return frozenset()
     try:
         with (
-            local_failures.reported(),
+            local_failures.translate_errors(),
             socket.create_connection((login.host, login.port), _OFFER_SECONDS) as connected,
         ):
             connected.sendall(_GREETING)
             with connected.makefile("rb") as stream:
-                return _offered(stream)
+                return _read_host_key_algorithms(stream)
     except (OSError, struct.error):
         log_ignored(login.host)
         return frozenset()
@@ -138,7 +138,7 @@ def _sends_banner(connected: socket.socket, deadline: float) -> bool:
     return True
 
 
-def _offered(stream: BinaryIO) -> frozenset[str]:
+def _read_host_key_algorithms(stream: BinaryIO) -> frozenset[str]:
     while not (line := stream.readline(_MAX_BYTES)).startswith(b"SSH-"):
         if not line:
             return frozenset()

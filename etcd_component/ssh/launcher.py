@@ -121,7 +121,7 @@ def arguments(program: Sequence[str]) -> Mapping[str, str] | None:
     return {name: value for name, value in pairs if value}
 
 
-def login_of(values: Mapping[str, str], *, sudo: bool) -> Login:
+def parse_login(values: Mapping[str, str], *, sudo: bool) -> Login:
     """Return the login that these `arguments` stand for."""
     bastion = _hop(values, _BASTION, f"{_BASTION}_") if _BASTION in values else None
     return _hop(values, "host", "", sudo=sudo, bastion=bastion)
@@ -177,5 +177,5 @@ def require_own_directory(log: str = "") -> None:
 @contextlib.contextmanager
 def using_own_directory() -> Iterator[None]:
     """Raise WorkstationError in place of an OSError that the launcher's directory has caused."""
-    with local_failures.reported(own_directory()):
+    with local_failures.translate_errors(own_directory()):
         yield

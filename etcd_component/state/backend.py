@@ -53,7 +53,7 @@ class NoStackError(PulumiError):
     """No stack is selected, or the backend has none of that name."""
 
 
-def missing_access(error: str) -> str:
+def advise_on_access(error: str) -> str:
     """Return the advice for Pulumi's error about a missing login or passphrase, or else ""."""
     return next((advice for part, advice in _NO_ACCESS.items() if part in error), "")
 
@@ -124,7 +124,7 @@ def full_name(stack: str) -> str:
     return _pulumi(stack, "find the name", ["stack", "--show-name", _FULL_NAMES]).strip()
 
 
-def summaries(stack: str, environment: Mapping[str, str]) -> list[Mapping[str, Any]]:
+def list_stacks(stack: str, environment: Mapping[str, str]) -> list[Mapping[str, Any]]:
     """Return the project's entries in `pulumi stack ls`, to look for a stack among them.
 
     Their names omit the default organization, unless `stack` names an organization itself.
@@ -182,6 +182,6 @@ def _pulumi(
         reason = process.stderr.strip().removeprefix("error: ") or "unknown error"
         if "no stack selected" in process.stderr or "no stack named" in process.stderr:
             raise NoStackError(stack, action, reason)
-    if advice := missing_access(reason):
+    if advice := advise_on_access(reason):
         raise NoAccessError(stack, action, advice)
     raise PulumiError(stack, action, reason)

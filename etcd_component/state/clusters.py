@@ -19,11 +19,11 @@ from etcd_component.model.etcd_keys import key_of
 from etcd_component.model.login import Login
 from etcd_component.model.rbac import NO_KEYS, LoginMethod
 from etcd_component.model.settings import Install
-from etcd_component.shared.values.parsing import as_number, captured
+from etcd_component.shared.values.parsing import as_number, first_group
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.stack import StackRecord
-from etcd_component.state.values import revealed
+from etcd_component.state.values import reveal
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,11 +65,11 @@ def clusters(previous: StackRecord, outputs: Mapping[str, Any]) -> Iterator[mode
         configs = {
             member: yaml.safe_load(text)
             for member in record.present
-            if (text := record.of(member).etcd_config)
+            if (text := record.instance(member).etcd_config)
         }
         if configs and (release := record.release):
             first, config = next(iter(configs.items()))
-            binary = record.of(first).binary
+            binary = record.instance(first).binary
             settings = model.Settings(
                 release.version,
                 archive_url="",
@@ -85,7 +85,7 @@ def clusters(previous: StackRecord, outputs: Mapping[str, Any]) -> Iterator[mode
 
 
 def _instance(record: ClusterRecord, name: str, config: Mapping[str, Any]) -> model.Instance:
-    recorded = record.of(name)
+    recorded = record.instance(name)
     assert recorded.login, "the state was exported with its secrets"
     units = "".join(recorded.exporter_units)
     return model.Instance(
@@ -96,7 +96,7 @@ def _instance(record: ClusterRecord, name: str, config: Mapping[str, Any]) -> mo
         data_dir=recorded.data_dir,
         client_port=urlsplit(config["advertise-client-urls"]).port,
         peer_port=urlsplit(config["initial-advertise-peer-urls"]).port,
-        exporter_port=as_number(captured(r"^ListenStream=.*:(\d+)$", units)),
+        exporter_port=as_number(first_group(r"^ListenStream=.*:(\d+)$", units)),
         zone=record.zones.by_instance.get(name),
     )
 
@@ -133,7 +133,7 @@ def _kind_in_0_2(outputs: Any, cluster: str, name: str, permission: model.Permis
     harmless, because Patroni's files include the generic ones.
     """
     with expecting(KeyError, TypeError):
-        return revealed(outputs["clients"])[cluster][name]["kind"]
+        return reveal(outputs["clients"])[cluster][name]["kind"]
     if permission.scope == "key":
         return "vip-manager"
     return "patroni" if permission.access == "readwrite" else "generic"

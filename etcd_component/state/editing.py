@@ -8,7 +8,7 @@ from typing import Any
 from etcd_component.model import Login, Node, resource_names, resource_types, stored_servers
 from etcd_component.state import backend, formats, steps
 from etcd_component.state.steps import SCRIPTS
-from etcd_component.state.values import as_secret, is_revealed, revealed
+from etcd_component.state.values import as_secret, is_revealed, reveal
 
 _Resource = Mapping[str, Any]
 
@@ -23,15 +23,15 @@ class Uninstall:
     login: Login = field(repr=False)
 
 
-def uninstalls(deployment: Mapping[str, Any]) -> list[Uninstall]:
+def list_uninstalls(deployment: Mapping[str, Any]) -> list[Uninstall]:
     """Return the uninstalls of a deployment, whose secrets must be plain text."""
-    commands = filter(_uninstalls, deployment.get("resources") or ())
+    commands = filter(_is_uninstall, deployment.get("resources") or ())
     known = steps.known_machines(deployment.get("resources") or ())
     return [
         Uninstall(
             _owner(each),
             each["urn"],
-            steps.to_delete(each["inputs"], steps.login_of(each["inputs"], known)),
+            steps.login_for_deletion(each["inputs"], steps.login_of(each["inputs"], known)),
         )
         for each in commands
     ]
@@ -133,9 +133,9 @@ def rewrite_servers(deployment: Mapping[str, Any], current: Callable[[Login], Lo
         if resource["type"] == resource_types.SERVERS and is_revealed(
             outputs.get(stored_servers.OUTPUT)
         ):
-            before = stored_servers.decoded(revealed(outputs[stored_servers.OUTPUT]))
+            before = stored_servers.decode(reveal(outputs[stored_servers.OUTPUT]))
             after = {name: each.with_each_server(rewritten) for name, each in before.items()}
-            outputs[stored_servers.OUTPUT] = as_secret(stored_servers.encoded(after))
+            outputs[stored_servers.OUTPUT] = as_secret(stored_servers.encode(after))
     return changed
 
 
@@ -146,7 +146,7 @@ def skip_uninstalls(stack: str, urns: Collection[str]) -> None:
     script, so that the next call can restore it after an interruption. Raises ReportedError.
     """
     state, changed = backend.export_state(stack, secrets=False), False
-    for command in filter(_uninstalls, state["deployment"].get("resources") or ()):
+    for command in filter(_is_uninstall, state["deployment"].get("resources") or ()):
         outputs = command.get("outputs")
         if outputs and ("delete" in outputs) == (command["urn"] in urns):
             changed = True
@@ -160,7 +160,7 @@ def _is_command(resource: _Resource) -> bool:
     return steps.kind_of(resource) is steps.StepKind.COMMAND
 
 
-def _uninstalls(resource: _Resource) -> bool:
+def _is_uninstall(resource: _Resource) -> bool:
     # Pulumi runs nothing for what is deleted with its cluster, nor for a lost machine.
     return (
         _is_command(resource)

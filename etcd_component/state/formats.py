@@ -59,7 +59,7 @@ def require_known(deployment: Mapping[str, Any]) -> None:
     raise UnknownFormat([ConfigurationError("the stack's state", problem, fix)])
 
 
-def is_of_first(resource: Mapping[str, Any]) -> bool:
+def is_from_release_0_1(resource: Mapping[str, Any]) -> bool:
     """Return whether a resource shows that release 0.1 wrote its component.
 
     See `release_0_1`.
@@ -68,7 +68,7 @@ def is_of_first(resource: Mapping[str, Any]) -> bool:
 
 
 def _format(resource: Mapping[str, Any]) -> str:
-    if is_of_first(resource):
+    if is_from_release_0_1(resource):
         return _FIRST
     outputs = resource.get("outputs") or {}
     try:

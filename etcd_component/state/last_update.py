@@ -15,11 +15,11 @@ from etcd_component.model import resource_names, resource_types
 from etcd_component.model.login import KnownMachine, Transport
 from etcd_component.model.resource_names import Service, Step
 from etcd_component.shared.protocol.result import Result
-from etcd_component.shared.protocol.sections import sections
+from etcd_component.shared.protocol.sections import split_sections
 from etcd_component.ssh import Login
 from etcd_component.state import results, steps
 from etcd_component.state.steps import StepKind
-from etcd_component.state.values import is_revealed, is_secret, json_object, revealed
+from etcd_component.state.values import is_revealed, is_secret, json_object, reveal
 
 
 @dataclass(frozen=True)
@@ -120,7 +120,9 @@ class LastUpdate:
 
     def files(self, instance: str, step: Step | Service) -> Mapping[str, str]:
         """Return the files that a step installed, or none if they are secret."""
-        return sections(command.text("stdin")) if (command := self.step(instance, step)) else {}
+        return (
+            split_sections(command.text("stdin")) if (command := self.step(instance, step)) else {}
+        )
 
     def stdin(self, name: str) -> str:
         """Return the standard input of a Command's last successful run, or "" without one."""
@@ -137,7 +139,7 @@ class LastUpdate:
 
     def output(self, kind: str, name: str, key: str) -> Any:
         """Return an output of a resource with its secrets as plain values, or None."""
-        return revealed(self.marked_output(kind, name, key))
+        return reveal(self.marked_output(kind, name, key))
 
     def text_output(self, kind: str, name: str, key: str) -> str:
         """Return a text output of a resource, or "" if it is missing or secret."""
@@ -153,7 +155,7 @@ class LastUpdate:
         """Return whether the state has a Stash with that logical name."""
         return (resource_types.STASH, name) in self.outputs
 
-    def stashed(self, name: str) -> Any:
+    def stash_value(self, name: str) -> Any:
         """Return the value of a Stash, or None if the Stash is missing or its value is secret."""
         return self.outputs.get((resource_types.STASH, name), {}).get("output")
 
@@ -197,7 +199,7 @@ class LastUpdate:
 
     def is_protected(self, kind: str, name: str) -> bool:
         """Return whether the engine refuses to delete the resource of that type and name."""
-        return any(each.protected for each in self.named(kind, name))
+        return any(each.protected for each in self.find_resources(kind, name))
 
     def protects_command(self, name: str) -> bool:
         """Return whether the engine refuses to delete the step of that logical name."""
@@ -219,7 +221,7 @@ class LastUpdate:
         end = bisect_left(self._sorted_commands, prefix + chr(sys.maxunicode))
         return self._sorted_commands[first:end]
 
-    def named(self, kind: str, name: str) -> Sequence[Resource]:
+    def find_resources(self, kind: str, name: str) -> Sequence[Resource]:
         """Return the resources of that type and logical name, which differ in their parents."""
         return self._by_name.get((kind, name), ())
 
@@ -309,7 +311,7 @@ def _command(resource: Mapping[str, Any], known: tuple[KnownMachine, ...]) -> Re
         resource_names.of_urn(resource["urn"]),
         _without_secrets(inputs),
         stdout if isinstance(stdout, str) else "",
-        {key: revealed(value) for key, value in inputs.items() if is_revealed(value)},
+        {key: reveal(value) for key, value in inputs.items() if is_revealed(value)},
         retain_on_delete=bool(resource.get("retainOnDelete")),
         deleted_with=resource_names.of_urn(resource.get("deletedWith") or ""),
         known_machines=known,
@@ -319,16 +321,14 @@ def _command(resource: Mapping[str, Any], known: tuple[KnownMachine, ...]) -> Re
 def _without_secrets(properties: Mapping[str, Any]) -> dict[str, Any]:
     """Return the properties without secrets, at any depth."""
     # These two hold no secrets, but a program's transform may have marked them as secret.
-    shown = {
-        name: revealed(properties[name]) for name in ("stdout", "certPem") if name in properties
-    }
+    shown = {name: reveal(properties[name]) for name in ("stdout", "certPem") if name in properties}
     items = {**properties, **shown}.items()
-    return {name: _public(value) for name, value in items if not is_secret(value)}
+    return {name: _strip_secrets(value) for name, value in items if not is_secret(value)}
 
 
-def _public(value: Any) -> Any:
+def _strip_secrets(value: Any) -> Any:
     if isinstance(value, Mapping):
         return _without_secrets(value)
     if isinstance(value, list):
-        return [_public(item) for item in value if not is_secret(item)]
+        return [_strip_secrets(item) for item in value if not is_secret(item)]
     return value

@@ -23,7 +23,7 @@ from etcd_component.state.decoding.stack import stack_record
 from etcd_component.state.former_inputs import FormerInputs
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.records.stack import StackRecord
-from etcd_component.state.values import as_secret, is_secret, revealed
+from etcd_component.state.values import as_secret, is_secret, reveal
 
 _SECONDS: Final = 60.0
 """The timeout of the export."""
@@ -53,17 +53,17 @@ def read(
     the engine's answer would make a running cluster look new.
     """
     with ThreadPoolExecutor(1) as pool:
-        exported = pool.submit(lambda: _exported(stack) if may_export else [])
+        exported = pool.submit(lambda: _try_export(stack) if may_export else [])
         resources = [_resource(urn, each) for urn, each in sorted(ask_engine(stack).items())]
     formats.require_known({"resources": resources})
     # Keep only our resources, because the program's other resources may have any name.
     resources = [each for each in resources if resource_types.PACKAGE in each["urn"]]
     if verify and _has_our_outputs(exported.result()) and not _has_our_outputs(resources):
         raise IncompleteAnswerError
-    same = _of_same_stack(resources, exported.result())
+    same = _index_if_same_stack(resources, exported.result())
     _add_options(resources, same)
     _link_keys(resources)
-    return _past(replace(parse({"deployment": {"resources": resources}}), order=tuple(same)))
+    return _decode(replace(parse({"deployment": {"resources": resources}}), order=tuple(same)))
 
 
 def read_export(stack: str) -> Past:
@@ -71,10 +71,10 @@ def read_export(stack: str) -> Past:
 
     Raises ReportedError and OSError.
     """
-    return _past(parse(export(stack, secrets=True)))
+    return _decode(parse(export(stack, secrets=True)))
 
 
-def _past(state: LastUpdate) -> Past:
+def _decode(state: LastUpdate) -> Past:
     return stack_record(state), former_inputs.read(state)
 
 
@@ -84,7 +84,7 @@ def export(stack: str, *, secrets: bool) -> dict[str, Any]:
     return backend.export_state(stack, secrets=secrets, seconds=_SECONDS, environment=environment)
 
 
-def _exported(stack: str) -> _Resources:
+def _try_export(stack: str) -> _Resources:
     """Return the exported resources without secrets, or none if the export fails here."""
     try:
         state = export(stack, secrets=False)
@@ -117,7 +117,7 @@ def _as_exported(value: Any) -> Any:
     return int(value) if isinstance(value, float) and value.is_integer() else value
 
 
-def _of_same_stack(resources: _Resources, exported: _Resources) -> dict[str, dict[str, Any]]:
+def _index_if_same_stack(resources: _Resources, exported: _Resources) -> dict[str, dict[str, Any]]:
     """Return the exported resources by URN, or none if the export is of another stack."""
     by_urn = {each["urn"]: each for each in exported}
     # The export may come from another backend that has a stack of the same name. Such a stack has
@@ -153,7 +153,7 @@ def _link_keys(resources: _Resources) -> None:
     keys = {_public_key(each): [each["urn"]] for each in resources}
     for each in resources:
         if each["type"] == resource_types.CERTIFICATE and "certPem" in each["outputs"]:
-            pem = revealed(each["outputs"]["certPem"])
+            pem = reveal(each["outputs"]["certPem"])
             key = x509.load_pem_x509_certificate(pem.encode()).public_key()
             public = key.public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo)
             each["dependencies"] = keys.get(public.decode().strip(), [])

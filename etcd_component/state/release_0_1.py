@@ -20,7 +20,7 @@ from etcd_component.render.desired_state import SCHEMA
 from etcd_component.shared.protocol.result import Result
 from etcd_component.state import formats
 from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.values import as_secret, revealed
+from etcd_component.state.values import as_secret, reveal
 
 _Resource = dict[str, Any]
 _Options = Mapping[str, list[list[str]]]
@@ -69,12 +69,12 @@ def has_former_outputs(previous: LastUpdate, cluster: str) -> bool:
     return bool(previous.text_output(resource_types.CLUSTER, cluster, deprecated.SHAPE))
 
 
-def converted(deployment: Mapping[str, Any]) -> dict[str, Any]:
+def convert(deployment: Mapping[str, Any]) -> dict[str, Any]:
     """Convert an exported deployment, whose secrets must be plain text, to the current format.
 
     Raises ReportedError if a later release has claimed machines in it too.
     """
-    own = _own(deployment["resources"])
+    own = _map_to_components(deployment["resources"])
     resources = [
         dict(each)
         for each in deployment["resources"]
@@ -104,12 +104,12 @@ def converted(deployment: Mapping[str, Any]) -> dict[str, Any]:
     return {**deployment, "resources": resources, "pending_operations": others}
 
 
-def _own(resources: Sequence[_Resource]) -> dict[str, str]:
+def _map_to_components(resources: Sequence[_Resource]) -> dict[str, str]:
     """Map the URN of each resource of release 0.1 to the URN of its cluster or monitor.
 
     A cluster or monitor maps to itself.
     """
-    parents = {each.get("parent") for each in resources if formats.is_of_first(each)}
+    parents = {each.get("parent") for each in resources if formats.is_from_release_0_1(each)}
     own: dict[str, str] = {}
     for resource in resources:
         urn = resource["urn"]
@@ -125,7 +125,7 @@ class _Conversion:
 
     def __init__(self, resources: list[_Resource], own: Mapping[str, str]) -> None:
         self._resources, self._own = resources, own
-        self._before = {each["urn"]: revealed(each) for each in resources}
+        self._before = {each["urn"]: reveal(each) for each in resources}
         self._moved: dict[str, str] = {}
         stack = resources[0]["urn"].rsplit("::", 2)[0]
         self._provider = next(
@@ -145,7 +145,7 @@ class _Conversion:
                 self._convert(resource)
                 self._moved[urn] = resource["urn"]
         clusters = [urn for urn in self._own if self._before[urn]["type"] == _CLUSTER]
-        return [*kept, *map(self._ready, clusters)], self._moved
+        return [*kept, *map(self._make_ready_stash, clusters)], self._moved
 
     def _is_dropped(self, resource: _Resource) -> bool:
         """Return whether a resource is a cluster's signing request, which the conversion drops.
@@ -155,15 +155,15 @@ class _Conversion:
         root = self._before.get(self._own.get(resource["urn"], ""), {})
         if resource["type"] != _REQUEST or root.get("type") != _CLUSTER:
             return False
-        keys = self._needed(resource["urn"], resource_types.PRIVATE_KEY)
+        keys = self._dependencies(resource["urn"], resource_types.PRIVATE_KEY)
         self._moved[resource["urn"]] = self._moved[keys[0]["urn"]] if keys else ""
         return True
 
-    def _needed(self, urn: str, kind: str) -> list[_Resource]:
+    def _dependencies(self, urn: str, kind: str) -> list[_Resource]:
         needed = (self._before.get(each, {}) for each in self._before[urn].get("dependencies", ()))
         return [each for each in needed if each.get("type") == kind]
 
-    def _below(self, root: str, pattern: str) -> Iterator[_Resource]:
+    def _find_commands(self, root: str, pattern: str) -> Iterator[_Resource]:
         """Yield a cluster's unconverted Commands whose names match `pattern`.
 
         The pattern is for the part of the name after the cluster's name.
@@ -178,22 +178,25 @@ class _Conversion:
         urn, kind = resource["urn"], resource["type"]
         root, name = self._own[urn], resource_names.of_urn(urn)
         if kind == _COMMAND:
-            name = self._command(resource, root)
+            name = self._convert_command(resource, root)
         elif kind == resource_types.CERTIFICATE and self._before[root]["type"] == _CLUSTER:
-            self._certificate(resource)
+            self._convert_certificate(resource)
         elif kind == _CLUSTER:
             resource["outputs"] = self._cluster_outputs(urn)
         elif kind == _MONITOR:
-            resource["outputs"] = {**resource.get("outputs", {}), "options": self._flags(urn)}
+            resource["outputs"] = {
+                **resource.get("outputs", {}),
+                "options": self._options_output(urn),
+            }
         resource["type"] = _TYPE.sub("etcd-component", resource["type"])
         stack, types, _ = urn.rsplit("::", 2)
         parents = _TYPE.sub("etcd-component", types).split("$")[:-1]
         resource["urn"] = f"{stack}::{'$'.join([*parents, resource['type']])}::{name}"
 
-    def _certificate(self, resource: _Resource) -> None:
+    def _convert_certificate(self, resource: _Resource) -> None:
         """Record the request that the current program makes, so that no certificate is replaced."""
-        for request in self._needed(resource["urn"], _REQUEST):
-            inputs, recorded = request["inputs"], revealed(resource["inputs"]["certRequestPem"])
+        for request in self._dependencies(resource["urn"], _REQUEST):
+            inputs, recorded = request["inputs"], reveal(resource["inputs"]["certRequestPem"])
             if request["outputs"]["certRequestPem"] != recorded:
                 continue  # An interrupted update was about to replace it.
             pem = csr.request(
@@ -208,14 +211,14 @@ class _Conversion:
 
     # ---- Commands
 
-    def _command(self, resource: _Resource, root: str) -> str:
+    def _convert_command(self, resource: _Resource, root: str) -> str:
         """Convert a Command, and return its new name. The program's own Commands stay unchanged."""
-        name, inputs = resource_names.of_urn(resource["urn"]), revealed(resource["inputs"])
+        name, inputs = resource_names.of_urn(resource["urn"]), reveal(resource["inputs"])
         parent = resource["parent"]
         if inputs["connection"]["host"] == "nowhere.invalid":
             prefix = f"{resource_names.of_urn(parent)}-"
-            what, value = self._remembered(name.removeprefix(prefix), inputs, root)
-            self._as_stash(resource, value, value)
+            what, value = self._stash_for(name.removeprefix(prefix), inputs, root)
+            self._turn_into_stash(resource, value, value)
             return prefix + what
         if self._before[parent]["type"] == _CLUSTER:
             step = _OF_CLUSTER.match(name.removeprefix(f"{resource_names.of_urn(root)}-"))
@@ -233,7 +236,10 @@ class _Conversion:
 
     def _other_inputs(self, step: str, name: str, root: str) -> dict[str, Any]:
         if step == "undeclared":
-            commands = [*self._below(root, "undeclared"), *self._below(root, "user-.*")]
+            commands = [
+                *self._find_commands(root, "undeclared"),
+                *self._find_commands(root, "user-.*"),
+            ]
             lines = (line for each in commands for line in each["inputs"]["stdin"].splitlines())
             return {"stdin": as_secret("".join(f"{line}\n" for line in dict.fromkeys(lines)))}
         if step != "node":
@@ -244,10 +250,10 @@ class _Conversion:
         owner = resource_names.owner_of(name, "node")
         if self._before[root]["type"] == _MONITOR:
             return {"triggers": [resource_names.address_of_monitor(owner)], "stdin": None}
-        (place,) = self._below(root, f"{owner.rpartition('-')[2]}-place")
+        (place,) = self._find_commands(root, f"{owner.rpartition('-')[2]}-place")
         return {"triggers": place["inputs"]["triggers"][:1], "stdin": None}
 
-    def _remembered(self, what: str, inputs: Mapping[str, Any], root: str) -> tuple[str, Any]:
+    def _stash_for(self, what: str, inputs: Mapping[str, Any], root: str) -> tuple[str, Any]:
         """Return the name and the value of the Stash for a Command that only held its inputs."""
         triggers, secret = inputs.get("triggers") or [], as_secret(inputs.get("stdin") or "")
         if what.startswith("root-password"):
@@ -258,18 +264,20 @@ class _Conversion:
             return what, secret
         if what in _RENAMED:
             return _RENAMED[what], triggers
-        return re.sub("given-[0-9a-f]{8}", lambda _: self._external(root), what), triggers[0]
+        return re.sub("given-[0-9a-f]{8}", lambda _: self._external_ca_label(root), what), triggers[
+            0
+        ]
 
-    def _external(self, cluster: str) -> str:
+    def _external_ca_label(self, cluster: str) -> str:
         """Return the label of the external CA, which is the first CA in a bundle."""
-        stdin = next(self._below(cluster, r"\d+-tls"))["inputs"]["stdin"]
+        stdin = next(self._find_commands(cluster, r"\d+-tls"))["inputs"]["stdin"]
         found = re.search(r"-----BEGIN CERTIFICATE-----[^-]+", stdin)
         pem = (
             "".join(f"{line}\n" for line in map(str.strip, found[0].splitlines())) if found else ""
         )
         return Settings(version="", archive_url="", ca_cert=pem).label_of(EXTERNAL)
 
-    def _as_stash(self, resource: _Resource, value: Any, output: Any) -> None:
+    def _turn_into_stash(self, resource: _Resource, value: Any, output: Any) -> None:
         for option in ("additionalSecretOutputs", "ignoreChanges", "replaceOnChanges"):
             resource.pop(option, None)
         resource.update(
@@ -286,7 +294,9 @@ class _Conversion:
         outputs, cluster = self._before[urn].get("outputs", {}), resource_names.of_urn(urn)
 
         def declared(kind: str) -> Iterator[tuple[str, _Options]]:
-            for options in (_options(each["inputs"]) for each in self._below(urn, f"{kind}-.*")):
+            for options in (
+                _options(each["inputs"]) for each in self._find_commands(urn, f"{kind}-.*")
+            ):
                 yield options["name"][0][0], options
 
         kinds = {name: each["kind"] for name, each in outputs.get("clients", {}).items()}
@@ -297,7 +307,7 @@ class _Conversion:
             "clients": {name: deprecated.KINDS.get(kind, kind) for name, kind in kinds.items()},
             "backup": {},
         }
-        options = self._flags(urn)
+        options = self._options_output(urn)
         options["protect"].append(resource_names.record(cluster, "ready"))
         return {
             "format": formats.CURRENT,
@@ -307,7 +317,7 @@ class _Conversion:
             deprecated.SHAPE: deprecated.RELEASE,
         }
 
-    def _flags(self, root: str) -> dict[str, list[str]]:
+    def _options_output(self, root: str) -> dict[str, list[str]]:
         """Return the output `options` of a component; see `reading`."""
         own = [self._before[urn] for urn in self._own if self._own[urn] == root]
         return {
@@ -319,7 +329,7 @@ class _Conversion:
             for option in ("protect", "retainOnDelete")
         }
 
-    def _ready(self, cluster: str) -> _Resource:
+    def _make_ready_stash(self, cluster: str) -> _Resource:
         """Return the Stash `ready`, which the next complete update changes.
 
         Until then the Stash is protected and depends on everything, so a destroy deletes nothing.
@@ -334,7 +344,7 @@ class _Conversion:
             "protect": True,
             "dependencies": [urn for urn, root in self._own.items() if root in roots - {urn}],
         }
-        self._as_stash(resource, deprecated.RELEASE, output=True)
+        self._turn_into_stash(resource, deprecated.RELEASE, output=True)
         return resource
 
 

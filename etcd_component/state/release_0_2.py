@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from etcd_component.shared.protocol.result import Result
-from etcd_component.shared.values.parsing import captured
+from etcd_component.shared.values.parsing import first_group
 
 
 def result(inputs: Mapping[str, Any], stdout: str) -> Result:
@@ -20,9 +20,9 @@ def result(inputs: Mapping[str, Any], stdout: str) -> Result:
         uninstall_removes=tuple(
             what for what in ("data", "software") if f"--remove-{what}" in deletion
         ),
-        agent=captured(r" claim \S+ ([0-9a-f]{64}) ", script),
+        agent=first_group(r" claim \S+ ([0-9a-f]{64}) ", script),
         member="waiting" if "not begun yet [etcd-node join done]" in stdout else "",
-        serves=captured(r": serves (.+), revision", stdout),
+        serves=first_group(r": serves (.+), revision", stdout),
         kept_data="; its former data is in " in stdout,
     )
     found.apply(_options(script))

@@ -7,7 +7,7 @@ from itertools import dropwhile
 from typing import Any
 
 from etcd_component.debug_log.errors import ignoring
-from etcd_component.remote_agent.command_line import proves
+from etcd_component.remote_agent.command_line import has_proof
 from etcd_component.shared.protocol.result import VERSION, Result
 from etcd_component.state import release_0_2
 
@@ -33,7 +33,7 @@ def decode(stdout: str) -> Result | None:
     Raises ValueError if the result has an unknown version or is damaged. The error's text says
     which.
     """
-    lines = [*dropwhile(lambda line: not proves(line), reversed(stdout.splitlines()))][1:]
+    lines = [*dropwhile(lambda line: not has_proof(line), reversed(stdout.splitlines()))][1:]
     text = ""
     for part in filter(None, map(_LINE.fullmatch, lines)):
         text = part[2] + text
@@ -54,7 +54,7 @@ def decode(stdout: str) -> Result | None:
 def messages(stdout: str) -> list[str]:
     """Return the lines of an output except the result and the agent's closing line."""
     lines = filter(None, stdout.splitlines())
-    return [line for line in lines if not (_LINE.fullmatch(line) or proves(line))]
+    return [line for line in lines if not (_LINE.fullmatch(line) or has_proof(line))]
 
 
 def _typed(name: str, value: Any) -> Any:

@@ -48,7 +48,7 @@ def read(
     joins, rollouts = {}, {}
     restores: list[tuple[str, Result]] = []
     for instance in cluster.instances:
-        name, former = instance.name, previous.of(instance.name).reports
+        name, former = instance.name, previous.instance(instance.name).reports
         if join := new(name, "member", former.join):
             joins[name] = join
         if rollout := new(name, "rollout", former.rollout):

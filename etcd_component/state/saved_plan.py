@@ -43,7 +43,7 @@ def read(file: Path | None) -> SavedPlan | None:
         if file is None or not file.is_file():
             return None
         changes = {
-            (goal["type"], goal["name"]): frozenset(_changing(goal))
+            (goal["type"], goal["name"]): frozenset(_changed_keys(goal))
             for urn, planned in json.loads(file.read_bytes())["resourcePlans"].items()
             if resource_types.PACKAGE in urn and (goal := planned.get("goal"))
         }
@@ -53,7 +53,7 @@ def read(file: Path | None) -> SavedPlan | None:
     return SavedPlan(changes)
 
 
-def _changing(goal: Mapping[str, Any]) -> Iterator[str]:
+def _changed_keys(goal: Mapping[str, Any]) -> Iterator[str]:
     for diff in ("inputDiff", "outputDiff"):
         for keys in goal.get(diff, {}).values():
             yield from keys

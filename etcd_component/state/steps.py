@@ -18,7 +18,7 @@ from etcd_component.remote_agent.command_line import receive, with_sudo
 from etcd_component.shared.machine.node_services import SERVICES
 from etcd_component.ssh import DEFAULT_PORT, Login, launcher, launcher_stub
 from etcd_component.ssh.sudo import sudo_password
-from etcd_component.state.values import as_file_asset, as_secret, is_revealed, revealed
+from etcd_component.state.values import as_file_asset, as_secret, is_revealed, reveal
 
 REMOTE_COMMAND: Final = "command:remote:Command"
 _REMOTE_COPY: Final = "command:remote:CopyToRemote"
@@ -103,10 +103,10 @@ def uploaded_file(inputs: Mapping[str, Any]) -> tuple[str, str]:
 
 def launcher_text(inputs: Mapping[str, Any]) -> str:
     """Return the launcher or stub that a step has recorded; empty for the built-in transport."""
-    return revealed(inputs["interpreter"])[launcher.SCRIPT_INDEX] if _arguments(inputs) else ""
+    return reveal(inputs["interpreter"])[launcher.SCRIPT_INDEX] if _arguments(inputs) else ""
 
 
-def to_delete(inputs: Mapping[str, Any], login: Login) -> Login:
+def login_for_deletion(inputs: Mapping[str, Any], login: Login) -> Login:
     """Return a step's login as its deletion would use it, with the recorded launcher."""
     return sudo_password.as_recorded(login, launcher_text(inputs))
 
@@ -121,12 +121,12 @@ def readable_login(
 
 def login_of(inputs: Mapping[str, Any], known: tuple[KnownMachine, ...] = ()) -> Login:
     """Return the login of a step, whose `inputs` must have secrets in plain text."""
-    script = revealed(inputs.get("delete") or inputs.get("create") or inputs.get("update"))
+    script = reveal(inputs.get("delete") or inputs.get("create") or inputs.get("update"))
     sudo = str(script).startswith("sudo")
     if arguments := _arguments(inputs):
-        login = launcher.login_of(arguments, sudo=sudo)
+        login = launcher.parse_login(arguments, sudo=sudo)
         return replace(login, is_personal=False, known_machines=known)
-    return replace(_login(revealed(inputs["connection"]), sudo=sudo), known_machines=known)
+    return replace(_login(reveal(inputs["connection"]), sudo=sudo), known_machines=known)
 
 
 def known_machines(resources: Iterable[Mapping[str, Any]]) -> tuple[KnownMachine, ...]:
@@ -160,7 +160,7 @@ def write_login(properties: dict[str, Any], login: Login) -> None:
         program[launcher.SCRIPT_INDEX] = launcher_text(properties)
         properties["interpreter"] = program
     else:
-        before = revealed(properties["connection"])
+        before = reveal(properties["connection"])
         properties["connection"] = as_secret(_connection(before, login))
 
 
@@ -190,10 +190,10 @@ def write_sudo(properties: dict[str, Any], *, sudo: bool) -> None:
         if isinstance(text, str):
             properties[name] = with_sudo(text, sudo=sudo)
         elif is_revealed(text):
-            properties[name] = as_secret(with_sudo(revealed(text), sudo=sudo))
+            properties[name] = as_secret(with_sudo(reveal(text), sudo=sudo))
 
 
-def converted(step: Mapping[str, Any], login: Login, sha256: str = "") -> dict[str, Any]:
+def convert(step: Mapping[str, Any], login: Login, sha256: str = "") -> dict[str, Any]:
     """Return an exported step as the other transport would have recorded it, with its old URN.
 
     `login` has that transport. For an upload, `sha256` replaces the hash of its file. The plugin
@@ -224,7 +224,7 @@ def _command(properties: Mapping[str, Any], login: Login) -> dict[str, Any]:
 
 def _upload(step: Mapping[str, Any], login: Login, sha256: str) -> dict[str, Any]:
     before = step["inputs"]
-    path, recorded = uploaded_file(revealed(before))
+    path, recorded = uploaded_file(reveal(before))
     sha256 = sha256 or recorded or launcher.NO_FILE
     triggers = {"triggers": before["triggers"]} if "triggers" in before else {}
     if login.uses_openssh:
@@ -260,12 +260,12 @@ def _with_options(step: dict[str, Any], *, openssh: bool) -> dict[str, Any]:
 
 
 def _arguments(inputs: Mapping[str, Any]) -> Mapping[str, str] | None:
-    program = revealed(inputs.get("interpreter"))
+    program = reveal(inputs.get("interpreter"))
     return launcher.arguments(program) if isinstance(program, list) else None
 
 
 def _is_readable(inputs: Mapping[str, Any]) -> bool:
-    return bool(_arguments(inputs)) or "host" in (revealed(inputs.get("connection")) or ())
+    return bool(_arguments(inputs)) or "host" in (reveal(inputs.get("connection")) or ())
 
 
 def _login(connection: Mapping[str, Any], *, sudo: bool) -> Login:

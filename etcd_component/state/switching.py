@@ -12,7 +12,7 @@ from etcd_component.ssh import DEFAULT_USER, launcher
 from etcd_component.state import formats, results, steps
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.steps import StepKind
-from etcd_component.state.values import as_secret, is_revealed, revealed
+from etcd_component.state.values import as_secret, is_revealed, reveal
 
 _Resource = Mapping[str, Any]
 
@@ -43,7 +43,7 @@ class StateConversion:
         self._all = [each for each in steps.by_component(self._resources) if each[0] in components]
         self._by_name = {resource_names.of_urn(step["urn"]): step for _, step in self._all}
         pending = [each for each in self._all if steps.transport_of(each[1]) is not wanted]
-        anchors = [*self._anchors(pending)]
+        anchors = [*self._find_machines(pending)]
         self._machine_of = {id(step): _machine_of(own, step, anchors) for own, step in pending}
         self.step_count = len(pending)
 
@@ -60,7 +60,7 @@ class StateConversion:
         )
         return [*dict.fromkeys([*self._machine_of.values(), *servers])]
 
-    def _anchors(
+    def _find_machines(
         self, pending: Sequence[tuple[str, _Resource]]
     ) -> Iterator[tuple[str, RecordedMachine]]:
         """Yield pairs of a component and a machine, from the claims and then the first contacts."""
@@ -76,10 +76,10 @@ class StateConversion:
                     login = steps.login_of(step["inputs"], self._record.known_machines)
                     yield component, RecordedMachine(name, address, login, is_in_use)
 
-    def converted(self, logins: Mapping[RecordedMachine, Login]) -> list[_Resource]:
+    def convert(self, logins: Mapping[RecordedMachine, Login]) -> list[_Resource]:
         """Return all resources of the state, with these `logins` for the `machines`."""
         unused = self._unused_uploads(logins)
-        resources = [self._converted(each, logins, unused) for each in self._resources]
+        resources = [self._convert_resource(each, logins, unused) for each in self._resources]
         urns: dict[str, str] = {}
         for each in resources:
             if (urn := _urn_of(each, urns)) != each["urn"]:
@@ -87,10 +87,10 @@ class StateConversion:
         resources = [_with_urns(_with_own_aliases(each, urns), urns) for each in resources]
         for component in self._components:
             own = {urns.get(step["urn"], step["urn"]) for at, step in self._all if at == component}
-            resources = _marked(resources, component, own, self._wanted)
+            resources = _update_transport_mark(resources, component, own, self._wanted)
         return resources
 
-    def _converted(
+    def _convert_resource(
         self, resource: _Resource, logins: Mapping[RecordedMachine, Login], unused: Collection[str]
     ) -> _Resource:
         name = resource_names.of_urn(resource["urn"])
@@ -99,9 +99,7 @@ class StateConversion:
             return _with_servers(resource, logins) if is_own else resource
         if (machine := self._machine_of.get(id(resource))) is None:
             return resource
-        step = steps.converted(
-            resource, logins[machine], launcher.NO_FILE if name in unused else ""
-        )
+        step = steps.convert(resource, logins[machine], launcher.NO_FILE if name in unused else "")
         if name in unused and steps.kind_of(step) is StepKind.COMMAND:
             step["outputs"]["stdout"] = ""  # An empty output makes the step run again.
         return step
@@ -117,24 +115,30 @@ class StateConversion:
             machine = self._machine_of.get(id(step))
             if not (machine and machine.is_in_use and _has_other_home(machine, logins[machine])):
                 continue
-            path = steps.uploaded_file(revealed(step["inputs"]))[0]
+            path = steps.uploaded_file(reveal(step["inputs"]))[0]
             if owner := resource_names.owner_of(name, "archive"):
-                if path and path not in str(self._side(owner, "binary", "inputs").get("create")):
+                if path and path not in str(
+                    self._step_properties(owner, "binary", "inputs").get("create")
+                ):
                     unused.add(name)
             elif owner := resource_names.owner_of(name, "restore-snapshot"):
-                printed = self._side(owner, "restore-switch", "outputs").get("stdout", "")
+                printed = self._step_properties(owner, "restore-switch", "outputs").get(
+                    "stdout", ""
+                )
                 result = results.decode(printed)
                 if path and not (result and path.endswith(f"-{result.number}.db")):
                     unused |= {name, resource_names.of_step(owner, "login")}
             elif owner := resource_names.owner_of(name, "login"):
                 is_contact = "create" in step["inputs"]
-                if is_contact and not self._side(owner, "node", "inputs"):
+                if is_contact and not self._step_properties(owner, "node", "inputs"):
                     unused.add(name)
         return unused
 
-    def _side(self, owner: str, step: resource_names.Step, side: str) -> Mapping[str, Any]:
+    def _step_properties(
+        self, owner: str, step: resource_names.Step, side: str
+    ) -> Mapping[str, Any]:
         found = self._by_name.get(resource_names.of_step(owner, step), {})
-        return dict(revealed(found.get(side) or {}))
+        return dict(reveal(found.get(side) or {}))
 
 
 def _machine_of(
@@ -178,17 +182,15 @@ def _with_servers(resource: _Resource, logins: Mapping[RecordedMachine, Login]) 
     def switched(server: Node) -> Node:
         return replace(server, login=logins.get(_as_server(server), server.login))
 
-    before = stored_servers.decoded(revealed(outputs[stored_servers.OUTPUT]))
-    text = stored_servers.encoded(
-        {n: each.with_each_server(switched) for n, each in before.items()}
-    )
+    before = stored_servers.decode(reveal(outputs[stored_servers.OUTPUT]))
+    text = stored_servers.encode({n: each.with_each_server(switched) for n, each in before.items()})
     return {**resource, "outputs": {**outputs, stored_servers.OUTPUT: as_secret(text)}}
 
 
 def _urn_of(resource: _Resource, renamed: Mapping[str, str]) -> str:
     """Return the URN for a resource's type and for its parent, which may be `renamed`."""
     if parent := renamed.get(resource.get("parent", "")):
-        return _child(parent, resource["type"], resource["urn"].split("::", 3)[3])
+        return _child_urn(parent, resource["type"], resource["urn"].split("::", 3)[3])
     return _with_type(resource["urn"], resource["type"])
 
 
@@ -197,7 +199,7 @@ def _with_type(urn: str, kind: str) -> str:
     return "::".join([stack, project, "".join(types.rpartition("$")[:2]) + kind, name])
 
 
-def _child(parent: str, kind: str, name: str) -> str:
+def _child_urn(parent: str, kind: str, name: str) -> str:
     stack, project, types, _ = parent.split("::", 3)
     return "::".join([stack, project, f"{types}${kind}", name])
 
@@ -217,7 +219,7 @@ def _with_urns(value: Any, renamed: Mapping[str, str]) -> Any:
     return renamed.get(value, value) if isinstance(value, str) else value
 
 
-def _marked(
+def _update_transport_mark(
     resources: Sequence[_Resource], component: str, own: Collection[str], wanted: Transport
 ) -> list[_Resource]:
     """Add or remove the resource that marks a component as using OpenSSH.
@@ -235,7 +237,7 @@ def _marked(
         if (each["type"], resource_names.of_urn(each["urn"])) == (kind, name)
     ]
     marks = {
-        parent: _child(parent, resource_types.TRANSPORT, resource_names.transport(name))
+        parent: _child_urn(parent, resource_types.TRANSPORT, resource_names.transport(name))
         for parent in parents
     }
     is_marked = wanted is Transport.OPENSSH and bool(own)
@@ -245,18 +247,18 @@ def _marked(
         if each["urn"] in own:
             needs += earlier[-1:]
         is_same = needs == (each.get("dependencies") or [])
-        marked.append(each if is_same else _depending(each, needs))
+        marked.append(each if is_same else _with_dependencies(each, needs))
         if is_marked and each["urn"] in marks and marks[each["urn"]] not in earlier:
             earlier.append(marks[each["urn"]])
-            marked.append(_mark(earlier[-1], each["urn"]))
+            marked.append(_make_mark(earlier[-1], each["urn"]))
     return marked
 
 
-def _depending(resource: _Resource, needs: list[str]) -> _Resource:
+def _with_dependencies(resource: _Resource, needs: list[str]) -> _Resource:
     rest = {key: value for key, value in resource.items() if key != "dependencies"}
     return {**rest, "dependencies": needs} if needs else rest
 
 
-def _mark(urn: str, parent: str) -> _Resource:
+def _make_mark(urn: str, parent: str) -> _Resource:
     kind, outputs = resource_types.TRANSPORT, {"format": formats.WITH_OPENSSH}
     return {"urn": urn, "custom": False, "type": kind, "outputs": outputs, "parent": parent}

@@ -36,13 +36,13 @@ def replace_secrets(value: Any, convert: Callable[[Any], Any]) -> Any:
     return [replace_secrets(item, convert) for item in value] if isinstance(value, list) else value
 
 
-def revealed(value: Any) -> Any:
+def reveal(value: Any) -> Any:
     """Return the value with its secrets replaced by their plain text, at any depth.
 
     Encrypted secrets stay as they are.
     """
     return replace_secrets(
-        value, lambda each: revealed(json.loads(each["plaintext"])) if is_revealed(each) else each
+        value, lambda each: reveal(json.loads(each["plaintext"])) if is_revealed(each) else each
     )
 
 

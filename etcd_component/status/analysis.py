@@ -11,12 +11,12 @@ from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.ssh import DEFAULT_PORT
 from etcd_component.ssh.diagnosis.failures import Failure
 from etcd_component.status.collect.desired import DesiredMember
-from etcd_component.status.collect.reachability import peers_reaching, with_silent_machines
+from etcd_component.status.collect.reachability import explain_unclear_failures, peers_reaching
 from etcd_component.status.findings.backups.outdated import newest_backups
 from etcd_component.status.findings.cluster.sides import sides_of
-from etcd_component.status.findings.machines.causes import diagnosed
+from etcd_component.status.findings.machines.causes import diagnose_rows
 from etcd_component.status.findings.machines.links import unreliable_voters
-from etcd_component.status.findings.members.unrecorded import successor
+from etcd_component.status.findings.members.unrecorded import find_replacement
 from etcd_component.status.results import ClusterView, Observation, Report, Row
 from etcd_component.status.triage.pipeline import findings_of
 from etcd_component.status.triage.situation import situation_of
@@ -24,9 +24,9 @@ from etcd_component.status.triage.situation import situation_of
 
 def analyze(observation: Observation) -> Report:
     """Return the report about an observed cluster."""
-    observation = replace(observation, facts=with_silent_machines(observation.facts))
+    observation = replace(observation, facts=explain_unclear_failures(observation.facts))
     sides = sides_of(observation)
-    cluster, rows = observation.cluster, _rows(observation, sides)
+    cluster, rows = observation.cluster, _build_rows(observation, sides)
     view = ClusterView(observation, rows, sides, situation_of(observation, rows))
     voters = [row for row in rows if row.observed.is_voter]
     leaders = [row.name for row in rows if row.observed.is_leader]
@@ -54,7 +54,7 @@ def analyze(observation: Observation) -> Report:
     )
 
 
-def _rows(observation: Observation, sides: tuple[Side, ...]) -> tuple[Row, ...]:
+def _build_rows(observation: Observation, sides: tuple[Side, ...]) -> tuple[Row, ...]:
     # Prefer the list that was read as root. Without a login, use the list that a node read from its
     # peer port.
     lists = (observation.status.members, *(each.members for each in observation.inspected.values()))
@@ -93,18 +93,18 @@ def _rows(observation: Observation, sides: tuple[Side, ...]) -> tuple[Row, ...]:
     unmatched = list(listed or ())
     rows = []
     for member in observation.cluster.members:
-        if successor(observation, member):
+        if find_replacement(observation, member):
             continue  # Another member answers at this address, and gets a row under its own name.
-        entry = _entry_of(member, observation.members.get(member.client_url), unmatched)
+        entry = _find_entry(member, observation.members.get(member.client_url), unmatched)
         if entry:
             unmatched.remove(entry)
         elif side := side_of(member.name, sides):
-            entry = _entry_of(member, observation.members.get(member.client_url), [*side.members])
+            entry = _find_entry(member, observation.members.get(member.client_url), [*side.members])
         rows.append(row(member.name, member, entry, _url_of(member, entry, observation)))
     rows += [
         row(entry.name or f"{entry.id:x}", None, entry, entry.client_url) for entry in unmatched
     ]
-    causes = [each for each in diagnosed(tuple(rows)) if each.is_cause]
+    causes = [each for each in diagnose_rows(tuple(rows)) if each.is_cause]
     ailing = {name for cause in causes for name in cause.explains}
     return tuple(replace(each, is_ailing=each.name in ailing) for each in rows)
 
@@ -131,7 +131,7 @@ def _lag(status: ObservedMember, leader: int | None) -> int | None:
     return max(leader - status.applied, 0)
 
 
-def _entry_of(
+def _find_entry(
     member: DesiredMember, status: ObservedMember | None, entries: list[ListedMember]
 ) -> ListedMember | None:
     """Find an instance in the member list: by ID, else by peer URL, else by name."""

@@ -26,11 +26,11 @@ def with_postgres(
     if not (reading.scopes or etcd.cluster.patroni_clients or may_hide_scopes):
         return etcd
     view = PostgresView(replace(etcd, stack=stack), observation, reading)
-    rows = sorted((_row(scope, view) for scope in reading.scopes), key=_rank)
+    rows = sorted((_build_row(scope, view) for scope in reading.scopes), key=_rank)
     findings = [
         *find(FinderStage.POSTGRES, view),
         *(finding for row in rows for finding in row.findings),
-        *_of_unused_clients(view),
+        *_unused_prefix_findings(view),
     ]
     findings.sort(key=lambda each: (each.note, each.type.urgency))
     return replace(etcd, postgres=PostgresReport(reading, tuple(rows), tuple(findings)))
@@ -45,14 +45,14 @@ def _rank(row: ScopeRow) -> tuple[bool, ...]:
     return bool(row.has_primary), not has_problem, not row.findings, not row.clients
 
 
-def _row(scope: Scope, view: PostgresView) -> ScopeRow:
+def _build_row(scope: Scope, view: PostgresView) -> ScopeRow:
     row = ScopeRow(scope, view.clients(scope.prefix))
     if view.is_split or not view.etcd.has_quorum:
         return replace(row, findings=tuple(find(FinderStage.SCOPE_IN_FAULT, scope, view)))
-    return row if view.reading.is_stale else _with_current_keys(row, view)
+    return row if view.reading.is_stale else _add_scope_findings(row, view)
 
 
-def _with_current_keys(row: ScopeRow, view: PostgresView) -> ScopeRow:
+def _add_scope_findings(row: ScopeRow, view: PostgresView) -> ScopeRow:
     scope = row.scope
     found = find(FinderStage.SCOPE, scope, view)
     outage = next((each for each in found if Trait.OUTAGE in each.type.traits), None)
@@ -70,7 +70,7 @@ def _with_current_keys(row: ScopeRow, view: PostgresView) -> ScopeRow:
     return replace(row, findings=tuple(found), has_primary=has_primary)
 
 
-def _of_unused_clients(view: PostgresView) -> Iterator[Finding]:
+def _unused_prefix_findings(view: PostgresView) -> Iterator[Finding]:
     if view.reading.error or view.reading.is_stale:
         return
     for prefix in sorted({*view.etcd.cluster.patroni_clients.values()}):

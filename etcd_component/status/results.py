@@ -101,7 +101,7 @@ class Finding:
     @property
     def message(self) -> str:
         """The problem, followed by what to do."""
-        words = self.remedy.otherwise(self.alternative)
+        words = self.remedy.with_alternatives(self.alternative)
         return self.problem + self.separator + words if words else self.problem
 
     @property
@@ -208,7 +208,9 @@ class Row:
         """The SSH host of the member's node; empty if it has no login."""
         return self.declared.login.host if self.declared and self.declared.login else ""
 
-    def repairable(self, type_: FindingType, message: str, diff: tuple[str, ...] = ()) -> Finding:
+    def repair_finding(
+        self, type_: FindingType, message: str, diff: tuple[str, ...] = ()
+    ) -> Finding:
         """Return a finding about this member that `etcd_repair` fixes."""
         return Finding(type_, message, Remedy("", repair=self.next_repair, up=UP), self.name, diff)
 
@@ -229,7 +231,7 @@ class Row:
         )
         return Edit("etcd_rejoin", used + 1, self.name)
 
-    def rejoinable(
+    def rejoin_finding(
         self, type_: FindingType, problem: str, effect: str, kept: str = COPY_IS_KEPT
     ) -> Finding:
         """Return a finding about this member that `etcd_rejoin` fixes.

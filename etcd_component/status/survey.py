@@ -64,8 +64,8 @@ def _inspect_cluster(
     cluster: DesiredCluster, stack: str, directory: Path, *, over_ssh: bool
 ) -> Report:
     if cluster.missing:
-        silent = _without_login(cluster) if over_ssh else {}
-        refusals = _refusals(_of_unformed(cluster, silent)) if over_ssh else {}
+        silent = _find_login_failures(cluster) if over_ssh else {}
+        refusals = _refusals(_inspect_unformed(cluster, silent)) if over_ssh else {}
         seen = Observation(cluster, {}, ClusterStatus(), silent, time.time(), refusals=refusals)
         return analyze(replace(seen, ssh_ports=ssh_ports(cluster, silent)))
     tls = members.client_context(cluster, directory)
@@ -85,11 +85,11 @@ def _inspect_cluster(
             inspections[member.name] = pool.submit(
                 nodes.inspect, cluster.name, member.data_dir, node, is_brief=False
             )
-        read = partial(reader.read, hints=scopes.hints(cluster))
+        read = partial(reader.read, hints=scopes.declared_prefixes(cluster))
         statuses, cluster_status = query_members(cluster, tls, tunnels, read_scopes=read)
         visited = visit_servers(cluster, statuses) if over_ssh else {}
     facts |= {name: inspection.result() for name, inspection in inspections.items()}
-    if detours := _through_peers(cluster, statuses, facts, tunnels):
+    if detours := _find_peer_tunnels(cluster, statuses, facts, tunnels):
         # Query the reachable members again too, so that all Raft indexes are from about the same
         # moment.
         unreached = {url: each for url, each in statuses.items() if not each.reached}
@@ -113,7 +113,7 @@ def _inspect_cluster(
         ssh_ports(cluster, facts),
     )
     report = analyze(seen)
-    reading = _scopes(seen, has_quorum=report.has_quorum)
+    reading = _choose_scopes_reading(seen, has_quorum=report.has_quorum)
     return with_clients(with_postgres(report, seen, reading, stack), seen, reading, stack)
 
 
@@ -132,7 +132,7 @@ def visit_servers(
     return servers.observe(cluster.hosted, voters=voters)
 
 
-def _through_peers(
+def _find_peer_tunnels(
     cluster: DesiredCluster,
     statuses: Mapping[str, ObservedMember],
     facts: Mapping[str, Facts | str],
@@ -148,7 +148,7 @@ def _through_peers(
     }
 
 
-def _scopes(seen: Observation, *, has_quorum: bool) -> ScopesReading:
+def _choose_scopes_reading(seen: Observation, *, has_quorum: bool) -> ScopesReading:
     """Return the scopes that a member has reported, or without a quorum those on the disks."""
     readings = sorted(seen.status.readings.values(), key=lambda each: (each.error, each.is_stale))
     reading = readings[0] if readings else ScopesReading(error=seen.status.error)
@@ -160,7 +160,7 @@ def _scopes(seen: Observation, *, has_quorum: bool) -> ScopesReading:
 def ssh_ports(cluster: DesiredCluster, facts: Mapping[str, Facts | str]) -> dict[str, int]:
     """Return the effective SSH port of each instance whose inspection has failed."""
     failed = (each for each in cluster.members if isinstance(facts.get(each.name), str))
-    return {each.name: route.effective(each.login).port for each in failed if each.login}
+    return {each.name: route.effective_login(each.login).port for each in failed if each.login}
 
 
 def _refusals(facts: Mapping[str, Facts | str]) -> dict[str, str]:
@@ -171,7 +171,7 @@ def _refusals(facts: Mapping[str, Facts | str]) -> dict[str, str]:
     }
 
 
-def _of_unformed(cluster: DesiredCluster, silent: Mapping[str, str]) -> dict[str, Facts | str]:
+def _inspect_unformed(cluster: DesiredCluster, silent: Mapping[str, str]) -> dict[str, Facts | str]:
     """Inspect the claimed machines that accept a login, and return their facts by instance."""
     claimed = {
         each.name: (each.data_dir, each.login)
@@ -182,7 +182,7 @@ def _of_unformed(cluster: DesiredCluster, silent: Mapping[str, str]) -> dict[str
     return dict(zip(claimed, facts, strict=True))
 
 
-def _without_login(cluster: DesiredCluster) -> dict[str, str]:
+def _find_login_failures(cluster: DesiredCluster) -> dict[str, str]:
     """Return why claimed machines accept no login, by instance.
 
     No update can form the cluster while a login fails.
@@ -217,7 +217,7 @@ def query_members(
     """
     used: dict[str, Dial] = {}
 
-    def through(dial: Dial | None, url: str, direct: ObservedMember) -> ObservedMember:
+    def retry_through(dial: Dial | None, url: str, direct: ObservedMember) -> ObservedMember:
         if direct.reached or dial is None:
             return direct
         relayed = members.query_member(url, tls, dial, seconds)
@@ -230,12 +230,12 @@ def query_members(
         direct = (known or {}).get(url) or members.query_member(url, tls, seconds=seconds)
         if _may_be_foreign(cluster, direct):
             direct = ObservedMember(error="no answer")
-        return through(tunnels.get(url), url, direct)
+        return retry_through(tunnels.get(url), url, direct)
 
     def query_all(urls: Sequence[str]) -> dict[str, ObservedMember]:
-        first = _in_parallel(query, urls)
+        first = _query_in_parallel(query, urls)
         other = next(iter(used.values()), None)
-        return _in_parallel(lambda url: through(other, url, first[url]), urls)
+        return _query_in_parallel(lambda url: retry_through(other, url, first[url]), urls)
 
     statuses = query_all([member.client_url for member in cluster.members])
     unreached = (each for each in cluster.members if not statuses[each.client_url].reached)
@@ -271,7 +271,7 @@ def query_members(
     voter_node = next((tunnels[url] for url in voters if url in tunnels), None)
     for learner in filter(is_visible_learner, cluster_status.members or ()):
         if (url := learner.client_url) in undeclared:
-            statuses[url] = through(voter_node, url, statuses[url])
+            statuses[url] = retry_through(voter_node, url, statuses[url])
     return statuses, cluster_status
 
 
@@ -297,7 +297,7 @@ def query_former(
     remembered = [old for node in facts if isinstance(node, Facts) for old in node.left_behind]
     former = {old.client_url: old for old in (*cluster.left_behind, *remembered) if old.client_url}
     urls = sorted(former.keys() - {member.client_url for member in cluster.members})
-    statuses = _in_parallel(lambda url: members.query_member(url, tls, dial), urls)
+    statuses = _query_in_parallel(lambda url: members.query_member(url, tls, dial), urls)
     return {
         former[url]: status
         for url, status in statuses.items()
@@ -305,7 +305,7 @@ def query_former(
     }
 
 
-def _in_parallel(
+def _query_in_parallel(
     query: Callable[[str], ObservedMember], urls: Sequence[str]
 ) -> dict[str, ObservedMember]:
     with ThreadPoolExecutor(_MAX_PARALLEL) as pool:

@@ -57,7 +57,7 @@ class SeaweedFs:
     def assume_role(self, policy: str) -> dict[str, str]:
         """Temporary credentials from its STS, by the names that a credential process prints."""
         form = {"Action": "AssumeRole", "Version": "2011-06-15", "RoleSessionName": "etcd"}
-        body = Body.of(lambda: (urlencode({**form, "RoleArn": _ROLE + policy}).encode(),))
+        body = Body.from_chunks(lambda: (urlencode({**form, "RoleArn": _ROLE + policy}).encode(),))
         headers = {"Content-Type": "application/x-www-form-urlencoded"}
         answer = self.request("", S3Request("POST", "sts:AssumeRole", headers=headers, body=body))
         return dict(re.findall(r"<(\w+)>([^<]+)</", answer.decode()))
@@ -69,7 +69,7 @@ class SeaweedFs:
         self.request(name, S3Request("PUT", "s3:CreateBucket", headers=headers))
         if has_versions:
             text = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
-            body = Body.of(lambda: (text,))
+            body = Body.from_chunks(lambda: (text,))
             self.request(name, S3Request("PUT", "", query={"versioning": ""}, body=body))
 
 
@@ -161,7 +161,7 @@ def _policies(policies: Mapping[str, str]) -> str:
 def _wait_until_writable(server: SeaweedFs) -> None:
     """The port is open before the master has a volume server."""
     server.create_bucket("ready")
-    put = S3Request("PUT", "", "ready", body=Body.of(lambda: (b"ready",)))
+    put = S3Request("PUT", "", "ready", body=Body.from_chunks(lambda: (b"ready",)))
     eventually(
         "SeaweedFS takes a write",
         lambda: server.request("ready", put),

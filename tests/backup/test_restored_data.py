@@ -101,7 +101,7 @@ def test_patronis_keys_and_login_pass_from_one_database_to_another(programs, for
             patroni.write(Root(call), [change])
         Root(call).call("kv/put", leader)
     file = today / "snap/db"
-    current = patroni_keys.scopes(patroni_keys.read(file))
+    current = patroni_keys.find_scopes(patroni_keys.read(file))
     assert current == {"/pg/": {**keys, "leader": ""}}
     assert unapplied.written_keys(today, database_file.read(file).index) == {}
     logged = unapplied.written_keys(today, 0)
@@ -110,16 +110,16 @@ def test_patronis_keys_and_login_pass_from_one_database_to_another(programs, for
 
     with serving(programs, past.parent) as call:
         old = Root(call).call("kv/put", leader)["header"]["revision"]
-        patroni.write(Root(call), patroni_keys.changes({"/pg/leader": ""}, current))
+        patroni.write(Root(call), patroni_keys.list_changes({"/pg/leader": ""}, current))
         logins.admit(Root(call), [EtcdLogin("admin", {"password": "old"}, {})])
-        carried = logins.in_use(file, current, Hold())
+        carried = logins.read_needed(file, current, Hold())
         assert [each.name for each in carried] == ["admin", "pg"]
         logins.admit(Root(call), 2 * carried)
     with serving(programs, past.parent) as call:
         assert "header" in call("kv/put", key(1), call("auth/authenticate", admin)["token"])
         token = call("auth/authenticate", login)["token"]
         assert "compacted" in call("kv/range", {**leader, "revision": old}, token)["message"]
-    assert patroni_keys.scopes(patroni_keys.read(past / "snap/db")) == {"/pg/": keys}
+    assert patroni_keys.find_scopes(patroni_keys.read(past / "snap/db")) == {"/pg/": keys}
 
 
 def test_data_in_an_unknown_format_is_left_as_it_is(programs, former, tmp_path):

@@ -179,7 +179,7 @@ def test_remove_deletes_all_versions_of_a_file(
     """Old versions would use storage forever."""
     store = opened(s3_server, bucket)
     text = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
-    body = Body.of(lambda: (text,))
+    body = Body.from_chunks(lambda: (text,))
     store.bucket.request(S3Request("PUT", "", query={"versioning": ""}, body=body))
     (tmp_path / "source").write_text("content")
     store.put("one", tmp_path / "source")
@@ -246,7 +246,7 @@ def test_a_wrong_clock_is_reported(
 
 def test_an_upload_with_a_wrong_checksum_is_rejected(s3_server: S3Server, bucket: str) -> None:
     store = opened(s3_server, bucket)
-    body = replace(Body.of(lambda: (b"content",)), pieces=lambda: (b"CONTENT",))
+    body = replace(Body.from_chunks(lambda: (b"content",)), pieces=lambda: (b"CONTENT",))
     with pytest.raises(Rejected):
         store.bucket.request(S3Request("PUT", "s3:PutObject", "one", body=body))
     assert store.files() == {}

@@ -46,9 +46,9 @@ def test_pipelined_requests_are_answered_in_order_also_after_an_error(
         caller = Caller(Connection(call.url, without_tls), "", 30)
         bodies = [{"ID": str(number)} for number in range(1, 251)]
         with pytest.raises(EtcdError):
-            caller.pipelined("lease/timetolive", [*bodies[:3], {"ID": "x"}, *bodies])
+            caller.call_pipelined("lease/timetolive", [*bodies[:3], {"ID": "x"}, *bodies])
         line = caller.connection.open_socket(30)
-        answers = caller.pipelined("lease/timetolive", bodies)
+        answers = caller.call_pipelined("lease/timetolive", bodies)
         assert [{"ID": each["ID"]} for each in answers] == bodies
         assert caller("maintenance/status", {})["version"]
         assert caller.connection.open_socket(30) is line

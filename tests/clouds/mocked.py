@@ -82,7 +82,7 @@ def described(request, response):
         "id": response.id,
         "type": request.type,
         "name": request.name,
-        "inputs": mock_outputs.unwrapped(wire),
+        "inputs": mock_outputs.unwrap_secrets(wire),
         "plain": {name: value for name, value in wire.items() if not rpc.is_rpc_secret(value)},
         "dependencies": [*request.dependencies],
         "protect": request.protect,

@@ -103,4 +103,4 @@ def test_the_schemas_keep_their_paths():
     listed = (git("ls-tree", "-r", "--name-only", commit, "docs/schema") for commit in RELEASES)
     paths = "".join(listed).split()
     assert paths
-    assert [topics.attachment(path) for path in paths] == paths
+    assert [topics.find_attachment(path) for path in paths] == paths

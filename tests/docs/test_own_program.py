@@ -11,7 +11,7 @@ import yaml
 
 from etcd_component import EtcdCluster
 from etcd_component.inventory.arguments.table import CLUSTER
-from etcd_component.resources.components.provider_names import python_arguments
+from etcd_component.resources.components.provider_names import to_python_arguments
 from etcd_component.testing import EtcdMocks
 from tests.docs.pages import ROOT
 from tests.live.readme import follow
@@ -70,6 +70,6 @@ def test_the_page_on_other_languages_shows_the_typescript_program_that_is_compil
 def test_the_program_in_the_readme_of_the_package_is_valid():
     readme = (Path(__file__).parents[2] / "plugin/README.md").read_text()
     (program,) = re.findall(r"```yaml\n(.*?)```", readme, re.DOTALL)
-    args = python_arguments(yaml.safe_load(program)["resources"]["etcd"]["properties"], CLUSTER)
+    args = to_python_arguments(yaml.safe_load(program)["resources"]["etcd"]["properties"], CLUSTER)
     exports = EtcdMocks().run(lambda: pulumi.export("all", EtcdCluster("etcd", args).endpoints))
     assert len(exports["all"]) == 3

@@ -16,7 +16,7 @@ PROGRAMS = sorted({each.name for each in ROOT.glob("examples/*/")} - {"clients",
 
 def test_the_recommended_release_keeps_users_to_their_keys():
     assert not versions.reads_beyond_permission(releases.recommended())
-    assert releases.advice(releases.recommended()) is None
+    assert releases.vulnerability_warning(releases.recommended()) is None
 
 
 @pytest.mark.parametrize("pattern", [*PAGES, *(f"examples/{name}/*" for name in PROGRAMS)])

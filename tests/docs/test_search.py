@@ -107,7 +107,7 @@ def test_a_typo_changes_no_result(typed, sections):
     "text", ["doesn't", "pool", "bumping", "restoring", "xyzzy", "node10", "tear down"]
 )
 def test_a_word_that_is_no_typo_stays(text, sections):
-    assert typos.corrected(text, sections.terms, sections.vocabulary) == text
+    assert typos.correct_text(text, sections.terms, sections.vocabulary) == text
 
 
 def test_a_topic_is_the_first_hit_for_its_name(sections):

@@ -16,7 +16,7 @@ RUNBOOK = {"model/monitor.py", "inventory/stack_config.py"}
 
 
 def opens(topic):
-    return topics.attachment(topic) or ((place := topics.find(topic)) and place.text)
+    return topics.find_attachment(topic) or ((place := topics.find(topic)) and place.text)
 
 
 def test_no_message_names_a_page_by_its_file():
@@ -56,5 +56,5 @@ def test_a_page_has_its_own_topic_fits_80_columns_and_has_links_that_open(page):
 
 def test_the_index_lists_each_page_once_in_the_part_of_its_folder():
     listed = [(part.topic, page.path) for part in index.parts() for page in part.pages]
-    expected = {*pages.by_path().values()} - {*pages.general()}
+    expected = {*pages.by_path().values()} - {*pages.general_pages()}
     assert sorted(listed) == sorted((page.part, page.path) for page in expected)

@@ -157,7 +157,7 @@ def test_renamed_parameters_and_values_mean_the_same(read):
 )
 def test_only_values_of_renamed_choices_change(name, former, current):
     warnings = []
-    assert deprecated.variable(name, former, warnings.append) == (name, current)
+    assert deprecated.translate_variable(name, former, warnings.append) == (name, current)
     assert len(warnings) == (former != current)
 
 

@@ -45,6 +45,6 @@ def test_a_mount_that_keeps_a_replaced_file_is_named(server, etcd, mounted):
     (program,) = report.programs
     assert (report.error, program.settings.differs) == ("", ("password",))
     assert f"does not see this server's {file}" in program.problem
-    assert mounts.seen_by(server.processes[0], file).read_text() == seen() != file.read_text()
+    assert mounts.path_seen_by(server.processes[0], file).read_text() == seen() != file.read_text()
     file.unlink()
     assert "own mounts" in server.visit(etcd.bundle(), config=file).programs[0].problem

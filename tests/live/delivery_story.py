@@ -9,9 +9,9 @@ from dev.clients.bystander import without_resets
 from dev.nodes.inspection import logins
 from etcd_component.advice.database_servers import (
     FIND_CONFIGURATION,
-    show,
-    show_certificate,
-    show_trusted,
+    certificate_command,
+    trusted_cas_command,
+    value_command,
 )
 from tests.live.certificates import with_copied_files
 from tests.live.patroni_operator import WITHOUT_WAIT, Operator
@@ -37,7 +37,7 @@ class Story(Operator):
 
     @property
     def login(self):
-        return self.read(show("username")), self.read(show("password"))
+        return self.read(value_command("username")), self.read(value_command("password"))
 
     @property
     def users(self):
@@ -74,12 +74,12 @@ class Story(Operator):
         assert self.users == users
 
     def rename(self):
-        former, paths = self.login, self.read(show("cert"))
+        former, paths = self.login, self.read(value_command("cert"))
         edit = self.renamed()
         (self.client,) = edit["etcd_clients"].keys() - self.clients.keys()
         self.update(reloads=True, **edit)
         self.assert_replaced(former)
-        assert self.read(show("cert")) == paths
+        assert self.read(value_command("cert")) == paths
 
     def assert_replaced(self, former):
         login = self.login
@@ -87,10 +87,10 @@ class Story(Operator):
         assert (self.is_accepted(former), self.is_accepted(login)) == (False, True)
 
     def renew(self):
-        serial = self.read(show_certificate("serial"))
+        serial = self.read(certificate_command("serial"))
         self._raise("cert_generation")
         self.update()
-        assert self.read(show_certificate("serial")) != serial
+        assert self.read(certificate_command("serial")) != serial
         assert "has the same primary" in self.output
 
     def load_outdated_password(self, *members):
@@ -105,13 +105,13 @@ class Story(Operator):
         self.load_outdated_password(*self._servers)
         self.update(reloads=True, etcd_ca_trusted=[1, 2], etcd_ca_signing=1)
         assert "first delivered the files of the last update" in self.output
-        assert self.read(show_trusted()).count("Subject:") == 2
+        assert self.read(trusted_cas_command()).count("Subject:") == 2
         former = with_copied_files(self._connect(self.stack), self._directory / "first-ca")
         self.update(etcd_ca_signing=2)
         assert former.run("get", KEY).returncode == 0
-        assert "etcd-ca-2" in self.read(show_certificate("issuer"))
+        assert "etcd-ca-2" in self.read(certificate_command("issuer"))
         self.update(etcd_ca_trusted=[2])
-        assert self.read(show_trusted()).count("Subject:") == 1
+        assert self.read(trusted_cas_command()).count("Subject:") == 1
         assert former.run("get", KEY).returncode != 0
 
     def replace_member(self, seq):

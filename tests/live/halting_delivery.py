@@ -23,6 +23,6 @@ def halt_after(kind, method, has_happened=lambda _: True):
 
 
 if (step := os.environ.get("HALT_AFTER")) in {"written", "reloaded"}:
-    halt_after(Deployer, "_round", lambda deployer: getattr(deployer, step))
+    halt_after(Deployer, "_visit_all", lambda deployer: getattr(deployer, step))
 elif step:
     halt_after(HeldAccess, step)

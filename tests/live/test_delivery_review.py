@@ -3,7 +3,11 @@
 import pytest
 
 from dev.nodes.inspection import shell
-from etcd_component.advice.database_servers import show, show_certificate, show_trusted
+from etcd_component.advice.database_servers import (
+    certificate_command,
+    trusted_cas_command,
+    value_command,
+)
 from tests.live.delivery_story import Story
 from tests.live.patroni_pair import pair, same_primary, start_with_hosts
 
@@ -24,7 +28,7 @@ def refusal(story, **edit):
 def test_a_rotation_waits_for_an_overwritten_server(pair, project, connect, tmp_path):
     stack = start_with_hosts(project, pair)
     story, (first, second) = Story(stack, pair, connect, tmp_path), pair.addresses
-    ca, certificate = story.read(show("cacert")), story.read(show("cert"))
+    ca, certificate = story.read(value_command("cacert")), story.read(value_command("cert"))
 
     def overwrite(path):
         shell(pair.lab, pair.numbers[1], f"cat /root/$(basename {path}) > {path}")
@@ -39,12 +43,12 @@ def test_a_rotation_waits_for_an_overwritten_server(pair, project, connect, tmp_
         assert f"{second} gets the files of pg-main again" in " ".join(output.split())
         assert f"{first} gets" not in output
         assert f"delivered its files to {second}." in " ".join(stack.action("up", "--yes").split())
-        assert story.read(show_trusted()).count("Subject:") == 2
+        assert story.read(trusted_cas_command()).count("Subject:") == 2
         story.update(etcd_ca_signing=2)
 
         unlisted = refusal(story, etcd_ca_trusted=[2], **story.changed(hosts=[first]))
         assert "that the `hosts` of pg-main lack" in unlisted
-        serial = story.read(show_certificate("serial")).partition("=")[2]
+        serial = story.read(certificate_command("serial")).partition("=")[2]
         assert "raise the cert_generation of pg-main" in refusal(story, etcd_revoked=[serial])
         overwrite(certificate)
         assert f"{second} lacks the new certificate" in refusal(story, etcd_ca_trusted=[2])

@@ -8,7 +8,7 @@ from dev.clients.patroni import PATRONI, SHORT_TIMES, VIP_CERTIFICATES
 from dev.clients.patroni_layouts import DEBIAN, DIRECTORY
 from dev.nodes.inspection import FIRST, process, shell
 from dev.nodes.machine_faults import full_directory
-from etcd_component.advice.database_servers import show
+from etcd_component.advice.database_servers import value_command
 from tests.live.conftest import inventory
 from tests.live.delivery_story import Story
 from tests.live.patroni_pair import (
@@ -63,7 +63,7 @@ def test_a_client_that_was_copied_by_hand_keeps_its_paths(pair, nodes, project, 
         story.update(**story.changed(hosts=pair.addresses))
         story.rename()
         outlast_a_full_disk(story)
-    assert story.read(show("cert")) == f"{PATRONI}/dcs/client.crt"
+    assert story.read(value_command("cert")) == f"{PATRONI}/dcs/client.crt"
 
     # The check that each of these updates has passed is able to fail.
     watching = without_resets(nodes, pair.numbers[0], [nodes.address(0)])

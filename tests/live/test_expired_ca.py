@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 from dev.authority import Authority, unlocked
 from dev.nodes.inspection import FIRST, processes, shell
-from etcd_component.state.values import revealed
+from etcd_component.state.values import reveal
 from tests.live.certificates import signers, with_copied_files
 from tests.live.conftest import inventory
 from tests.live.hosts import NAMES
@@ -38,7 +38,7 @@ def expire(stack, lab, *, seconds, members_too=False, age=100):
     """
     state = json.loads(stack.pulumi("stack", "export", "--show-secrets", keep=False).text)
     outputs = [resource.get("outputs") or {} for resource in state["deployment"]["resources"]]
-    signed = revealed(next(output for output in outputs if "caPrivateKeyPem" in output))
+    signed = reveal(next(output for output in outputs if "caPrivateKeyPem" in output))
     key = load_pem_private_key(signed["caPrivateKeyPem"].encode(), None)
     former = signed["caCertPem"]
     short = redated(former, key, age=age, seconds=seconds)
@@ -67,7 +67,7 @@ def postdate(stack):
     """Rewrite the state as if all its certificates had come from a clock two days ahead."""
     state = json.loads(stack.pulumi("stack", "export", "--show-secrets", keep=False).text)
     outputs = [resource.get("outputs") or {} for resource in state["deployment"]["resources"]]
-    issued = [revealed(output) for output in outputs if "certPem" in output]
+    issued = [reveal(output) for output in outputs if "certPem" in output]
     text = json.dumps(state)
     for each in issued:
         key = load_pem_private_key(

@@ -16,7 +16,7 @@ from dev.driver.stack import CHECKOUT, COMMITTED_SUBNET, NO_CHECKPOINTS, Project
 from dev.lab import Lab
 from dev.nodes import foreign
 from dev.nodes.inspection import traces
-from etcd_component.model.releases import published
+from etcd_component.model.releases import published_checksums
 from etcd_component.render.client_files import CA, CERTIFICATE, KEY
 from tests.live.patroni_pair import pair, same_primary
 from tests.live.readme import Step, follow
@@ -99,7 +99,7 @@ def test_pigstys_current_release_is_adopted_and_a_dead_machine_is_replaced(
     pair, lab, project, connect, tmp_path
 ):
     # The lab has checksums of its own. A user's new machine needs those of the package.
-    assert published()[SHIPPED].keys() == {"amd64", "arm64"}
+    assert published_checksums()[SHIPPED].keys() == {"amd64", "arm64"}
     lab.add_release(SHIPPED)
     former = foreign.pigsty(lab, version=SHIPPED)
     former.add_user(USER, PASSWORD, PREFIX)

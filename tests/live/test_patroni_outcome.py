@@ -8,7 +8,7 @@ from dev.clients.patroni import SHORT_TIMES
 from dev.nodes.inspection import FIRST
 from dev.nodes.login_faults import new_host_keys, no_forwarding
 from dev.nodes.network_faults import DROP, PROHIBIT, REJECT
-from etcd_component.advice.database_servers import show
+from etcd_component.advice.database_servers import value_command
 from tests.live.delivery_story import Story
 from tests.live.patroni_operator import WITHOUT_WAIT
 from tests.live.patroni_pair import (
@@ -56,7 +56,7 @@ def test_only_an_update_that_has_touched_something_waits(project, pair, connect,
     stack = start_with_hosts(project, pair)
     story = Story(stack, pair, connect, tmp_path)
     with same_primary(pair):
-        pair.run_on_both(f"echo edited >>{story.read(show('cacert'))}")
+        pair.run_on_both(f"echo edited >>{story.read(value_command('cacert'))}")
         assert SAME in story.up()
         story.assert_idle(lambda: stack.action("up", "--yes"))
         story.assert_idle(lambda: stack.pulumi("up", "--yes", "--refresh").text)

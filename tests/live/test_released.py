@@ -8,8 +8,8 @@ from dev.clients.etcdctl import EtcdctlClient
 from dev.driver.quick import REAL_EXPORT
 from dev.driver.release import with_release
 from dev.nodes.inspection import FIRST, processes, shell, traces
-from etcd_component.cli.commands.outputs import of_state
-from etcd_component.state.values import revealed
+from etcd_component.cli.commands.outputs import from_state
+from etcd_component.state.values import reveal
 from tests.live.conftest import inventory
 from tests.live.data import back_up, keys
 from tests.live.hosts import names, write_hosts
@@ -36,7 +36,7 @@ def test_cluster_of_release_0_2_is_continued_shrunk_restored_and_destroyed(
     record(old, "0.2")
 
     exported = stack.pulumi("stack", "export", "--show-secrets", keep=False).text
-    assert revealed(of_state(json.loads(exported))) == stack.state().outputs
+    assert reveal(from_state(json.loads(exported))) == stack.state().outputs
     assert stack.status().status == 0
     assert not {"delete", "replace"} & stack.save_plan().changed.keys()
     stack.up()

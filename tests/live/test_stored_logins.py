@@ -8,7 +8,7 @@ import pytest
 from dev.clients.gateway import fill
 from dev.clients.patroni_layouts import DEBIAN
 from dev.nodes.inspection import process, processes, shell
-from etcd_component.advice.database_servers import show, show_certificate
+from etcd_component.advice.database_servers import certificate_command, value_command
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.render import crl
 from tests.live.delivery_story import Story
@@ -141,7 +141,11 @@ def test_an_outdated_password_is_mended_before_an_unrecorded_member_restarts(sto
 
 def test_a_revoked_certificate_and_an_unreadable_key_are_mended(story):
     stack, pair = story.stack, story.pair
-    primary, certificate, key = pair.leader, story.read(show("cert")), story.read(show("key"))
+    primary, certificate, key = (
+        pair.leader,
+        story.read(value_command("cert")),
+        story.read(value_command("key")),
+    )
     with same_primary(pair):
         pair.run_on(primary, f"cp {certificate} /root/old.crt; cp {key} /root/old.key")
         story.up(**story.changed(cert_generation=2, revoked=[1]))
@@ -231,8 +235,8 @@ def revoke_on_members(story):
     export = story.stack.pulumi("stack", "export", "--show-secrets", keep=False)
     resources = json.loads(export.text)["deployment"]["resources"]
     (ca,) = (each["outputs"] for each in resources if each["type"].endswith(":SelfSignedCert"))
-    serial = int(story.read(show_certificate("serial")).partition("=")[2], 16)
-    revoked = crl.signed(ca["certPem"], json.loads(ca["privateKeyPem"]["plaintext"]), [serial])
+    serial = int(story.read(certificate_command("serial")).partition("=")[2], 16)
+    revoked = crl.sign(ca["certPem"], json.loads(ca["privateKeyPem"]["plaintext"]), [serial])
     script = 'base64 -d >"$(find /etc/etcd -name revoked.crl | head -n 1)"'
     for number in (10, 11, 12):
         shell(story.pair.lab, number, script, stdin=base64.b64encode(revoked).decode())

@@ -34,7 +34,7 @@ def test_an_address_is_reported_exactly_if_vip_manager_exits(pair):
     disagreements = []
     for change in ({key: value} for key, values in VALUES.items() for value in values):
         text = yaml.safe_dump(right | change)
-        defect = vip_defects.first(configuration.evaluated(installation, {FILE: text}), KEY)
+        defect = vip_defects.describe(configuration.evaluate(installation, {FILE: text}), KEY)
         status = shell(pair.lab, pair.numbers[0], RUN, stdin=text)
         if bool(defect) != (status != KILLED):
             disagreements.append((change, status, defect))

@@ -105,7 +105,7 @@ def program(inject: str = "") -> bytes:
     if inject:
         agent = _injected(agent, inject)
     with _compiling, mock.patch.object(install_program, "compile", _compile, create=True):
-        return install_program.installed(agent, _INTERPRETER)
+        return install_program.build_content(agent, _INTERPRETER)
 
 
 def _injected(agent: bytes, inject: str) -> bytes:
@@ -252,7 +252,7 @@ class Members:
         done = self.lab.exec(self.node(seq), *argv, stdin=stdin, check=check)
         if done.returncode == 0 and subcommand not in _READ_ONLY:
             # The last line proves to Pulumi that the command has finished; tests do not need it.
-            assert command_line.proves(done.stdout), done.stdout
+            assert command_line.has_proof(done.stdout), done.stdout
             lines = done.stdout.replace("\n\nresult v", "\nresult v").rstrip().split("\n")[:-1]
             done.stdout = (
                 "\n".join(line for line in lines if not line.startswith("result v")) + "\n"

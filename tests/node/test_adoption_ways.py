@@ -19,7 +19,7 @@ from dev.nodes import foreign
 from dev.waiting import eventually
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import ApiError
-from etcd_component.observe.existing_etcd.adoption import inspected
+from etcd_component.observe.existing_etcd.adoption import inspect_cluster
 from etcd_component.shared.adoption import adoption_ways
 from etcd_component.shared.adoption.adoption_ways import MOVE
 from tests.node.adoption import NEW, inspect, losing_no_write, planned
@@ -150,7 +150,9 @@ def test_listeners_and_directories_are_changed_while_the_cluster_serves(nodes, i
     inspector.accepts(former)
 
 
-@follows(adoption_ways.gateway, adoption_ways.delete_setting, adoption_ways.passwords)
+@follows(
+    adoption_ways.enable_gateway, adoption_ways.delete_setting, adoption_ways.switch_to_passwords
+)
 def test_the_gateway_names_of_peers_and_logins_are_changed(nodes, inspector):
     former = foreign.autobase(nodes)
     server, client = ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH
@@ -205,7 +207,7 @@ def test_an_upgrade_is_finished(nodes, inspector):
     adoption_ways.start_others,
     adoption_ways.remove_member,
     adoption_ways.respell_peer_url,
-    adoption_ways.plain_settings,
+    adoption_ways.simplify_settings,
 )
 def test_members_are_started_removed_and_corrected(nodes, inspector):
     former = foreign.pigsty(nodes)
@@ -251,7 +253,7 @@ def test_a_forced_member_and_a_certificate_that_cannot_be_kept(nodes, inspector)
     inventory = yaml.safe_load(done.stdout)
     inventory["etcd"]["vars"]["etcd_ca_key"] = former.ca_key
     plan = planned(nodes, inventory)
-    assert [*inspected(plan_of(NEW, plan.clusters[0]), plan.checksums).waiting] == ["etcd-1"]
+    assert [*inspect_cluster(plan_of(NEW, plan.clusters[0]), plan.checksums).waiting] == ["etcd-1"]
 
 
 def fill(former) -> None:

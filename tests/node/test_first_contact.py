@@ -18,7 +18,7 @@ pytestmark = pytest.mark.feature("ssh")
 HOME = "/home/admin"
 FILE = f"{command_line.DIRECTORY}/etcd-node-etcd-1-admin"
 CLAIM = "/etc/etcd/etcd/claim"
-START = command_line.start("etcd-node")
+START = command_line.start_script("etcd-node")
 
 
 @pytest.fixture
@@ -35,7 +35,7 @@ def run_step(members: Members, step: str, *options: str) -> Done:
 
 
 def log_in(members: Members) -> Done:
-    return as_admin(members, "sudo -n sh -s", command_line.log_in("etcd-node"))
+    return as_admin(members, "sudo -n sh -s", command_line.login_script("etcd-node"))
 
 
 def as_admin(members: Members, line: str, stdin: str) -> Done:
@@ -68,7 +68,7 @@ def copy(members: Members) -> None:
 def log_in_and_copy(members: Members) -> None:
     done = log_in(members)
     assert done.returncode == 0, done.stderr
-    assert command_line.proves(done.stdout)
+    assert command_line.has_proof(done.stdout)
     copy(members)
 
 
@@ -78,7 +78,7 @@ def test_machine_without_etcd_node_is_claimed_and_uninstalled(single: Members) -
     claimed = claim(single)
     assert claimed.returncode == 0, claimed.stderr
     assert "etcd-1: preflight passed" in claimed.stdout
-    assert command_line.proves(claimed.stdout)
+    assert command_line.has_proof(claimed.stdout)
     assert single.shell(1, f"grep -x owner=ours {CLAIM}")
     assert "etcd-node COMMAND" in single.shell(1, f"{render.NODE_PROGRAM} --help")
 
@@ -87,7 +87,7 @@ def test_machine_without_etcd_node_is_claimed_and_uninstalled(single: Members) -
     for _ in range(2):
         done = uninstall(single)
         assert done.returncode == 0, done.stderr
-        assert command_line.proves(done.stdout)
+        assert command_line.has_proof(done.stdout)
         left = f"ls -d /run/etcd-node /etc/etcd {HOME}/{command_line.DIRECTORY}"
         assert single.shell(1, left, check=False) == ""
 
@@ -205,6 +205,6 @@ def test_agent_directory_that_others_control_is_refused(single: Members, case: s
 
 @pytest.mark.slow
 def test_login_without_root_privileges_is_refused(single: Members) -> None:
-    done = as_admin(single, "sh -s", command_line.log_in("etcd-node"))
+    done = as_admin(single, "sh -s", command_line.login_script("etcd-node"))
     assert done.returncode == 1
     assert "etcd-node: only root can do this; run it with sudo" in done.stderr

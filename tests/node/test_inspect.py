@@ -10,9 +10,9 @@ import yaml
 from dev.lab import Lab
 from dev.nodes import foreign
 from etcd_component.observe.existing_etcd import running_etcd
-from etcd_component.observe.existing_etcd.adoption import inspected
+from etcd_component.observe.existing_etcd.adoption import inspect_cluster
 from etcd_component.plan.adoption.setting_changes import changes
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.remote_agent import command_line
 from etcd_component.ssh import client
 from tests.node.adoption import NEW, inspect, planned
@@ -39,9 +39,11 @@ def test_a_cluster_of_pigsty_from_the_first_preview_to_its_obstacles(nodes: Lab,
     numbered = {host: {"etcd_seq": seq} for seq, host in enumerate(hosts, 1)}
     (new,) = planned(nodes, {"etcd": {"hosts": numbered}}).clusters
     seen = having_seen(stack_plan_of(NEW, new), other_etcd=running_etcd.observe(plan_of(NEW, new)))
-    (warning,) = checked(seen, CheckStage.OBSERVED).warnings
+    (warning,) = run_stages(seen, CheckStage.OBSERVED).warnings
     assert f"`etcd-cluster inspect {' '.join(hosts)}`" in warning.remedy
-    line, agent = command_line.loaded(["preflight", "--name", "etcd-1", "--data", "/data/etcd"])
+    line, agent = command_line.with_loader(
+        ["preflight", "--name", "etcd-1", "--data", "/data/etcd"]
+    )
     refusal = client.run_once(new.instances[0].node.login, line, agent, 60)[2]
     assert "no changes were made:\n  - etcd already runs here (etcd.service)" in refusal
 
@@ -49,7 +51,7 @@ def test_a_cluster_of_pigsty_from_the_first_preview_to_its_obstacles(nodes: Lab,
     assert (done.returncode, done.stderr) == (0, "\nNothing stands in the way of an adoption.\n")
     assert "#   pg-main:\n" in done.stdout
     plan = planned(nodes, yaml.safe_load(done.stdout))
-    adopted = inspected(plan_of(NEW, plan.clusters[0]), plan.checksums)
+    adopted = inspect_cluster(plan_of(NEW, plan.clusters[0]), plan.checksums)
     cluster, settings = adopted.cluster, adopted.cluster.settings
     assert (settings.adopt, settings.root_password) == (former.cluster_id, foreign.PASSWORD)
     assert [(role.name, role.permissions[0].key) for role in settings.roles] == [
@@ -84,7 +86,7 @@ def test_an_environment_file_behind_a_shell_and_logins_by_certificate(nodes: Lab
     done = inspect(nodes, tmp_path, former.address(1))
     assert done.returncode == 0
     plan = planned(nodes, yaml.safe_load(done.stdout))
-    cluster = inspected(plan_of(NEW, plan.clusters[0]), plan.checksums).cluster
+    cluster = inspect_cluster(plan_of(NEW, plan.clusters[0]), plan.checksums).cluster
     assert (cluster.settings.version, cluster.settings.auth) == ("3.5.35", False)
     assert cluster.instances[0].cert_names == ("node10",)
 

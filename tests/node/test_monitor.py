@@ -82,8 +82,8 @@ class Machine:
         """Install a monitor on the loopback address with these rules and without targets."""
         model = Monitor(Node("127.0.0.1", LOGIN))
         texts = {
-            units.STORE: units.store(model),
-            units.ALERTS: units.alerts(model),
+            units.STORE: units.store_unit(model),
+            units.ALERTS: units.alerts_unit(model),
             "url": f"{model.own_url}\n",
             "scrape.yml": "scrape_configs: []\n",
             **{f"rules/{name}.yml": text for name, text in files.items()},

@@ -81,7 +81,9 @@ def login_as_advised(members: Members, home: Path) -> Login:
         host_keys.select(host, [], file, None)
     (scan,) = re.findall(r"`(ssh-keyscan [^`]+)`", str(unknown.value.args))
     subprocess.run(["sh", "-c", scan], check=True)
-    host_key = host_keys.narrowed(Login(host.host, PORT, "root"), host_keys.known_keys(host, file))
+    host_key = host_keys.choose_expected(
+        Login(host.host, PORT, "root"), host_keys.known_keys(host, file)
+    )
     assert host_key.startswith("ecdsa-")
     key = members.lab.private_key.read_text()
     return Login(host.host, PORT, "root", private_key=key, host_key=host_key)
@@ -89,19 +91,19 @@ def login_as_advised(members: Members, home: Path) -> Login:
 
 def claim_over_ssh(members: Members, login: Login, scratch: Path) -> None:
     """The first steps of an update: log in, upload with SFTP, claim."""
-    answer = probe.attempt(login, "sh -s", command_line.log_in("etcd-node"), scratch)
+    answer = probe.attempt(login, "sh -s", command_line.login_script("etcd-node"), scratch)
     assert answer.output.startswith(f"Python {PYTHON} is here"), answer.problem
     file = f"{command_line.DIRECTORY}/etcd-node-etcd-1-root"
     (scratch / "agent").write_bytes(agent_file.agent())
-    with client.prepared(login) as ssh:
+    with client.open_temporary(login) as ssh:
         sftp = ["sftp", "-F", ssh.directory / "config", "-b", "-", "node"]
         subprocess.run(sftp, input=f"put {scratch}/agent {file}\n".encode(), check=True)
     line = (
         f"sh -s -- claim {file} {agent_file.sha256()} --cluster etcd --owner {OWNER}"
         f" --name etcd-1 --address {login.host} --data {members.data_dir}"
     )
-    answer = probe.attempt(login, line, command_line.start("etcd-node"), scratch)
-    assert command_line.proves(answer.output), answer.problem
+    answer = probe.attempt(login, line, command_line.start_script("etcd-node"), scratch)
+    assert command_line.has_proof(answer.output), answer.problem
 
 
 def backup_settings() -> str:
@@ -142,7 +144,7 @@ def test_member_with_the_newest_python_and_openssh(newest: Members, tmp_path: Pa
     assert "etcd_node_" in newest.run(1, "metrics").stdout
 
     # As `etcd-cluster status` does.
-    line, agent = command_line.loaded(["facts", "--cluster", "etcd"])
+    line, agent = command_line.with_loader(["facts", "--cluster", "etcd"])
     status, facts, errors = client.run_once(login, line, agent, 60)
     assert (status, errors) == (0, "")
     assert json.loads(facts.splitlines()[-1])["unit"] == "active"
@@ -152,7 +154,7 @@ def test_member_with_the_newest_python_and_openssh(newest: Members, tmp_path: Pa
     other = " ".join((tmp_path / "k.pub").read_text().split()[:2])
     assert probe.attempt(replace(login, host_key=other), "true", "", tmp_path).mismatch
     wrong = replace(login, private_key=(tmp_path / "k").read_text())
-    assert trial.settled(replace(wrong, alternatives=(login,))) == login
+    assert trial.narrow_keys(replace(wrong, alternatives=(login,))) == login
     with pytest.raises(LoginError, match="refuses every key"):
         trial.accepted_login(wrong, [])
 
@@ -198,7 +200,7 @@ def test_new_certificate_waits_for_members_whose_clocks_are_behind(
             return datetime.now(zone) + timedelta(seconds=63)
 
     # All nodes have one clock, so the node's own wait is taken out.
-    inject = "from etcd_component.agent.pki import certificate_trial as it; it.await_begin = id"
+    inject = "from etcd_component.agent.pki import certificate_trial as it; it.await_validity = id"
     three.send_program(1, program(inject))
     before = three.serial(1)
     monkeypatch.setattr(authority, "datetime", Ahead)

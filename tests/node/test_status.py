@@ -107,7 +107,7 @@ def test_facts_describe_the_installed_files_and_the_members(cluster: Cluster) ->
 
 def loaded_facts(members: Members, *options: str) -> Facts:
     """The facts as `etcd-cluster status` reads them."""
-    line, sent = command_line.loaded(["facts", *options])
+    line, sent = command_line.with_loader(["facts", *options])
     stdin = base64.b64encode(sent).decode()
     return facts_in(members.shell(1, f"base64 -d | {line}", stdin=stdin))
 

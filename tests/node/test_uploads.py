@@ -156,7 +156,11 @@ def test_textfile_metrics_follow_no_symlinks_of_other_users(
 def test_monitor_follows_no_symlinks_in_its_data_directory(single: Members) -> None:
     single.send_program(1, path="/root/etcd-monitor")
     model = Monitor(Node("127.0.0.1", LOGIN))
-    texts = {units.STORE: units.store(model), "url": "x\n", "scrape.yml": "scrape_configs: []\n"}
+    texts = {
+        units.STORE: units.store_unit(model),
+        "url": "x\n",
+        "scrape.yml": "scrape_configs: []\n",
+    }
     files = "/root/etcd-monitor files --kind config --data /srv/monitor"
     try:
         single.shell(1, "mkdir /etc/etcd-monitor; echo ours >/etc/etcd-monitor/owner")

@@ -24,7 +24,7 @@ minors.SUPPORTED["3.7"] = minors.SUPPORTED["3.7"]._replace(upgrade_floor="3.6.99
 """
 SKIP_SNAPSHOT = """\
 from etcd_component.agent.upgrade import old_entries
-old_entries.must_be_left_behind = lambda *args: False
+old_entries.needs_raft_snapshot = lambda *args: False
 """
 SHORT_WAITS_AND_SURVEY = {**SHORT_WAITS, "survey": 2}
 SNAPSHOTS = "/var/lib/etcd-node/etcd"

@@ -6,7 +6,7 @@ from itertools import groupby
 from pathlib import Path
 
 from etcd_component.cli.engine import phases
-from etcd_component.cli.terminal import wrapped
+from etcd_component.cli.terminal import wrap_line
 
 FOLDER = Path(__file__).parent
 QUESTION = "Update the stack prod? [y/N] y\n"
@@ -47,7 +47,7 @@ def masked(printed, subnet, home):
         text = re.sub(pattern, mask, text)
     text = re.sub(r"(?m)(^  \S+  .*\n){2,}", _aligned, text)
     lines = re.sub(r"\n{3,}", "\n\n", text).strip().split("\n")
-    return "".join(f"{wrapped(line, _WIDTH)}\n" for line in lines)
+    return "".join(f"{wrap_line(line, _WIDTH)}\n" for line in lines)
 
 
 def differences(name, expected, screen):

@@ -91,7 +91,7 @@ def get(url: str) -> str:
 def problem(target: Monitor) -> str:
     """The error message of a failed port forwarding."""
     port = free_port()
-    with pytest.raises(ReportedError) as error, dashboards.forwarded(target, port, "own"):
+    with pytest.raises(ReportedError) as error, dashboards.forward_port(target, port, "own"):
         pass
     return str(error.value)
 
@@ -104,7 +104,7 @@ def test_the_browser_reaches_the_monitor_over_ssh_without_a_proxy(
     target, port = monitor(machine, key, victoria), free_port()
     with (
         dashboards.listen(str(tmp_path), target, 0, port) as server,
-        dashboards.forwarded(target, port, "own") as ssh,
+        dashboards.forward_port(target, port, "own") as ssh,
     ):
         threading.Thread(target=server.serve_forever).start()
         assert get(f"http://127.0.0.1:{server.server_port}/api/v1/query") == "/api/v1/query"
@@ -116,7 +116,7 @@ def test_a_jump_host_is_used(machine: Server, key: Path, victoria: str) -> None:
     target = monitor(machine, key, victoria)
     behind = monitor(machine, key, victoria, bastion=target.login)
     port = free_port()
-    with dashboards.forwarded(behind, port, "own"):
+    with dashboards.forward_port(behind, port, "own"):
         assert get(f"http://127.0.0.1:{port}/x") == "/x"
     assert machine.connections == 2
 

@@ -27,7 +27,7 @@ URN = f"urn:pulumi:three::etcd::{TYPES}::"
 
 
 def uninstalls(resources):
-    return editing.uninstalls({"resources": resources})
+    return editing.list_uninstalls({"resources": resources})
 
 
 def command(name: str, host: str = "10.9.9.9", port: int = 22, **more: Any) -> dict[str, Any]:
@@ -68,9 +68,9 @@ def serve(listener: socket.socket, banner: bytes) -> int:
 def test_a_node_without_a_working_login_is_unreachable(monkeypatch, listener, banner):
     monkeypatch.setattr(logins, "SECONDS", 1)
     port = serve(listener, banner) if banner else listener.getsockname()[1]
-    assert destroy.unreachable(uninstalls([command("etcd-2-node", "127.0.0.1", port)])).keys() == {
-        "etcd-2"
-    }
+    assert destroy.find_unreachable(
+        uninstalls([command("etcd-2-node", "127.0.0.1", port)])
+    ).keys() == {"etcd-2"}
 
 
 @pytest.mark.parametrize("has_ssh", [True, False])
@@ -79,7 +79,7 @@ def test_a_closed_port_is_unreachable(monkeypatch, listener, tmp_path, has_ssh):
     listener.close()
     if not has_ssh:
         monkeypatch.setenv("PATH", str(tmp_path))
-    assert destroy.unreachable(uninstalls([command("etcd-2-node", "127.0.0.1", port)]))
+    assert destroy.find_unreachable(uninstalls([command("etcd-2-node", "127.0.0.1", port)]))
 
 
 def test_nodes_behind_one_address_are_distinguished_by_port(monkeypatch):
@@ -90,7 +90,7 @@ def test_nodes_behind_one_address_are_distinguished_by_port(monkeypatch):
         for port in reasons
         for step in ("node", "guard")
     ]
-    assert destroy.unreachable(uninstalls(commands)) == {"etcd-1": ("10.9.9.9", "no answer")}
+    assert destroy.find_unreachable(uninstalls(commands)) == {"etcd-1": ("10.9.9.9", "no answer")}
 
 
 def test_only_deletions_that_run_on_a_machine_count():

@@ -145,7 +145,7 @@ def test_files_directories_and_variables_are_read_alike(chance, tmp_path):
             assert {key: found[key] for key in reading} == reading, case
         else:
             found = read(*case)
-            is_reported = found.conflict or patroni_defects.first(found, "/pg/")
+            is_reported = found.conflict or patroni_defects.describe_first(found, "/pg/")
             assert is_reported or found.dcs != "etcd3", (reading, found.values)
 
 
@@ -160,7 +160,9 @@ def test_names_are_reported_exactly_if_patroni_cannot_start_with_them(tmp_path):
                 cases.append((file, {}))
     for case, reading in zip(cases, patronis(cases), strict=True):
         found = read(*case)
-        assert bool(patroni_defects.first(found, "/pg/")) == ("error" in reading), found.texts
+        assert bool(patroni_defects.describe_first(found, "/pg/")) == ("error" in reading), (
+            found.texts
+        )
 
 
 def test_patroni_finds_the_delivered_settings_in_an_edited_file(chance, tmp_path):

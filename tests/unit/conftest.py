@@ -54,13 +54,13 @@ def no_probes(monkeypatch):
 @pytest.fixture(autouse=True)
 def no_locked_keys(monkeypatch):
     """The advice for a refused login would name the developer's own keys."""
-    monkeypatch.setattr(identities, "locked", lambda *_: None)
+    monkeypatch.setattr(identities, "find_locked_key", lambda *_: None)
 
 
 @pytest.fixture(autouse=True)
 def no_signs_of_life(monkeypatch):
     """The search for them would connect to the made-up addresses of the tests."""
-    monkeypatch.setattr(signs_of_life, "of_machine", lambda *_: "")
+    monkeypatch.setattr(signs_of_life, "find_for_machine", lambda *_: "")
 
 
 @pytest.fixture(autouse=True)

@@ -85,7 +85,7 @@ def test_the_status_has_a_note_and_a_preview_a_warning(site):
     observation = with_facts(three(), 2, dependents=(patroni(),))
     finding = finding_of(observation, "dependent-unit")
     assert (finding.note, NAMED in finding.message) == (True, True)
-    Reporter(EngineRun()).drift(stack_plan_of(None, cluster(3)), [analyze(observation)])
+    Reporter(EngineRun()).show_drift(stack_plan_of(None, cluster(3)), [analyze(observation)])
     assert f"etcd-2: {patroni()}" in site.printed
 
 

@@ -15,7 +15,9 @@ from etcd_component.shared.space import defrag
 from tests.unit.helpers.source_code import parsed, walk
 
 PACKAGE = Path(etcd_component.__file__).parent
-ONE, TWO, THREE = (ObservedMember.of(Member(n, f"etcd-{n}", ("p",), ("c",))) for n in (1, 2, 3))
+ONE, TWO, THREE = (
+    ObservedMember.from_entry(Member(n, f"etcd-{n}", ("p",), ("c",))) for n in (1, 2, 3)
+)
 SILENT_IN_0_4 = (
     '{"name": "etcd-2", "id": 2, "is_voter": true, "error": "late", "is_silent": true, "size": 0,'
     ' "in_use": 0, "quota": 0, "revision": 0, "compacted": 0, "is_leader": false, "has_leader":'
@@ -55,16 +57,16 @@ def test_only_the_parser_makes_an_answer_of_etcd():
 
 def test_members_that_were_not_queried_allow_nothing():
     own, others = ONE.with_status(MemberStatus(1, 7, 1)), (TWO, THREE)
-    assert gate.refusal(gate.View("etcd-1", own, own, (), alarms=())) is None
-    assert gate.refusal(gate.View("etcd-1", own, own, others, alarms=()))
-    assert gate.refusal(gate.View("etcd-1", own, own, alarms=()))
-    assert gate.refusal(gate.View("etcd-1", ONE, ONE, (), alarms=()))
+    assert gate.find_refusal(gate.View("etcd-1", own, own, (), alarms=())) is None
+    assert gate.find_refusal(gate.View("etcd-1", own, own, others, alarms=()))
+    assert gate.find_refusal(gate.View("etcd-1", own, own, alarms=()))
+    assert gate.find_refusal(gate.View("etcd-1", ONE, ONE, (), alarms=()))
     assert isinstance(gate.choose_healthy(others, own), Refuse)
-    assert isinstance(leaving.leave(own, others), Refuse)
-    assert isinstance(leaving.remove_lost(own, others), Refuse)
+    assert isinstance(leaving.decide_leave(own, others), Refuse)
+    assert isinstance(leaving.decide_remove_lost(own, others), Refuse)
     assert version.survey_fault(version.Survey(others))
     assert defrag.objection([own, *others])
-    assert defrag.successor(others) is None
+    assert defrag.choose_successor(others) is None
     assert not defrag.is_safe(TWO)
 
 

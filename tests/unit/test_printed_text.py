@@ -8,7 +8,7 @@ from pathlib import Path
 import pulumi
 import pytest
 
-from etcd_component.advice.text import Text, in_argument_terms
+from etcd_component.advice.text import Text, render_for_arguments
 from etcd_component.agent.preflight import leftovers
 from etcd_component.agent.system import process, systemd
 from etcd_component.cli import main, terminal
@@ -110,12 +110,14 @@ def test_an_error_of_the_command_line_quotes_a_banner_as_text(monkeypatch, capsy
 
 @pytest.mark.parametrize("directory", ["/etc/etcd.service.d", "/usr/lib/service.d"])
 def test_a_file_name_is_one_word_of_an_advised_command(directory):
-    (command,) = leftovers._without(Path(directory, "a $(b).conf"), "etcd.service", "etcd-1").steps
+    (command,) = leftovers._removal_remedy(
+        Path(directory, "a $(b).conf"), "etcd.service", "etcd-1"
+    ).steps
     assert re.search(r"'[\w/.]*a \$\(b\)\.conf';", command.line)
 
 
 def test_comments_of_a_proposed_inventory_are_text():
-    assert_is_text(inventory_text._commented(HOSTILE))
+    assert_is_text(inventory_text._as_comment(HOSTILE))
 
 
 @pytest.mark.parametrize("show", [display.info, display.progress, display.warn])
@@ -130,8 +132,8 @@ def test_pulumi_gets_text(show, monkeypatch):
 def test_an_error_of_the_program_is_text_in_both_vocabularies():
     text = str(display.run_error(Text("set {etcd_lost:true}: {said}", said=HOSTILE)))
     assert_is_text(text)
-    assert_is_text(in_argument_terms(text))
-    assert "lost=True" in in_argument_terms(text)
+    assert_is_text(render_for_arguments(text))
+    assert "lost=True" in render_for_arguments(text)
 
 
 @pytest.fixture(scope="module")

@@ -56,7 +56,7 @@ def test_every_resource_is_continued_and_refers_to_earlier_ones(previous, model)
     registered = recorded(model, before=previous, monitor=MONITOR).resources
     own = {(each.kind, each.name) for each in previous.resources if "etcd-component" in each.urn}
     assert own - registered.keys() == set()
-    deployment, seen = release_0_1.converted(former()), {None}
+    deployment, seen = release_0_1.convert(former()), {None}
     formats.require_known(deployment)
     for each in deployment["resources"]:
         provider = each.get("provider", "").rpartition("::")[0] or None
@@ -139,7 +139,7 @@ def test_resource_of_the_program_stays_and_follows_what_it_depends_on():
     needs = [named(deployment, "etcd-1-seat")["urn"]]
     own = {"urn": "urn:pulumi:test::etcd::a:b:C::mine", "type": "a:b:C", "dependencies": needs}
     deployment["resources"].append(own)
-    converted = release_0_1.converted(deployment)
+    converted = release_0_1.convert(deployment)
     member = named(converted, "etcd-1-member")["urn"]
     assert named(converted, "mine", "a:b:C") == own | {"dependencies": [member]}
 
@@ -148,14 +148,14 @@ def test_state_of_two_releases_loses_only_a_refused_run_of_the_first():
     later, resources = LATER["deployment"]["resources"], former()["resources"]
     first = [each for each in resources if "etcd:index:" in each["urn"]]
     with pytest.raises(ReportedError, match="Import the state from before"):
-        release_0_1.converted({"resources": later + first})
+        release_0_1.convert({"resources": later + first})
     refused = [each for each in first if "create" not in each.get("inputs", ())]
-    assert release_0_1.converted({"resources": later + refused})["resources"] == later
+    assert release_0_1.convert({"resources": later + refused})["resources"] == later
 
 
 def test_first_update_removes_nothing(previous, model):
     def refusal(*clusters, monitor=MONITOR):
-        errors = from_0_1.early_removal(stack_plan_of(previous, *clusters, monitor=monitor))
+        errors = from_0_1.refuse_early_removal(stack_plan_of(previous, *clusters, monitor=monitor))
         return "".join(error.text.removeprefix("it cannot remove ") for error in errors)
 
     assert refusal(model) == ""
@@ -163,7 +163,9 @@ def test_first_update_removes_nothing(previous, model):
     assert refusal(model, monitor=None) == "the monitor on 10.10.10.20"
     assert refusal(replace(model, instances=model.instances[:2])) == "etcd-3"
     assert refusal(replace(model, settings=replace(model.settings, users=()))) == "user reader"
-    assert not [*from_0_1.early_removal(stack_plan_of(last_update.parse(LATER), monitor=None))]
+    assert not [
+        *from_0_1.refuse_early_removal(stack_plan_of(last_update.parse(LATER), monitor=None))
+    ]
 
 
 def test_command_saves_first_and_may_be_repeated(monkeypatch, tmp_path):

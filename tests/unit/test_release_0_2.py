@@ -13,9 +13,9 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.parsing import parse
 from etcd_component.agent.system.waits import Waits
 from etcd_component.model import resource_types
-from etcd_component.plan.members.removals import unsafe
+from etcd_component.plan.members.removals import refuse_unsafe
 from etcd_component.preview.changes.clients import notices
-from etcd_component.preview.removals import leaving
+from etcd_component.preview.removals import describe_leaving
 from etcd_component.shared.backups.manifest import Manifest
 from etcd_component.shared.operations.verdict import Proceed
 from etcd_component.state.records.pki import CertificateRecord
@@ -52,7 +52,7 @@ def test_every_resource_is_continued(model):
         (each.kind, each.name) for each in PREVIOUS.resources if not each.kind.startswith(engine)
     }
     assert own - registered.keys() == set()
-    assert unsafe(stack_plan_of(PREVIOUS, model)) == []
+    assert refuse_unsafe(stack_plan_of(PREVIOUS, model)) == []
 
 
 def test_configuration_and_unit_are_the_same_so_that_no_member_restarts(model):
@@ -72,7 +72,7 @@ def test_nothing_is_asked_of_clients(model, monkeypatch):
 
 
 def test_destroy_before_the_first_update_promises_no_final_snapshot():
-    assert "no final snapshot is taken" in next(leaving(stack_of(PREVIOUS)))
+    assert "no final snapshot is taken" in next(describe_leaving(stack_of(PREVIOUS)))
 
 
 @pytest.mark.parametrize("name", DELETIONS)
@@ -91,7 +91,7 @@ def test_node_files_and_manifest_are_read(node):
     state = node_state.read(instance.paths)
     assert (instance.name, state.has_joined, len(instance.known_peers())) == ("etcd-1", True, 2)
     assert not state.under_way
-    assert claim_file.read(node.paths).owner == PREVIOUS.stashed("etcd-owner")
+    assert claim_file.read(node.paths).owner == PREVIOUS.stash_value("etcd-owner")
     manifest = next(text for path, text in NODE.items() if path.startswith("/var/backups/"))
     assert Manifest.parse(manifest).cluster == "etcd"
 

@@ -26,7 +26,7 @@ from etcd_component.shared.adoption.found import ACCEPTED, OURS, PIGSTY, REFUSED
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.restore import database_file
-from etcd_component.shared.values.parsing import captured
+from etcd_component.shared.values.parsing import first_group
 
 if TYPE_CHECKING:
     from etcd_component.shared.adoption.found import Found, InspectionRequest, Port
@@ -37,7 +37,7 @@ _SECONDS = 8.0
 _LOOPBACK = {"0.0.0.0": "127.0.0.1", "::": "127.0.0.1"}  # noqa: S104
 
 
-def ask(found: Found, request: InspectionRequest) -> Found:
+def query(found: Found, request: InspectionRequest) -> Found:
     """Return the member with what its API reports. `unhealthy` says why that is incomplete."""
     with contextlib.ExitStack() as stack:
         try:
@@ -50,8 +50,8 @@ def ask(found: Found, request: InspectionRequest) -> Found:
         # A learner serves none of these requests, and without a quorum each takes seconds.
         if found.unhealthy or (found.member and found.member.is_learner):
             return found
-        access = _access(found, client, request)
-        return replace(found, access=_completed(found, access, client))
+        access = _read_access(found, client, request)
+        return replace(found, access=_complete_without_root(found, access, client))
 
 
 def connect(found: Found, port: Port) -> Connection:
@@ -79,16 +79,16 @@ def _with_members(found: Found, peer: Connection) -> Found:
         found,
         version=versions.server,
         cluster_version=versions.cluster,
-        cluster_id=_hexadecimal(cluster_id),
+        cluster_id=_parse_id(cluster_id),
         members=parse_members(members),
     )
 
 
 def _with_health(found: Found, client: Connection) -> Found:
     metrics = client.get("/metrics", _SECONDS).decode(errors="replace")
-    member_id = captured(r'^etcd_server_id\{server_id="(\w+)"\} 1$', metrics)
-    size = captured(r"^etcd_mvcc_db_total_size_in_bytes (\d[\d.e+]*)$", metrics)
-    found = replace(found, member_id=_hexadecimal(member_id), database_size=int(float(size or 0)))
+    member_id = first_group(r'^etcd_server_id\{server_id="(\w+)"\} 1$', metrics)
+    size = first_group(r"^etcd_mvcc_db_total_size_in_bytes (\d[\d.e+]*)$", metrics)
+    found = replace(found, member_id=_parse_id(member_id), database_size=int(float(size or 0)))
     reason = _health_fault(client, "/health")
     alarms = set(reason.split()[1:] if reason.startswith("ALARM ") else ())
     if alarms:
@@ -113,19 +113,19 @@ def _health_fault(client: Connection, path: str) -> str:
     return str(health.get("reason") or "no reason is given")
 
 
-def _hexadecimal(text: str) -> int:
+def _parse_id(text: str) -> int:
     try:
         return int(text, 16)
     except ValueError:
         raise UnexpectedAnswer("it does not say its ID") from None
 
 
-def _access(found: Found, client: Connection, request: InspectionRequest) -> Access:
+def _read_access(found: Found, client: Connection, request: InspectionRequest) -> Access:
     access = Access()
     try:
         access = Access(enabled=_requires_login(client))
         if not access.enabled:
-            return _listed(access, client, "")
+            return _with_users_and_roles(access, client, "")
         if request.cluster_id not in {0, found.cluster_id}:
             return access
         wrong = (name for name, word in request.passwords.items() if not _login(client, name, word))
@@ -143,7 +143,7 @@ def _access(found: Found, client: Connection, request: InspectionRequest) -> Acc
         if not token:
             return replace(access, login=REFUSED)
         access = replace(access, login=ACCEPTED, root_password=password if request.reveal else "")
-        return _listed(access, client, token)
+        return _with_users_and_roles(access, client, token)
     except ApiError as error:
         # The gateway returns this error if etcd takes the common names of certificates as logins.
         if "CommonName of client" in str(error):
@@ -166,7 +166,7 @@ def _login(client: Connection, name: str, password: str) -> str:
         return ""
 
 
-def _listed(access: Access, client: Connection, token: str) -> Access:
+def _with_users_and_roles(access: Access, client: Connection, token: str) -> Access:
     users, roles = {}, {}
     for name in client.call("auth/user/list", {}, token).get("users") or ():
         with contextlib.suppress(NotFound):
@@ -179,7 +179,7 @@ def _listed(access: Access, client: Connection, token: str) -> Access:
     return replace(access, is_listed=True, users=users, roles=roles)
 
 
-def _completed(found: Found, access: Access, client: Connection) -> Access:
+def _complete_without_root(found: Found, access: Access, client: Connection) -> Access:
     """Add the users and roles of a member of etcd-node if root could not list them.
 
     They are read from the database file instead. The result also says whether the user of the

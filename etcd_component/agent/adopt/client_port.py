@@ -24,7 +24,7 @@ from etcd_component.etcd_api.errors import (
     Unreachable,
     etcd_error,
 )
-from etcd_component.shared.adoption.adoption import EVERYWHERE, listener
+from etcd_component.shared.adoption.adoption import EVERYWHERE, bind_address
 
 if TYPE_CHECKING:
     import socket
@@ -43,12 +43,12 @@ class NotServed(ApiError):
 class ClientPort(connection.Connection):
     """A connection that also speaks plain HTTP, the API v2, and the gateways of old releases."""
 
-    def ask(
+    def request_json(
         self, path: str, body: Mapping[str, Any] | None = None, login: str = ""
     ) -> dict[str, Any]:
         """POST a body, or GET without one, and return the JSON answer. Raises ApiError.
 
-        `login` is a token or the result of `basic`.
+        `login` is a token or the result of `basic_auth`.
         """
         verb, content = ("GET", None) if body is None else ("POST", json.dumps(body).encode())
         response, text = self._request(verb, path, content, connection.headers(login), _SECONDS)
@@ -57,7 +57,7 @@ class ClientPort(connection.Connection):
         if response.status == http.client.UNAUTHORIZED:
             raise NoLogin("it asks for a login")
         try:
-            answer = connection.decoded(text)
+            answer = connection.decode_json(text)
         except UnexpectedAnswer:
             if response.status != http.client.OK:
                 raise
@@ -72,13 +72,13 @@ class ClientPort(connection.Connection):
     def _connect(self, seconds: float) -> http.client.HTTPConnection:
         if self.url.startswith("https://"):
             return super()._connect(seconds)
-        address, port = listener(self.url)
+        address, port = bind_address(self.url)
         self._http = http.client.HTTPConnection(address, port)
         self._http.sock = self.dial(address, port, connection.CONNECT_SECONDS)
         return self._http
 
 
-def basic(user: str, password: str) -> str:
+def basic_auth(user: str, password: str) -> str:
     """Return the Authorization header for a login to the API v2."""
     return "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
 
@@ -90,7 +90,7 @@ def connect(found: Found) -> ClientPort:
     urls = sorted(url for url in listens if url.startswith(("http://", "https://")))
     if not urls:
         raise Unreachable("it serves clients on no TCP port")
-    url, (address, port) = urls[0], listener(urls[0])
+    url, (address, port) = urls[0], bind_address(urls[0])
     if address in EVERYWHERE:
         url = f"{urlsplit(url).scheme}://127.0.0.1:{port}"
     # The server is a process of this machine, and may have signed its own certificate.
@@ -102,10 +102,10 @@ def connect(found: Found) -> ClientPort:
             context.load_cert_chain(pair.cert, pair.key)
         except OSError as error:
             raise HandshakeFailed(f"{pair.cert} cannot be used: {error}") from None
-    return ClientPort(url, context, partial(_dial_beside, found.pid))
+    return ClientPort(url, context, partial(_dial_in_namespace, found.pid))
 
 
-def _dial_beside(pid: int, address: str, port: int, seconds: float) -> socket.socket:
+def _dial_in_namespace(pid: int, address: str, port: int, seconds: float) -> socket.socket:
     """Connect in the network namespace of a process, where its listen URLs are valid."""
     namespace = Path(host.PROC, str(pid), "ns/net")
 

@@ -35,13 +35,15 @@ def run(run: Run) -> None:
         query = Query(**json.loads(text or "{}"))
     except (ValueError, TypeError):
         refuse('standard input is not a query such as {"root_passwords": ["..."]}')
-    running = [_with_own_files(found) for found in discover.configured()]
+    running = [_with_own_files(found) for found in discover.read_configurations()]
     stores = tuple(
-        _store(found, query.root_passwords)
+        _read_store(found, query.root_passwords)
         for found in running
         if query.cluster == (found.installed.cluster if found.installed else "")
     )
-    print_json(asdict(Contents(stores, tuple(host.own_addresses()), _ports(running), _names())))
+    print_json(
+        asdict(Contents(stores, tuple(host.own_addresses()), _taken_ports(running), _taken_names()))
+    )
 
 
 def _with_own_files(found: Found) -> Found:
@@ -49,26 +51,26 @@ def _with_own_files(found: Found) -> Found:
 
     Paths are resolved below the process's own root directory, which may be that of a container.
     """
-    if found.unit or not processes.is_from_root(found):
+    if found.unit or not processes.is_started_by_root(found):
         return found
     root, values = processes.root(found.pid), found.settings
     if found.config_file:
         try:
             text = Path(root + found.config_file).read_text(encoding="utf-8", errors="replace")
-            values = settings.of_file(simple_yaml.parse(text))
+            values = settings.from_file(simple_yaml.parse(text))
         except (OSError, ValueError):
             return found
     client, peer = ports.read(values, processes.directory(found.pid), root)
     return replace(found, settings=values, client=client, peer=peer)
 
 
-def _store(found: Found, passwords: Sequence[str]) -> ClusterKeys:
-    store = ClusterKeys(found.pid, address=_address(found))
+def _read_store(found: Found, passwords: Sequence[str]) -> ClusterKeys:
+    store = ClusterKeys(found.pid, address=_find_own_address(found))
     if found.config_file and not found.settings:
         return replace(store, error=f"its port is unknown: {found.unreadable}")
     # Send root's password only to a process that root started. Any user can start a program that is
     # called etcd, and would learn the password.
-    is_trusted = processes.is_from_root(found)
+    is_trusted = processes.is_started_by_root(found)
     try:
         with contextlib.closing(client_port.connect(found)) as port:
             store = keys.read(store, port, passwords if is_trusted else ())
@@ -80,7 +82,7 @@ def _store(found: Found, passwords: Sequence[str]) -> ClusterKeys:
     return store
 
 
-def _address(found: Found) -> str:
+def _find_own_address(found: Found) -> str:
     own = host.own_addresses()
     for url in found.peer.urls + found.client.urls:
         with contextlib.suppress(OSError, ValueError):
@@ -90,7 +92,7 @@ def _address(found: Found) -> str:
     return ""
 
 
-def _ports(running: Sequence[Found]) -> tuple[int, ...]:
+def _taken_ports(running: Sequence[Found]) -> tuple[int, ...]:
     # A port that is forwarded to a container need not have a listener.
     taken = {endpoint(url)[1] for found in running for url in found.client.urls + found.peer.urls}
     for claim in filter(None, (claim_file.read(Paths(cluster)) for cluster in clusters())):
@@ -98,7 +100,7 @@ def _ports(running: Sequence[Found]) -> tuple[int, ...]:
     return tuple(sorted(taken | host.listening_ports()))
 
 
-def _names() -> tuple[str, ...]:
+def _taken_names() -> tuple[str, ...]:
     units = process.run("systemctl", "list-unit-files", "--no-legend", "etcd-*.service").out
     names = {word.removesuffix(".service") for word in units.split() if word.endswith(".service")}
     names |= {path.name for parent in DATA_PARENTS for path in Path(parent).glob("etcd-*")}

@@ -16,7 +16,7 @@ from etcd_component.shared.adoption import settings
 from etcd_component.shared.adoption.found import KEY, OTHER, OURS, PIGSTY, Found, InspectionRequest
 from etcd_component.shared.io.output import print_json, refuse
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS, Paths, clusters
-from etcd_component.shared.values.parsing import captured
+from etcd_component.shared.values.parsing import first_group
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
@@ -45,7 +45,7 @@ def run(run: Run) -> None:
 
 def _final_snapshots() -> list[str]:
     """Return the file names of final snapshots, which show that a destroy erased a member."""
-    if mounts.missing(FINAL_SNAPSHOTS, seconds=mounts.BRIEF):
+    if mounts.find_missing(FINAL_SNAPSHOTS, seconds=mounts.BRIEF):
         return []
     return sorted(file.name for file in FINAL_SNAPSHOTS.glob("*.db"))
 
@@ -53,21 +53,21 @@ def _final_snapshots() -> list[str]:
 def members(request: InspectionRequest | None = None) -> list[Found]:
     """Return every running etcd, ordered by process ID. `request` has the logins to try."""
     return [
-        _with_version(api.ask(found, request or InspectionRequest()))
+        _with_version(api.query(found, request or InspectionRequest()))
         if found.unit and not found.unreadable
         else found
-        for found in configured()
+        for found in read_configurations()
     ]
 
 
-def configured() -> list[Found]:
+def read_configurations() -> list[Found]:
     """Return every running etcd with its configuration, without querying its API."""
-    running = [_configured(each) for each in processes.running()]
+    running = [_with_configuration(each) for each in processes.list_running()]
     return [found for found in running if not processes.has_ended(found.pid)]
 
 
-def _configured(found: Found) -> Found:
-    directory, open_data = processes.directory(found.pid), processes.open_data(found.pid)
+def _with_configuration(found: Found) -> Found:
+    directory, open_data = processes.directory(found.pid), processes.find_open_data_dir(found.pid)
     values, file, unreadable = _settings(found, directory)
     name = values.get("name", "default")
     data = os.path.normpath(Path(directory, values.get("data-dir", f"{name}.etcd")))
@@ -84,15 +84,15 @@ def _configured(found: Found) -> Found:
         unreadable=unreadable,
         name=name,
         data_dir=data,
-        beside_data=_beside_data(Path(data)) if found.unit and not ours else (),
+        beside_data=_list_foreign_entries(Path(data)) if found.unit and not ours else (),
         client=client,
         peer=peer,
         installed=ours,
-        dependents=dependents.of(found.unit) if found.unit else (),
+        dependents=dependents.find(found.unit) if found.unit else (),
     )
 
 
-def _beside_data(data: Path) -> tuple[str, ...]:
+def _list_foreign_entries(data: Path) -> tuple[str, ...]:
     """Return the names of unexpected entries in a data directory.
 
     Hidden files do not count, because the directory is often the home of etcd's user.
@@ -106,7 +106,7 @@ def _beside_data(data: Path) -> tuple[str, ...]:
 
 def _settings(found: Found, directory: str) -> tuple[dict[str, str], str, str]:
     """Return a process's settings, their file if any, and why that file cannot be read."""
-    values = settings.of_process(processes.arguments(found.pid), processes.environment(found.pid))
+    values = settings.from_process(processes.arguments(found.pid), processes.environment(found.pid))
     if "config-file" not in values:
         return values, "", ""
     file = _original_of_copy(found) or Path(directory, values["config-file"])
@@ -120,7 +120,7 @@ def _settings(found: Found, directory: str) -> tuple[dict[str, str], str, str]:
         return {}, str(file), f"{file} cannot be read ({error.strerror})"
     except ValueError as error:
         return {}, str(file), f"{file}: {error}"
-    return settings.of_file(document), str(file), ""
+    return settings.from_file(document), str(file), ""
 
 
 def _original_of_copy(found: Found) -> Path | None:
@@ -149,5 +149,5 @@ def _with_version(found: Found) -> Found:
     if not found.version:
         with contextlib.suppress(OSError):
             text = privileges.run_as(privileges.user(found.user), printed)
-            return replace(found, version=captured(r"etcd Version: (\S+)", text))
+            return replace(found, version=first_group(r"etcd Version: (\S+)", text))
     return found

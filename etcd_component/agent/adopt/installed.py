@@ -11,9 +11,9 @@ from etcd_component.shared.adoption.found import Installed
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.node_services import EXPORTER
 from etcd_component.shared.machine.paths import UNITS, Paths, clusters
-from etcd_component.shared.protocol.sections import sections
+from etcd_component.shared.protocol.sections import split_sections
 from etcd_component.shared.space import defrag
-from etcd_component.shared.values.parsing import as_number, captured
+from etcd_component.shared.values.parsing import as_number, first_group
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -31,15 +31,15 @@ def read(config_file: str) -> Installed | None:
     paths = next((p for p in map(Paths, clusters()) if str(p.configuration) == config_file), None)
     if paths is None:
         return None
-    held = claim_file.held(paths)
+    held = claim_file.read_holder(paths)
     socket = files.read_text(UNITS / f"{EXPORTER.unit(paths)}.socket")
     return Installed(
         paths.cluster,
         held.name,
         held.owner,
         _without_secrets(files.read_text(paths.backup_settings)),
-        tuple(sections(files.read_text(paths.desired_access)).get("users", "").split()),
-        exporter_port=as_number(captured(r"(?m)^ListenStream=.*:(\d+)$", socket)),
+        tuple(split_sections(files.read_text(paths.desired_access)).get("users", "").split()),
+        exporter_port=as_number(first_group(r"(?m)^ListenStream=.*:(\d+)$", socket)),
         pigsty_paths=(paths.etc / "as-put.pigsty").exists(),
         defrag=defrag.rule_in(files.read_text(paths.defrag_settings)),
     )

@@ -6,7 +6,7 @@ import contextlib
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from etcd_component.agent.adopt.client_port import NotServed, basic
+from etcd_component.agent.adopt.client_port import NotServed, basic_auth
 from etcd_component.etcd_api.connection import ANSWER_SECONDS
 from etcd_component.etcd_api.errors import (
     ApiError,
@@ -16,7 +16,7 @@ from etcd_component.etcd_api.errors import (
     WrongPassword,
 )
 from etcd_component.etcd_api.members import Member, parse_members
-from etcd_component.etcd_api.versions import older
+from etcd_component.etcd_api.versions import is_older
 from etcd_component.shared.patroni import parser, search
 from etcd_component.shared.patroni.scope import V2, V3
 
@@ -32,12 +32,12 @@ _MALFORMED = (KeyError, TypeError, ValueError, AttributeError)
 def read(store: ClusterKeys, port: ClientPort, passwords: Sequence[str]) -> ClusterKeys:
     """Return `store` with the members and keys. Its `error` says why they are incomplete."""
     try:
-        version = str(port.ask("/version").get("etcdserver"))
+        version = str(port.request_json("/version").get("etcdserver"))
     except ApiError as error:
         return replace(store, error=f"it does not answer ({error})")
     for api in (_V3(port, version), _V2(port)):
         try:
-            store = _with_keys(store, _logged_in(api, passwords), api.name)
+            store = _with_keys(store, _read_with_any_login(api, passwords), api.name)
         except NotServed:
             continue
         except NoLogin:
@@ -57,7 +57,7 @@ def read(store: ClusterKeys, port: ClientPort, passwords: Sequence[str]) -> Clus
     return replace(store, error="it serves neither the API v2 nor the gRPC gateway")
 
 
-def _logged_in(api: _V2 | _V3, passwords: Sequence[str]) -> dict[str, str]:
+def _read_with_any_login(api: _V2 | _V3, passwords: Sequence[str]) -> dict[str, str]:
     """Return the keys, read with the first login that may read all of them. Raises ApiError."""
     for password in (None, *passwords):
         with contextlib.suppress(NoLogin, WrongPassword, PermissionDenied):
@@ -68,7 +68,7 @@ def _logged_in(api: _V2 | _V3, passwords: Sequence[str]) -> dict[str, str]:
 
 
 def _with_keys(store: ClusterKeys, values: Mapping[str, str], api: str) -> ClusterKeys:
-    scopes = parser.scopes(values, api)
+    scopes = parser.parse_scopes(values, api)
     prefixes = tuple(scope.prefix for scope in scopes)
     others = sum(not key.startswith(prefixes) for key in values)
     return replace(store, scopes=(*store.scopes, *scopes), others={**store.others, api: others})
@@ -83,10 +83,10 @@ class _V2:
         self._port, self._login = port, ""
 
     def log_in(self, password: str) -> None:
-        self._login = basic("root", password)
+        self._login = basic_auth("root", password)
 
     def values(self) -> dict[str, str]:
-        answer = self._port.ask("/v2/keys/?recursive=true&quorum=true", None, self._login)
+        answer = self._port.request_json("/v2/keys/?recursive=true&quorum=true", None, self._login)
         values, nodes = {}, [answer["node"]]
         while nodes:
             node = nodes.pop()
@@ -107,12 +107,14 @@ class _V3:
 
     def __init__(self, port: ClientPort, version: str) -> None:
         self._port, self._token = port, ""
-        stage = "alpha" if older(version, "3.3.0") else "beta" if older(version, "3.4.0") else ""
+        stage = (
+            "alpha" if is_older(version, "3.3.0") else "beta" if is_older(version, "3.4.0") else ""
+        )
         self._path = f"/v3{stage}"
 
     def log_in(self, password: str) -> None:
         login = {"name": "root", "password": password}
-        self._token = self._port.ask(f"{self._path}/auth/authenticate", login)["token"]
+        self._token = self._port.request_json(f"{self._path}/auth/authenticate", login)["token"]
 
     def values(self) -> dict[str, str]:
         """Return all keys. Only keys that may be Patroni's come with their values."""
@@ -123,7 +125,7 @@ class _V3:
         return int(answer["header"]["cluster_id"]), parse_members(answer)
 
     def _call(self, method: str, body: Mapping[str, Any]) -> dict[str, Any]:
-        answer = self._port.ask(f"{self._path}/{method}", body, self._token)
+        answer = self._port.request_json(f"{self._path}/{method}", body, self._token)
         if "header" not in answer:
             raise UnexpectedAnswer("its answer is not one of etcd's")
         return answer

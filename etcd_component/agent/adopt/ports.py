@@ -54,7 +54,7 @@ def read(settings: Mapping[str, str], directory: str, root: str = "") -> tuple[P
             ca_pem=ca_pem,
             names=own.names if own else (),
             is_for_clients=own is None or own.is_for_clients,
-            revoked=certificates.revoked(files.read_bytes(Path(crl))),
+            revoked=certificates.revoked_serials(files.read_bytes(Path(crl))),
             issuers=tuple(pem for pem, each in cas if own and each and each.subject == own.issuer),
         )
 

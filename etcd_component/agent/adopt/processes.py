@@ -11,7 +11,7 @@ from etcd_component.shared.adoption import settings
 from etcd_component.shared.adoption.found import Found
 from etcd_component.shared.io import files
 from etcd_component.shared.machine import paths
-from etcd_component.shared.values.parsing import as_number, captured
+from etcd_component.shared.values.parsing import as_number, first_group
 
 _PROGRAM = re.compile(r"etcd([-_.]?v?\d[\w.-]*)?")
 _NO_SERVER = {"gateway", "grpc-proxy", "--version", "-version", "--help", "-h"}
@@ -28,7 +28,7 @@ _CONTAINERS = (
 _DATABASE = "/member/snap/db"
 
 
-def running() -> list[Found]:
+def list_running() -> list[Found]:
     """Return the etcd servers by process ID, with what runs each but without their settings."""
     pids = sorted(int(path.name) for path in host.PROC.iterdir() if path.name.isdigit())
     servers = []
@@ -67,7 +67,7 @@ def root(pid: int) -> str:
     return str(_path(pid, "root"))
 
 
-def is_from_root(found: Found) -> bool:
+def is_started_by_root(found: Found) -> bool:
     """Return whether only root can have started the process.
 
     That holds for a service, a process of root, and a process in a container that root runs.
@@ -84,7 +84,7 @@ def _is_scratch(found: Found) -> bool:
     own = (paths.Paths(cluster).current / "bin" / "etcd" for cluster in paths.clusters())
     if found.unit or not words or Path(words[0]) not in own:
         return False
-    flags = settings.of_process(words[1:], {})
+    flags = settings.from_process(words[1:], {})
     urls = (flags.get(f"listen-{port}-urls", "") for port in ("client", "peer"))
     return all(map(_SCRATCH_URL.fullmatch, urls))
 
@@ -104,10 +104,10 @@ def _words(pid: int, name: str) -> tuple[str, ...]:
 
 def _status(pid: int, name: str) -> int:
     status = files.read_text(_path(pid, "status"))
-    return as_number(captured(rf"^{name}:\s+(\d+)", status))
+    return as_number(first_group(rf"^{name}:\s+(\d+)", status))
 
 
-def open_data(pid: int) -> str:
+def find_open_data_dir(pid: int) -> str:
     """Return the data directory whose database a process has open, or "" if there is none."""
     targets = host.open_files(pid)
     return next((each.removesuffix(_DATABASE) for each in targets if each.endswith(_DATABASE)), "")
@@ -115,7 +115,7 @@ def open_data(pid: int) -> str:
 
 def _cgroup(pid: int) -> str:
     text = files.read_text(_path(pid, "cgroup"))
-    return captured(":name=systemd:(.*)$", text) or captured("^0::(.*)$", text)
+    return first_group(":name=systemd:(.*)$", text) or first_group("^0::(.*)$", text)
 
 
 def _container(pid: int) -> str:

@@ -80,15 +80,15 @@ class _Reader:
         if text[0] not in "[{":
             return _scalar(text)
         tokens = _tokens(text)
-        depth = _opened(tokens)
+        depth = _count_open_brackets(tokens)
         while depth > 0:
             more = _tokens(self.take())
             tokens += more
-            depth += _opened(more)
-        return _flow(tokens)
+            depth += _count_open_brackets(more)
+        return _take_flow_value(tokens)
 
 
-def _opened(tokens: list[str]) -> int:
+def _count_open_brackets(tokens: list[str]) -> int:
     """Return how many more brackets and braces open than close."""
     return sum(map(tokens.count, "[{")) - sum(map(tokens.count, "]}"))
 
@@ -104,7 +104,7 @@ def _tokens(text: str) -> list[str]:
     return tokens
 
 
-def _flow(tokens: list[str]) -> Any:
+def _take_flow_value(tokens: list[str]) -> Any:
     """Take one value in brackets or braces, or a scalar."""
     first = tokens.pop(0)
     if first not in {"[", "{"}:
@@ -115,7 +115,7 @@ def _flow(tokens: list[str]) -> Any:
             keys.append(_scalar(tokens.pop(0)))
             if tokens.pop(0) != ":":
                 raise ValueError
-        values.append(_flow(tokens))
+        values.append(_take_flow_value(tokens))
         if tokens[0] == ",":
             tokens.pop(0)
     tokens.pop(0)

@@ -12,7 +12,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.system import mounts
-from etcd_component.shared.backups.stores import ABANDONED, AlreadyThere, StoreError, failing
+from etcd_component.shared.backups.stores import (
+    ABANDONED,
+    AlreadyThere,
+    StoreError,
+    blame_local_file,
+)
 from etcd_component.shared.io import files
 
 if TYPE_CHECKING:
@@ -38,7 +43,10 @@ class DirectoryStore:
         """Return the sizes of all complete files by name; none if the directory is missing."""
         self._require_disk()
         sizes = {}
-        with failing(self.directory, "cannot be read"), contextlib.suppress(FileNotFoundError):
+        with (
+            blame_local_file(self.directory, "cannot be read"),
+            contextlib.suppress(FileNotFoundError),
+        ):
             for entry in os.scandir(self.directory):
                 # A timer may prune the file meanwhile.
                 with contextlib.suppress(FileNotFoundError):
@@ -50,7 +58,7 @@ class DirectoryStore:
         """Store a file. A temporary name keeps an interrupted copy from counting as a backup."""
         self._require_disk()
         part = self.directory / f"{name}{_PART}"
-        with failing(self.directory, "does not take the backup"):
+        with blame_local_file(self.directory, "does not take the backup"):
             files.make_directory(self.directory, files.PRIVATE)
             files.remove(part)
             try:
@@ -63,7 +71,7 @@ class DirectoryStore:
     def get(self, name: str, target: Path) -> None:
         """Copy a file to `target`, where the caller may change it."""
         self._require_disk()
-        with failing(self.directory, "cannot be read"):
+        with blame_local_file(self.directory, "cannot be read"):
             try:
                 _copy(self.directory / name, target)
             except FileNotFoundError:
@@ -72,13 +80,13 @@ class DirectoryStore:
     def remove(self, name: str) -> None:
         """Delete a file."""
         self._require_disk()
-        with failing(self.directory, "does not let a backup be deleted"):
+        with blame_local_file(self.directory, "does not let a backup be deleted"):
             files.remove(self.directory / name)
 
     def clean_up(self, is_own: Callable[[str], bool]) -> None:
         """Remove the temporary files of copies that were killed."""
         self._require_disk()
-        with failing(self.directory, "does not let a file be deleted"):
+        with blame_local_file(self.directory, "does not let a file be deleted"):
             for part in self.directory.glob(f"*{_PART}"):
                 with contextlib.suppress(FileNotFoundError):
                     if is_own(part.stem) and time.time() - part.stat().st_mtime > ABANDONED:
@@ -90,7 +98,7 @@ class DirectoryStore:
         Reading needs the disk too: if the directory seemed empty, an older backup would count as
         the latest.
         """
-        if missing := mounts.missing(self.directory):
+        if missing := mounts.find_missing(self.directory):
             raise StoreError(str(missing))
 
 

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from etcd_component.shared.protocol.backup_settings import BackupSettings
 
 
-def narrowed(settings: BackupSettings) -> BackupSettings:
+def restrict_targets(settings: BackupSettings) -> BackupSettings:
     """Return the settings with only the targets on this machine's own disks."""
     local = (name for name, path in settings.directories.items() if not disks.is_remote(Path(path)))
     return replace(settings, targets={name: settings.targets[name] for name in local})
@@ -34,7 +34,7 @@ def warn_if_single(name: str, settings: BackupSettings) -> None:
 
     Call this only if no other voter takes a backup too.
     """
-    if narrowed(settings) != settings:
+    if restrict_targets(settings) != settings:
         return
     fix = (
         "`etcd-cluster backup` also keeps one on a second voter"

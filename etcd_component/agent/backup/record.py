@@ -8,7 +8,7 @@ from dataclasses import asdict, dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import rendered
+from etcd_component.shared.io.output import render_for_reader
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -69,7 +69,7 @@ class BackupRecord:
                 del target["ahead"]  # An installed agent of release 0.4 would discard the record.
         files.atomic_write(path, f"{json.dumps(document)}\n", 0o600)
 
-    def of(self, name: str) -> TargetRecord:
+    def for_target(self, name: str) -> TargetRecord:
         """Return what is known of a target."""
         return self.targets.get(name, TargetRecord())
 
@@ -87,5 +87,5 @@ class BackupRecord:
 
     def note_failure(self, name: str, error: Exception) -> None:
         """Remember why an attempt to use a target has failed now."""
-        words = rendered(str(error))
-        self.targets[name] = replace(self.of(name), error=words, failed=int(time.time()))
+        words = render_for_reader(str(error))
+        self.targets[name] = replace(self.for_target(name), error=words, failed=int(time.time()))

@@ -29,7 +29,7 @@ def _read(paths: Paths) -> tuple[BackupSettings, BackupRecord] | None:
     if settings is None:
         return None
     record = BackupRecord.load(paths.backup_record)
-    record.targets = {name: record.of(name) for name in settings.targets}
+    record.targets = {name: record.for_target(name) for name in settings.targets}
     return settings, record
 
 
@@ -51,8 +51,8 @@ def lines(paths: Paths, now: float) -> Iterator[str]:
         verified = how_old(now - target.verified) if target.verified else "none"
         error = f"; the last attempt failed: {target.error}" if target.error else ""
         yield f"{name}: {newest}, newest verified {verified}{error}"
-        if ahead := _ahead(paths, settings, record, name):
-            yield f"{name}: {future.counted(len(ahead))}; see `etcd-node backups`"
+        if ahead := _future_backups(paths, settings, record, name):
+            yield f"{name}: {future.describe_count(len(ahead))}; see `etcd-node backups`"
 
 
 def _local_directory(settings: BackupSettings, name: str) -> str:
@@ -61,7 +61,7 @@ def _local_directory(settings: BackupSettings, name: str) -> str:
     return "" if not directory or disks.is_remote(Path(directory)) else directory
 
 
-def _ahead(
+def _future_backups(
     paths: Paths, settings: BackupSettings, record: BackupRecord, name: str
 ) -> tuple[str, ...]:
     """Return the names of a target's backups that are dated in the future.
@@ -72,7 +72,7 @@ def _ahead(
         with contextlib.suppress(StoreError):
             held = directory_store.DirectoryStore(Path(directory)).files()
             return backup_names.listing(paths.cluster, held, settings.stack).ahead
-    return tuple(record.of(name).ahead)
+    return tuple(record.for_target(name).ahead)
 
 
 def facts(paths: Paths) -> tuple[BackupFacts, ...]:
@@ -93,7 +93,7 @@ def facts(paths: Paths) -> tuple[BackupFacts, ...]:
             error=target.error,
             failed=target.failed,
             failures=record.failures if target.error else 0,
-            ahead=_ahead(paths, settings, record, name),
+            ahead=_future_backups(paths, settings, record, name),
             directory=_local_directory(settings, name),
         )
         for name, target in record.targets.items()

@@ -17,7 +17,7 @@ from etcd_component.agent.etcd import election, snapshot_file
 from etcd_component.agent.etcd.client import SHORT, EtcdClient
 from etcd_component.agent.member.checks import split_brain
 from etcd_component.agent.member.installation import software
-from etcd_component.agent.member.process.readiness import as_it_runs
+from etcd_component.agent.member.process.readiness import with_running_client_url
 from etcd_component.agent.member.process.scratch_etcd import NotRestorable
 from etcd_component.agent.member.turns import defrag_wait
 from etcd_component.agent.pki import expired_ca
@@ -28,7 +28,7 @@ from etcd_component.etcd_api.errors import AnswerTimeout, ApiError, Passing
 from etcd_component.etcd_api.members import Member, parse_status
 from etcd_component.shared.backups.backup import is_due, is_first_due, patience
 from etcd_component.shared.backups.backup_names import BackupName, StoredBackup
-from etcd_component.shared.backups.manifest import Manifest, verification
+from etcd_component.shared.backups.manifest import Manifest, render_verification
 from etcd_component.shared.backups.stores import AlreadyThere, StoreError, is_pruned
 from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.io import files
@@ -44,8 +44,8 @@ from etcd_component.shared.io.output import (
 )
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.protocol.backup_settings import BackupSettings
-from etcd_component.shared.space.disk import floor, make_room_for_backups
-from etcd_component.shared.values.sizes import described_size
+from etcd_component.shared.space.disk import advise_on_backup_space, floor_bytes
+from etcd_component.shared.values.sizes import format_size
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -65,7 +65,7 @@ def run(run: Run[BackupOptions]) -> None:
     Raises Refusal if a target failed.
     """
     paths, state = run.paths, node_state.read(run.paths)
-    instance = as_it_runs(Instance.load(paths), state, EtcdClient(paths.pki, SHORT))
+    instance = with_running_client_url(Instance.load(paths), state, EtcdClient(paths.pki, SHORT))
     options, settings = run.options, BackupSettings.load(paths)
     found = () if options.scheduled or options.local else split_brain.find_sides(instance)
     if reason := split_brain.objection_to_backup(instance.name, found):
@@ -75,7 +75,7 @@ def run(run: Run[BackupOptions]) -> None:
     else:
         if not (options.scheduled or options.with_second):
             local_copy.warn_if_single(instance.name, settings)
-        _, errors = BackupJob(run, instance, settings).do(scheduled=options.scheduled)
+        _, errors = BackupJob(run, instance, settings).execute(scheduled=options.scheduled)
     for error in errors[1:]:
         complain(f"{instance.name}: " + error)
     if errors:
@@ -103,7 +103,7 @@ def before_change(run: Run[BackupFirstOptions]) -> None:
         say(f"{instance.name}: its certificate or CA has expired, so no backup can be taken")
         return
     client = EtcdClient(paths.pki, SHORT)
-    instance = as_it_runs(instance, state, client)
+    instance = with_running_client_url(instance, state, client)
     if reason := split_brain.objection_to_backup(instance.name, split_brain.find_sides(instance)):
         # The update goes on, because it may be the rejoin that ends the split.
         warn(f"{instance.name}: takes no backup before this update: " + reason)
@@ -120,10 +120,10 @@ def before_change(run: Run[BackupFirstOptions]) -> None:
 def _take_local(
     run: Run, instance: Instance, *, before_edit: bool = False
 ) -> tuple[bool, list[str]]:
-    """Back up to the targets on this machine's disks. The result is that of `BackupJob.do`."""
+    """Back up to the targets on this machine's disks. The result is that of `BackupJob.execute`."""
     paths = instance.paths
     try:
-        settings = local_copy.narrowed(BackupSettings.load(paths))
+        settings = local_copy.restrict_targets(BackupSettings.load(paths))
         mounts.require(paths.backup_work)
     except Refusal as refusal:
         return False, [str(refusal)]
@@ -133,7 +133,7 @@ def _take_local(
     if not _serves(instance, EtcdClient(paths.pki)):
         return False, ["its etcd does not serve"]
     local_copy.await_new_name()
-    return BackupJob(run, instance, settings, before_edit=before_edit).do()
+    return BackupJob(run, instance, settings, before_edit=before_edit).execute()
 
 
 def _take_required(run: Run, instance: Instance, client: EtcdClient) -> None:
@@ -153,7 +153,7 @@ def _take_required(run: Run, instance: Instance, client: EtcdClient) -> None:
     settings = BackupSettings.load(instance.paths)
     if settings.voters == 1:
         local_copy.warn_if_single(instance.name, settings)
-    is_stored, errors = BackupJob(run, instance, settings, before_edit=True).do()
+    is_stored, errors = BackupJob(run, instance, settings, before_edit=True).execute()
     for error in errors:
         warn(f"{instance.name}: " + error)
     if not is_stored:
@@ -175,7 +175,7 @@ class SnapshotOrigin:
     members: tuple[str, ...] = ()
 
 
-def receive(
+def receive_snapshot(
     waits: Waits, client: EtcdClient, member: Instance | Member, token: str, snapshot: Path
 ) -> SnapshotOrigin:
     """Save the snapshot of a member. Raises ApiError, Refusal."""
@@ -237,7 +237,7 @@ class BackupJob:
         self._name_taken: dict[str, AlreadyThere] = {}
         """The targets that have another snapshot under the name of the last attempt."""
 
-    def do(self, *, scheduled: bool = False) -> tuple[bool, list[str]]:
+    def execute(self, *, scheduled: bool = False) -> tuple[bool, list[str]]:
         """Take, store, verify and prune backups, and record the outcome.
 
         With `scheduled`, only targets that are due get a backup. Returns whether any target has a
@@ -254,7 +254,7 @@ class BackupJob:
             Target(name, instance.cluster, open_store(arguments), self._settings.stack)
             for name, arguments in self._settings.targets.items()
         ]
-        due = [target for target in targets if not scheduled or self._needs_one(target)]
+        due = [target for target in targets if not scheduled or self._needs_backup(target)]
         is_stored = False
         if due:
             self._prune_first(due)
@@ -340,12 +340,12 @@ class BackupJob:
 
     # ---- what is due
 
-    def _needs_one(self, target: Target) -> bool:
+    def _needs_backup(self, target: Target) -> bool:
         """Return whether the target is due for a backup.
 
         The target is not listed if the record already shows a backup that is recent enough.
         """
-        known = self._record.of(target.name)
+        known = self._record.for_target(target.name)
         if known.newest and not self._is_due(known.newest):
             return False
         try:
@@ -385,7 +385,7 @@ class BackupJob:
             while True:
                 try:
                     token = self._client.connection(url).log_in(self._settings.login)
-                    return receive(waits, self._client, self._instance, token, snapshot)
+                    return receive_snapshot(waits, self._client, self._instance, token, snapshot)
                 except (Passing, AnswerTimeout):
                     if time.monotonic() >= end:
                         raise
@@ -468,16 +468,16 @@ class BackupJob:
         if target.name not in self._settings.directories or disks.is_remote(directory):
             return
         disk = disks.observe(self._instance, directory, self._settings, temporary=self._work)
-        reserve = disk.reserve if self._is_routine else floor(disk.members)
+        reserve = disk.reserve if self._is_routine else floor_bytes(disk.members)
         if disk.free - size < reserve:
             refuse(
                 Text(
                     "a backup of {size} does not fit on the disk {disk}, of which {reserve} stay"
                     " free for etcd and other programs; {fix}",
-                    size=described_size(size),
+                    size=format_size(size),
                     disk=disk,
-                    reserve=described_size(reserve),
-                    fix=make_room_for_backups(disk, self._instance.name),
+                    reserve=format_size(reserve),
+                    fix=advise_on_backup_space(disk, self._instance.name),
                 )
             )
         if disk.members:
@@ -498,7 +498,7 @@ class BackupJob:
         """
         is_encrypted = backup.is_encrypted
         keys = verify(self._run, self._snapshot if is_encrypted else copy, backup.name.revision)
-        text = verification(self._instance.name, keys)
+        text = render_verification(self._instance.name, keys)
         target.add_verification(backup, text, self._work, is_decrypted=not is_encrypted)
 
     def _fail(self, name: str, error: Exception) -> None:

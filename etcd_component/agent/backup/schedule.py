@@ -36,14 +36,14 @@ def install(run: Run[RemovableOptions]) -> None:
         settings = BackupSettings.parse(run.stdin)
     if settings.recipients:
         encryption.ensure_installed()
-    service, question = _service(instance, settings), f"{instance.name} should take a backup"
-    texts = timers.with_timer(BACKUP.unit(paths), service, settings.tick, question)
-    is_running = _needs_no_trial(paths, settings) and timers.runs_with(texts)
+    service, question = _render_service(instance, settings), f"{instance.name} should take a backup"
+    texts = timers.render_units(BACKUP.unit(paths), service, settings.tick, question)
+    is_running = _needs_no_trial(paths, settings) and timers.is_running_with(texts)
     faults = list(_prepare_directories(settings))
     if not faults:
         _apply_retention(instance, settings)
     if not (faults or is_running):
-        faults = list(trial.faults(instance, settings, service))
+        faults = list(trial.find_faults(instance, settings, service))
     if faults:
         refuse(f"{instance.name}: backups were not changed: {'; '.join(faults)}")
     files.atomic_write(paths.backup_settings, run.stdin, 0o600)
@@ -52,7 +52,7 @@ def install(run: Run[RemovableOptions]) -> None:
     say(f"{instance.name}: backups go to {', '.join(settings.targets)}")
 
 
-def _service(instance: Instance, settings: BackupSettings) -> str:
+def _render_service(instance: Instance, settings: BackupSettings) -> str:
     """Return the text of the backup service's unit."""
     unit, directories = BACKUP.unit(instance.paths), settings.directories.values()
     # The `-` lets the service start without a directory, so the other targets still get backups.
@@ -110,10 +110,10 @@ def _prepare_directories(settings: BackupSettings) -> Iterator[str]:
     """Create the directories of targets, and yield the reason for each that cannot be used."""
     for name, directory in settings.directories.items():
         doing(f"looking at the backup target {name}")
-        if problem := _problem(Path(directory)):
+        if problem := _directory_problem(Path(directory)):
             yield f"target {name}: {problem}"
             continue
-        if mounts.missing(Path(directory)):
+        if mounts.find_missing(Path(directory)):
             continue  # The trial of the target reports it, and so does each backup.
         try:
             # The unit's sandbox only allows writes to directories that already exist.
@@ -122,23 +122,23 @@ def _prepare_directories(settings: BackupSettings) -> Iterator[str]:
             yield f"target {name}: {error}"
 
 
-def _problem(directory: Path) -> str:
+def _directory_problem(directory: Path) -> str:
     """Return why backups would be lost in this directory, with the fix; "" if they are safe."""
-    unusable = {os.path.realpath(path): reason for path, reason in _unusable().items()}
+    unusable = {os.path.realpath(path): reason for path, reason in _unusable_directories().items()}
     real, *bound = host.names_of(directory)
     # Bind mounts give a directory several paths. A deletion affects all of them, but the sandbox
     # hides only one, so ignore a bind path that is merely hidden.
     sandboxed = backup_directory.UNUSABLE
     names = [real, *(name for name in bound if not backup_directory.conflict(name, sandboxed))]
     # Check the symbolic links on the path too, since they may be hidden or deleted as well.
-    links = filter(os.path.islink, host.visited(directory))
+    links = filter(os.path.islink, host.visited_paths(directory))
     for path in (*names, *links):
         if conflict := backup_directory.conflict(path, unusable):
             return f"{directory} leads into {conflict}; {backup_directory.FIX}"
     return ""
 
 
-def _unusable() -> dict[str, str]:
+def _unusable_directories() -> dict[str, str]:
     """Return the directories that must not hold backups, each with its description.
 
     The directories of other stacks' clusters and of their monitor are included.
@@ -147,8 +147,10 @@ def _unusable() -> dict[str, str]:
     for cluster in clusters():
         if claimed := claim_file.read(Paths(cluster)):
             data = claimed.real_data or claimed.data
-            unusable.update(backup_directory.of_instance(cluster, claimed.name, data))
-    unusable.update(backup_directory.of_data("the monitor", monitor.recorded(monitor.REAL_DATA)))
+            unusable.update(backup_directory.instance_directories(cluster, claimed.name, data))
+    unusable.update(
+        backup_directory.data_directories("the monitor", monitor.read_value(monitor.REAL_DATA))
+    )
     return unusable
 
 

@@ -10,7 +10,7 @@ from etcd_component.advice.text import join
 from etcd_component.agent.backup.targets import open_store
 from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.backups.storing import Target
-from etcd_component.shared.backups.table import table
+from etcd_component.shared.backups.table import format_table
 from etcd_component.shared.io.output import print_json, refusing, say
 from etcd_component.shared.protocol.backup_settings import BackupSettings
 
@@ -33,7 +33,7 @@ def run(run: Run) -> None:
             say(f"{name}: {error}")
             continue
         say(f"{target}:")
-        say(join("\n", table(held, time.time())))
+        say(join("\n", format_table(held, time.time())))
     if not all_answer:
         raise SystemExit(1)
 

@@ -1,6 +1,6 @@
 """Trying backup targets in the sandbox of the backup service: write, read back, delete.
 
-`faults` starts a copy of the service, which runs the command `backup-trial`. Request and
+`find_faults` starts a copy of the service, which runs the command `backup-trial`. Request and
 results are files in a directory below /run that only root can enter.
 """
 
@@ -19,7 +19,7 @@ from etcd_component.agent.backup.targets import open_store
 from etcd_component.agent.system import mounts, systemd
 from etcd_component.shared.backups.backup_names import TESTED, BackupName
 from etcd_component.shared.backups.stores import Locked, StoreError, is_pruned
-from etcd_component.shared.backups.storing import Target, not_pruned
+from etcd_component.shared.backups.storing import Target, explain_denied_deletion
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, warn
 from etcd_component.shared.machine.node_services import BACKUP
@@ -49,7 +49,7 @@ class TrialResult:
     warning: str = ""
 
 
-def faults(instance: Instance, settings: BackupSettings, service: str) -> Iterator[str]:
+def find_faults(instance: Instance, settings: BackupSettings, service: str) -> Iterator[str]:
     """Try the targets and yield why any cannot be used, before a backup depends on them.
 
     `service` is the text of the backup service. Directories must exist. Raises Refusal, OSError.
@@ -61,7 +61,7 @@ def faults(instance: Instance, settings: BackupSettings, service: str) -> Iterat
         # The sandbox may replace a directory with a private one, where writes succeed but are lost.
         # The trial detects that, because the private directory lacks this test file.
         for name, directory in settings.directories.items():
-            if missing := mounts.missing(Path(directory)):
+            if missing := mounts.find_missing(Path(directory)):
                 yield f"target {name}: {missing}"
                 return
             file = Path(directory, test_file)
@@ -90,7 +90,7 @@ def _run_service(instance: Instance, text: str) -> None:
     # Create the cluster's snapshot directory. systemd creates its parent for the trial, and
     # `uninstall` removes that parent only if it finds this directory.
     files.make_directory(paths.snapshots, files.PRIVATE)
-    files.atomic_write(RUNTIME_UNITS / trial, _unit(paths.cluster, [text, *drop_ins]), 0o600)
+    files.atomic_write(RUNTIME_UNITS / trial, _render_unit(paths.cluster, [text, *drop_ins]), 0o600)
     try:
         systemd.load_new(RUNTIME_UNITS / trial)
         if not systemd.systemctl("restart", trial):
@@ -104,7 +104,7 @@ def _run_service(instance: Instance, text: str) -> None:
         files.remove(RUNTIME_UNITS / trial)
 
 
-def _unit(cluster: str, texts: Iterable[str]) -> str:
+def _render_unit(cluster: str, texts: Iterable[str]) -> str:
     """Return the trial's unit, with the sandbox of `texts`: the backup unit and its drop-ins."""
     sandbox = _NOT_IN_TRIAL.sub("", "\n".join(texts))
     return f"""\
@@ -159,8 +159,8 @@ def _try(
         if not is_pruned(target):
             return TrialResult(problem)
         if target["kind"] != "s3":
-            return TrialResult(problem or not_pruned(error))
-        return TrialResult(problem, not_pruned(error))
+            return TrialResult(problem or explain_denied_deletion(error))
+        return TrialResult(problem, explain_denied_deletion(error))
     return TrialResult(
         problem, Target("", cluster, store, stack).clean_up() if is_pruned(target) else ""
     )

@@ -13,14 +13,14 @@ from etcd_component.agent.member.process.scratch_etcd import (
     NotRestorable,
     ScratchEtcd,
     chown_to_etcd,
-    serving,
+    serve,
 )
 from etcd_component.agent.runtime import disks
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import host, process
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.metrics import metric_in
-from etcd_component.shared.backups.manifest import verification
+from etcd_component.shared.backups.manifest import render_verification
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, refusing, say
 from etcd_component.shared.machine.paths import RUN, Paths
@@ -62,7 +62,7 @@ def run(run: Run[BackupVerifyOptions]) -> None:
             refuse("the snapshot is incomplete; run the command again")
         with refusing(NotRestorable):
             keys = verify(run, snapshot, options.revision)
-    say(verification(instance.name, keys).rstrip())
+    say(render_verification(instance.name, keys).rstrip())
 
 
 def require_space(work: Path, size: int) -> None:
@@ -82,7 +82,7 @@ def verify(run: Run, snapshot: Path, revision: int, options: Sequence[str] = ())
     doing("restoring the backup to verify it")
     programs, work = run.paths.current / "bin", run.paths.backup_work / _RESTORED
     size = snapshot.stat().st_size
-    if memory := _in_memory(work, size):
+    if memory := _choose_tmpfs_directory(work, size):
         work = memory
     else:
         disks.require_space("the verification", host.existing_parent(work), size + _LOGS)
@@ -96,26 +96,26 @@ def verify(run: Run, snapshot: Path, revision: int, options: Sequence[str] = ())
         if not done.ok:
             raise NotRestorable(f"etcdutl cannot restore it: {complaint(done.err)}")
         chown_to_etcd(work)
-        with serving(programs / "etcd", data, _NAME, work, "--unsafe-no-fsync") as etcd:
-            return _count(etcd, revision, run.waits.start)
+        with serve(programs / "etcd", data, _NAME, work, "--unsafe-no-fsync") as etcd:
+            return _count_keys(etcd, revision, run.waits.start)
 
 
 def remove_leftovers(paths: Paths) -> None:
     """Delete the database that a killed verification has left in memory."""
-    files.discard(_memory_for(paths.backup_work / _RESTORED))
+    files.discard(_tmpfs_path(paths.backup_work / _RESTORED))
 
 
-def _memory_for(work: Path) -> Path:
+def _tmpfs_path(work: Path) -> Path:
     return RUN / f"verify{str(work).replace('/', '-')}"
 
 
-def _in_memory(work: Path, size: int) -> Path | None:
+def _choose_tmpfs_directory(work: Path, size: int) -> Path | None:
     """Return a directory in memory for a database of `size` bytes; None if memory is scarce.
 
     Writing a throwaway database to disk would slow the members down. The name is derived from
     `work`, so that the next run removes what a killed run has left.
     """
-    scratch = _memory_for(work)
+    scratch = _tmpfs_path(work)
     shutil.rmtree(scratch, ignore_errors=True)
     needed = (_DATABASES * size + _LOGS) >> 20
     is_memory = host.file_system_type(RUN) == "tmpfs"
@@ -123,7 +123,7 @@ def _in_memory(work: Path, size: int) -> Path | None:
     return scratch if is_memory and has_room else None
 
 
-def _count(etcd: ScratchEtcd, revision: int, seconds: float) -> int:
+def _count_keys(etcd: ScratchEtcd, revision: int, seconds: float) -> int:
     opener = build_opener(ProxyHandler({}))
     for _ in attempts(seconds, _PAUSE):
         etcd.require_running()

@@ -87,23 +87,25 @@ class Diversion:
 
     def _divert(self, address: str) -> Iterator[bool]:
         """Divert one address. This yields whenever it needs a newer list of connections."""
-        for old in self._of(address):
+        for old in self._connections_from(address):
             if sockets.reset(old) and (
-                attempt := (yield from self._next(address, _RECONNECT_SECONDS))
+                attempt := (yield from self._next_connection(address, _RECONNECT_SECONDS))
             ):
                 sockets.reset(attempt)
-                if (yield from self._next(address, _RETURN_SECONDS)):
+                if (yield from self._next_connection(address, _RETURN_SECONDS)):
                     self._returned.add(address)
 
-    def _next(self, address: str, seconds: float) -> Generator[bool, None, sockets.Socket | None]:
+    def _next_connection(
+        self, address: str, seconds: float
+    ) -> Generator[bool, None, sockets.Socket | None]:
         end = time.monotonic() + seconds
         while time.monotonic() < end:
             yield True
-            for each in self._of(address):
+            for each in self._connections_from(address):
                 if each.identity not in self._known:
                     self._known.add(each.identity)
                     return each
         return None
 
-    def _of(self, address: str) -> list[sockets.Socket]:
+    def _connections_from(self, address: str) -> list[sockets.Socket]:
         return [each for each in self._present if each.remote[0] == address]

@@ -42,9 +42,9 @@ def run(run: Run) -> None:
     except OSError as error:
         seen = Handshakes(fault=error.strerror or str(error))
     age = time.time() - max(node_state.read(paths).started_at, paths.pki.lstat().st_mtime)
-    lines = rejections.log(paths.unit, age + RECENT_SECONDS)
-    since = _failed(hosts, (line for line in lines if line[0] <= age))
-    before = _failed(hosts, (line for line in lines if line[0] > age))
+    lines = rejections.read_log(paths.unit, age + RECENT_SECONDS)
+    since = _failed_handshakes(hosts, (line for line in lines if line[0] <= age))
+    before = _failed_handshakes(hosts, (line for line in lines if line[0] > age))
     print_json(asdict(replace(seen, rejected=since, rejected_before=before)))
 
 
@@ -72,14 +72,16 @@ def connections(
     connect from the same address. Their connections are left out. `of_etcd` are the targets of
     etcd's file descriptors.
     """
-    found = [each for each in sockets.established(local_port=port) if each.remote[0] in addresses]
+    found = [
+        each for each in sockets.list_established(local_port=port) if each.remote[0] in addresses
+    ]
     has_local = any(each.remote[0] == each.local[0] for each in found)
-    callers = sockets.established(remote_port=port) if has_local else []
+    callers = sockets.list_established(remote_port=port) if has_local else []
     own = {each.local for each in callers if not each.uid or f"socket:[{each.inode}]" in of_etcd}
     return [each for each in found if each.remote not in own]
 
 
-def _failed(
+def _failed_handshakes(
     hosts: Mapping[str, set[str]], lines: Iterable[tuple[float, str]]
 ) -> tuple[Rejection, ...]:
     failed = [each for each in rejections.read(lines) if each.kind == HANDSHAKE]

@@ -52,7 +52,7 @@ def await_renewals(
         time.sleep(_PAUSE)
         last = read()
         for scope in last.scopes:
-            if scope.leader in renewal.renewed(first, last, scope.prefix):
+            if scope.leader in renewal.find_renewed_members(first, last, scope.prefix):
                 renewing.add(scope.prefix)
         if last.term and not last.is_stale and (first.is_stale or last.term != first.term):
             # Stale keys are no baseline, and a new leader of etcd has refreshed all leases.

@@ -82,7 +82,7 @@ def drop_role(name: str) -> AccessStep:
     return AccessStep("auth/role/delete", {"role": name}, "removed", NotFound)
 
 
-def unmanaged(present: Names, desired: Names, former: Names, *, remove: bool) -> Names:
+def find_unmanaged(present: Names, desired: Names, former: Names, *, remove: bool) -> Names:
     """Return the users and roles that the stack does not declare.
 
     The names that the previous update declared (`former`) are only included with `remove`. Other

@@ -78,7 +78,7 @@ class RoleChange(Enum):
     NONE = auto()
 
 
-def names_corrupt_member(seen: Observed, own: Member | None) -> bool:
+def is_declared_corrupt(seen: Observed, own: Member | None) -> bool:
     """Return whether a person has set etcd_rejoin to say that this member's data is wrong."""
     was_member = own is not None or seen.has_copy or not seen.is_new
     return seen.rejoin_is_requested and was_member
@@ -125,7 +125,7 @@ def is_unmanaged(member: Member, peers: str) -> bool:
     return bool(peers) and not member.is_at(peer.url for peer in parse_peers(peers))
 
 
-def no_room_to_rejoin(name: str, learner: Member, peers: str) -> str:
+def describe_blocked_rejoin(name: str, learner: Member, peers: str) -> str:
     """Return the refusal message for a rejoin that a learner blocks."""
     if is_unmanaged(learner, peers):
         fix = Text(
@@ -147,7 +147,7 @@ def no_room_to_rejoin(name: str, learner: Member, peers: str) -> str:
     )
 
 
-def joining_ahead(members: Sequence[Member], peers: str, own_url: str) -> int:
+def count_joining_ahead(members: Sequence[Member], peers: str, own_url: str) -> int:
     """Count the declared `peers` that are not members yet and whose URL sorts before ours."""
     listed = {url for member in members for url in member.peer_urls}
     return sum(url < own_url for url in {peer.url for peer in parse_peers(peers)} - listed)
@@ -196,7 +196,7 @@ def objection_to_removal(name: str, voters: int, healthy: int, absent: Sequence[
     )
 
 
-def writes_only_here(
+def describe_unique_writes(
     own_cluster: str, their_cluster: str, highest: int, theirs: int, crash: str
 ) -> str:
     """Return why the data that is moved aside may hold writes that the others lack, or "".

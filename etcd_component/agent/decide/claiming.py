@@ -36,7 +36,7 @@ class Held:
         """Return whether a stack other than `owner` has claimed the machine."""
         return bool(owner and self.owner and self.owner != owner)
 
-    def described(self, owner: str) -> str:
+    def describe(self, owner: str) -> str:
         """Return a description for messages, `holds ...`, from the view of stack `owner`."""
         if not self.name:
             return f"holds no instance of cluster {self.cluster}"
@@ -74,7 +74,7 @@ def authorization(
             "instance-not-here",
             "{instance} is not on this machine, which {described}. Nothing was removed",
             instance=instance or held.cluster,
-            described=held.described(owner),
+            described=held.describe(owner),
         )
     )
 
@@ -107,7 +107,7 @@ def _refusal(held: Held, instance: str, owner: str) -> str:
     return Coded(
         "wrong-instance",
         "this machine {described}, not {instance}; no changes were made. Fix: {fix}",
-        described=held.described(owner),
+        described=held.describe(owner),
         instance=instance or "one of this stack",
         fix=fix,
     )
@@ -131,7 +131,9 @@ class MachineUse(Enum):
     """A former instance may still be a member: it is not seen to serve, or to have been removed."""
 
 
-def holding(held: Held, name: str, owner: str, occupant: MachineUse) -> MachineUse | MachineFinding:
+def decide_use(
+    held: Held, name: str, owner: str, occupant: MachineUse
+) -> MachineUse | MachineFinding:
     """Decide whether the machine is free for the instance `name` of a stack.
 
     `owner` is empty for commands typed by people. An instance of another stack may have the same
@@ -146,14 +148,14 @@ def holding(held: Held, name: str, owner: str, occupant: MachineUse) -> MachineU
         f"`etcd-node uninstall --cluster {held.cluster} --name {held.name} --remove-data --yes`"
     )
     troubles = {Trouble.LOST_STATE} if held.is_of_another(owner) else ()
-    if (decision := table.in_trouble(Operation.CLAIM, troubles)).is_refused:
+    if (decision := table.decide_in_trouble(Operation.CLAIM, troubles)).is_refused:
         return MachineFinding(
             Coded(
                 decision.rule,
                 "{name} belongs to another stack (or the state of this one was lost)",
                 name=held.name,
             ),
-            decision.named(
+            decision.append_rule(
                 Remedy(
                     "{adopt}; to delete that instance for good, run {removal} here",
                     adopt=decision.remedy,
@@ -185,7 +187,7 @@ def holding(held: Held, name: str, owner: str, occupant: MachineUse) -> MachineU
     return MachineFinding(problem, fix)
 
 
-def another_directory(instance: str = "") -> Remedy:
+def advise_another_directory(instance: str = "") -> Remedy:
     """Return the fix for a data directory that cannot be used."""
     return Remedy("set {data} to another directory", data=Edit("etcd_data", EditKind.SET, instance))
 
@@ -223,14 +225,14 @@ def data_conflicts(other: str, claimed: str, data: str, real: str) -> Iterator[M
                 claimed=claimed,
                 data=data,
             ),
-            another_directory(),
+            advise_another_directory(),
         )
 
 
 # ---- whose data is in a directory
 
 
-def foreign_data(
+def foreign_data_finding(
     record: dict[str, str], *, has_member: bool, real: str, owner: str
 ) -> MachineFinding:
     """Return the finding for a data directory with files that are not this instance's."""
@@ -243,7 +245,7 @@ def foreign_data(
             ),
             by_hand(
                 Action.DECIDE,
-                "inspect it, then move its contents away, or " + another_directory(),
+                "inspect it, then move its contents away, or " + advise_another_directory(),
             ),
         )
     whose = f"{record['name']} of cluster {record.get('cluster', '')}"
@@ -258,5 +260,5 @@ def foreign_data(
             directory=real,
             whose=whose,
         ),
-        by_hand(Action.OTHER, "move it away, or " + another_directory()),
+        by_hand(Action.OTHER, "move it away, or " + advise_another_directory()),
     )

@@ -62,7 +62,7 @@ def choose(
     `expected` is the number of members that should have sent a reading, and `source_revision` is
     the revision of the backup that is being restored.
     """
-    readable = _since_last_restore([each for each in readings if each.voters])
+    readable = _drop_replaced([each for each in readings if each.voters])
     if not readable:
         return None
     found = sides.find([*map(_account, readable)])
@@ -80,7 +80,9 @@ def choose(
     doubtful = later & {prefix + name for prefix in newest.scopes for name in DECISIVE}
     # Patroni may have continued with any side of a split, so keys that differ are doubtful.
     doubtful.update(*(_differences(newest.scopes, _newest(other).scopes) for other in split))
-    scopes = {prefix: _without(doubtful, prefix, keys) for prefix, keys in newest.scopes.items()}
+    scopes = {
+        prefix: _drop_doubtful(doubtful, prefix, keys) for prefix, keys in newest.scopes.items()
+    }
     return Current(replace(newest, scopes=scopes), is_confirmed, tuple(sorted(doubtful)))
 
 
@@ -89,7 +91,7 @@ def _listed_by(reading: MemberReading, readings: Sequence[MemberReading]) -> lis
     return [each for each in readings if each is reading or each.member in listed]
 
 
-def _since_last_restore(readings: Sequence[MemberReading]) -> list[MemberReading]:
+def _drop_replaced(readings: Sequence[MemberReading]) -> list[MemberReading]:
     """Drop the readings of members whose cluster an earlier restore has replaced."""
     last = max((each.restored for each in readings), default=0)
     return [
@@ -127,7 +129,7 @@ def _differences(one: Scopes, other: Scopes) -> set[str]:
     }
 
 
-def _without(doubtful: set[str], prefix: str, keys: Mapping[str, str]) -> dict[str, str]:
+def _drop_doubtful(doubtful: set[str], prefix: str, keys: Mapping[str, str]) -> dict[str, str]:
     sure = {name: value for name, value in keys.items() if prefix + name not in doubtful}
     # Keep a doubtful `initialize` key, with an empty value. Without the key, Patroni on a server
     # without data would create a new database.

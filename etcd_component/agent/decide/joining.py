@@ -149,7 +149,7 @@ Decision = Union[Refuse, JoinStep, SetAside, Resume, Join]
 def decide(seen: Observed) -> Decision:
     """Decide what an instance must do to become a running member."""
     if seen.holds_member and not seen.has_left:
-        return JoinStep.DISCARD_BLANK if seen.is_blank else _with_data(seen)
+        return JoinStep.DISCARD_BLANK if seen.is_blank else _decide_with_data(seen)
     # Giving up the restore brings the former data back. That must not happen once a rejoin has set
     # the data aside.
     if seen.was_switching and not (seen.rejoin_is_requested and seen.has_copy):
@@ -175,7 +175,7 @@ def _may_bootstrap(seen: Observed) -> bool:
     return seen.is_founder and not knows_of_one
 
 
-def _with_data(seen: Observed) -> Decision:
+def _decide_with_data(seen: Observed) -> Decision:
     if seen.began_with_others and seen.objection is None:
         return JoinStep.ASK_FOUNDERS
     if seen.began_with_others and not seen.objection:
@@ -203,7 +203,7 @@ def _with_data(seen: Observed) -> Decision:
 def _objection_to_bootstrap(seen: Observed, reports: PeerReports) -> str:
     """Return why this instance must not bootstrap the cluster, or "" if it may."""
     if not _may_bootstrap(seen):
-        return _never_bootstraps(seen, _lines([*reports.unreachable, *reports.idle]))
+        return _explain_no_bootstrap(seen, _lines([*reports.unreachable, *reports.idle]))
     if reports.unreachable:
         return Coded(
             "bootstrap-peers-unreachable",
@@ -233,7 +233,7 @@ def _objection_to_bootstrap(seen: Observed, reports: PeerReports) -> str:
     return ""
 
 
-def _never_bootstraps(seen: Observed, lines: str) -> str:
+def _explain_no_bootstrap(seen: Observed, lines: str) -> str:
     """Return why this instance must never bootstrap. `lines` are the states of its peers."""
     if seen.has_left:
         return Coded(
@@ -309,7 +309,7 @@ def _never_bootstraps(seen: Observed, lines: str) -> str:
     )
 
 
-def founders_to_come(founders: str, reports: PeerReports) -> tuple[str, ...]:
+def pending_founders(founders: str, reports: PeerReports) -> tuple[str, ...]:
     """Return the names of the founders that have not started, if nothing else is missing.
 
     The result is empty if a cluster is formed or a founder is unreachable. The run then waits for
@@ -322,7 +322,7 @@ def founders_to_come(founders: str, reports: PeerReports) -> tuple[str, ...]:
     return tuple(peer.name for peer in not_running if peer.url in urls)
 
 
-def may_be_a_member(
+def describe_possible_membership(
     formed: Sequence[Peer], unreachable: Sequence[Peer], voters: int, *, runs: bool
 ) -> str:
     """Return why a cluster may depend on an instance that has started, or "" if none does.

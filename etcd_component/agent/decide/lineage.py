@@ -50,7 +50,7 @@ def cluster_id(peer_url: str, token: str) -> int:
     return int.from_bytes(hashlib.sha1(member, usedforsecurity=False).digest()[:8], "big")
 
 
-def later_restore(lineage: Lineage, own: int, theirs: int, urls: frozenset[str]) -> int:
+def find_later_restore(lineage: Lineage, own: int, theirs: int, urls: frozenset[str]) -> int:
     """Return the number of the restore by which cluster `theirs` has replaced `own`, or 0.
 
     `urls` are the peer URLs on which either cluster may have begun.
@@ -59,12 +59,12 @@ def later_restore(lineage: Lineage, own: int, theirs: int, urls: frozenset[str])
         return 0
     # A member gets the restored data before it records the restore's number. So `own` may itself be
     # the ID of a later restore than `lineage` says.
-    number = _number_of(lineage, theirs, urls)
-    return number if number and number > _number_of(lineage, own, urls) else 0
+    number = _find_restore_number(lineage, theirs, urls)
+    return number if number and number > _find_restore_number(lineage, own, urls) else 0
 
 
 @lru_cache(maxsize=32)
-def _number_of(lineage: Lineage, wanted: int, urls: frozenset[str]) -> int:
+def _find_restore_number(lineage: Lineage, wanted: int, urls: frozenset[str]) -> int:
     numbers = range(lineage.restored + 1, lineage.restored + REACH + 1)
     for number, variant, url in product(numbers, range(VARIANTS), urls):
         if cluster_id(url, lineage.token(number, variant)) == wanted:

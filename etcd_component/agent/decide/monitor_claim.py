@@ -30,7 +30,7 @@ def decide(
     """Decide what a command may do here. `owner` is its stack; empty if a person typed it."""
     if not owner:
         if removes and holding.there and not confirmed:
-            return Refuse(_what_would_go(holding, remove_data=remove_data))
+            return Refuse(_describe_removal(holding, remove_data=remove_data))
         return Proceed()
     if holding.owner == owner:
         return Proceed()
@@ -58,7 +58,7 @@ def decide(
     )
 
 
-def _what_would_go(holding: Holding, *, remove_data: bool) -> str:
+def _describe_removal(holding: Holding, *, remove_data: bool) -> str:
     more = " --remove-data" if remove_data else ""
     fate = ", which would be DELETED" if remove_data else ""
     return Coded(

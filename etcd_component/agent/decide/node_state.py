@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
-from etcd_component.etcd_api.versions import minor_of, older
+from etcd_component.etcd_api.versions import is_older, minor_of
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.members import lifecycle
 from etcd_component.shared.operations.operations import Operation
@@ -303,4 +303,4 @@ def _version_change(former: str, linked: str) -> Operation:
     before, after = minor_of(former), minor_of(linked)
     if not (before and after) or before == after:
         return Operation.RESTART
-    return Operation.UPGRADE if older(before, after) else Operation.DOWNGRADE
+    return Operation.UPGRADE if is_older(before, after) else Operation.DOWNGRADE

@@ -48,6 +48,6 @@ def is_due(noted: LeaderSeen | None, now: LeaderSeen) -> bool:
     return not same or not 0 <= now.at - noted.at < MOST_SECONDS
 
 
-def outdated(snapshots: list[tuple[float, str]]) -> list[str]:
+def list_outdated(snapshots: list[tuple[float, str]]) -> list[str]:
     """Return the names of all snapshots except the newest three, for deletion."""
     return [name for _, name in sorted(snapshots, reverse=True)[3:]]

@@ -38,7 +38,7 @@ class Timing(NamedTuple):
         return min(self.heartbeat_interval, self.election_timeout / _TRIPS_PER_TIMEOUT)
 
 
-def advised(timing: Timing, round_trip: float) -> Timing:
+def recommend(timing: Timing, round_trip: float) -> Timing:
     """Return settings that allow this round trip. Neither is lower than its current value."""
     heartbeat = min(math.ceil(round_trip * _MARGIN / _STEP) * _STEP, _LONGEST_HEARTBEAT)
     return Timing(
@@ -53,7 +53,7 @@ def objection(timing: Timing, round_trips: Mapping[str, float]) -> str:
     if not slow:
         return ""
     longest = max(slow.values())
-    better = advised(timing, longest)
+    better = recommend(timing, longest)
     return Coded(
         "round-trip-too-long",
         "a round trip takes {trips}, but a heartbeat interval of {heartbeat} ms and an election"
@@ -74,7 +74,7 @@ def objection(timing: Timing, round_trips: Mapping[str, float]) -> str:
 
 def endangers_patroni(timing: Timing, round_trip: float) -> bool:
     """Return whether an election with the advised settings outlasts Patroni's default times."""
-    seconds = election_seconds(advised(timing, round_trip).election_timeout, round_trip)
+    seconds = election_seconds(recommend(timing, round_trip).election_timeout, round_trip)
     return bool(times_to_outlast(seconds, Times()))
 
 

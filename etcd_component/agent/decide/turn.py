@@ -58,7 +58,7 @@ class Rivals:
         self._own = own
         self._seen: dict[str, dict[tuple[str, Flag], float]] = {}
 
-    def alive(self, reading: FlagsReading) -> list[str]:
+    def find_active(self, reading: FlagsReading) -> list[str]:
         """Note a reading, and return the other holders whose flags are raised and not expired."""
         before = self._seen.get(reading.url, {})
         seen = self._seen[reading.url] = {

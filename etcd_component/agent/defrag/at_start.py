@@ -33,7 +33,7 @@ _DISABLED = "# Not for this start: "
 
 def with_threshold(configuration: str, version: str) -> str:
     """Return a configuration with which etcd defragments at start, if that reclaims 1 MiB."""
-    key = minors.like(minor_of(version)).defrag_at_start_key
+    key = minors.record_or_newest(minor_of(version)).defrag_at_start_key
     plain = key.removeprefix("experimental-")
     others = re.sub(rf"(?m)^(?=(experimental-)?{plain}:)", _DISABLED, configuration)
     return f"{others}{_ADDED}{key}: 1\n"
@@ -76,7 +76,7 @@ def restart(instance: Instance, client: EtcdClient, seconds: float) -> None:
         text = with_threshold(files.read_text(paths.configuration), version)
         files.atomic_write(paths.configuration, text)
         systemd.restart_without_waiting(paths.unit)
-        reason = readiness.takes_part_within(instance, client, seconds)
+        reason = readiness.wait_and_explain(instance, client, seconds)
     finally:
         clean_up(paths)
     if reason:

@@ -22,7 +22,13 @@ from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import locking, systemd
 from etcd_component.etcd_api.errors import ApiError, WrongPassword
-from etcd_component.shared.io.output import Refusal, being_done, refuse, rendered, say
+from etcd_component.shared.io.output import (
+    Refusal,
+    current_activity,
+    refuse,
+    render_for_reader,
+    say,
+)
 from etcd_component.shared.machine.node_services import DEFRAG
 from etcd_component.shared.protocol.defrag_settings import DefragSettings, minute_of_day
 from etcd_component.shared.space import defrag as decide
@@ -38,8 +44,8 @@ def run(run: Run) -> None:
     # Wait a while for the backup lock, because both timers start at the same moment. Then go on
     # without the lock: a failing backup is repeated without a pause, and would block this timer for
     # good.
-    backs_up = not _holds(run, locking.BACKUP.format(cluster=paths.cluster), run.waits.gate)
-    if not _holds(run, paths.cluster, 1):
+    backs_up = not _acquire(run, locking.BACKUP.format(cluster=paths.cluster), run.waits.gate)
+    if not _acquire(run, paths.cluster, 1):
         say("postponed: an update or a defragmentation runs on this machine")
         return
     record = DefragRecord.load(paths)
@@ -48,21 +54,21 @@ def run(run: Run) -> None:
         _apply(run, record, backs_up=backs_up)
         record.error = ""
     except (Refusal, ApiError) as error:
-        record.failures, record.error = failures + 1, rendered(str(error))
+        record.failures, record.error = failures + 1, render_for_reader(str(error))
         if not isinstance(error, Postponed):
             raise
         say(record.error)
     except BaseException:
         record.failures = failures + 1
         unit = DEFRAG.unit(paths)
-        record.error = f"the timer failed while {being_done()}: `journalctl -u {unit}`"
+        record.error = f"the timer failed while {current_activity()}: `journalctl -u {unit}`"
         raise
     finally:
         record.checked = int(time.time())
         record.save(paths)
 
 
-def _holds(run: Run, lock: str, seconds: float) -> bool:
+def _acquire(run: Run, lock: str, seconds: float) -> bool:
     """Take a lock within `seconds`, and return whether that succeeded."""
     try:
         locking.hold(run.program.directory, lock, run.program.name, seconds)
@@ -94,8 +100,8 @@ def _apply(run: Run, record: DefragRecord, *, backs_up: bool) -> None:
         raise Postponed(record.error or f"the last defragmentation of {instance.name} failed")
     else:
         say(f"{instance.name}: no defragmentation is due")
-    if situation.has_alarm and job.disarm() and not decide.is_safe(own := job.look()):
-        record.advice = record.advice or rendered(job.explain(own))
+    if situation.has_alarm and job.disarm() and not decide.is_safe(own := job.observe_own()):
+        record.advice = record.advice or render_for_reader(job.explain_fullness(own))
         refuse(f"the alarm NOSPACE stays raised: {record.advice}")
     record.advice = ""
 
@@ -104,7 +110,7 @@ def _observe(job: DefragJob, rule: Rule) -> DefragSituation:
     """Observe without a login, which would cost every member a password check each minute."""
     has_alarm, now = space.has_alarm(job.client, job.own.client_url), time.time()
     return decide.DefragSituation(
-        job.look(),
+        job.observe_own(),
         has_alarm=has_alarm,
         is_alone=job.own.is_voter and sum(member.is_voter for member in job.members) == 1,
         minute=minute_of_day(rule.time_zone, now),
@@ -153,10 +159,10 @@ def _defragment(job: DefragJob, settings: DefragSettings, situation: DefragSitua
     name, waits, rule = job.instance.name, job.session.waits, settings.rule
 
     def check() -> None:
-        if decide.is_updating(_update(job), waits.quiet, has_alarm=situation.has_alarm):
+        if decide.is_updating(_observe_update(job), waits.quiet, has_alarm=situation.has_alarm):
             raise Postponed(f"{name} is not defragmented during an update, or just after a restart")
         minute = minute_of_day(rule.time_zone, time.time())
-        if not (situation.has_alarm or decide.in_window(rule.window, minute)):
+        if not (situation.has_alarm or decide.is_in_window(rule.window, minute)):
             raise Postponed(f"the window ended before {name} had its turn")
 
     check()
@@ -169,14 +175,14 @@ def _defragment(job: DefragJob, settings: DefragSettings, situation: DefragSitua
         say(f"{name}: the leader lets its followers go first")
         return
     _log_in(job)
-    revision = situation.own.revision if decide.compacts(rule, situation.own) else 0
+    revision = situation.own.revision if decide.should_compact(rule, situation.own) else 0
     # Wait only briefly: this run holds the node's locks, and the timer soon runs again.
     job.defragment(revision, waits.gate, check, by_restart=settings.by_restart)
 
 
-def _update(job: DefragJob) -> decide.Update:
+def _observe_update(job: DefragJob) -> decide.Update:
     paths, ages, quotas = job.instance.paths, [], set()
-    for member, seen in zip(job.members, job.look_at_all()):
+    for member, seen in zip(job.members, job.observe_all()):
         if not seen.error:
             quotas.add(seen.quota)
             with contextlib.suppress(ApiError):

@@ -28,7 +28,7 @@ from etcd_component.shared.members.gate import alarm_fault
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.space import defrag as decide
-from etcd_component.shared.values.sizes import MIB, described_size
+from etcd_component.shared.values.sizes import MIB, format_size
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -53,7 +53,7 @@ class DefragJob:
         advice = "`etcd-cluster status` shows the fix"
         with refusing(ApiError, f"{instance.name} does not answer", advice):
             self.members = self.client.members(instance.peer_url)
-        own = instance.own_among(self.members)
+        own = instance.find_own_entry(self.members)
         if own is None or not own.started:
             refuse(
                 codes.Coded(
@@ -65,14 +65,14 @@ class DefragJob:
             )
         self.own = own
 
-    def look(self) -> ObservedMember:
+    def observe_own(self) -> ObservedMember:
         """Observe this member's metrics. Raises Refusal if it does not answer."""
         seen = observe.metrics(self.client, self.own)
         if seen.error:
             refuse(f"{seen.name} does not answer: {seen.error}. `etcd-cluster status` shows why")
         return seen
 
-    def look_at_all(self) -> list[ObservedMember]:
+    def observe_all(self) -> list[ObservedMember]:
         """Observe the metrics of all members."""
         return observe.metrics_of_all(self.client, self.members)
 
@@ -82,7 +82,7 @@ class DefragJob:
         It gives up after the time that an election or a restart would take.
         """
         for _ in attempts(self.session.waits.gate / 4):
-            if not decide.objection(seen := self.look_at_all()):
+            if not decide.objection(seen := self.observe_all()):
                 break
         return seen
 
@@ -98,12 +98,14 @@ class DefragJob:
 
         Raises ApiError, Refusal.
         """
-        return space.disarm(self.session, self.look_at_all)
+        return space.disarm(self.session, self.observe_all)
 
-    def explain(self, own: ObservedMember) -> str:
+    def explain_fullness(self, own: ObservedMember) -> str:
         """Return why this member stays full after its defragmentation, and what to do."""
-        quotas = [space.desired_quota(self.instance), *(each.quota for each in self.look_at_all())]
-        return decide.missed_quota(own, max(quotas)) or usage.explain(self.instance.real, own)
+        quotas = [space.desired_quota(self.instance), *(each.quota for each in self.observe_all())]
+        return decide.explain_missed_quota(own, max(quotas)) or usage.explain(
+            self.instance.real, own
+        )
 
     def defragment(
         self,
@@ -121,14 +123,14 @@ class DefragJob:
         self._require_no_other_work(node_state.read(self.instance.paths))
         waiting = Waiting(self.instance, self.session, self.own, check)
         waiting.await_gate(patience)
-        compacted = self.look().compacted
+        compacted = self.observe_own().compacted
         if revision > compacted:
             self._load_into_memory([each for each in self.members if each.id not in waiting.down])
             waiting.await_gate(patience)
         # Repeating the last compaction drops nothing, and waits until it has freed its pages.
         if (revision := revision or compacted) > 0:
             self._compact(revision)
-        before = self.look()
+        before = self.observe_own()
         state = node_state.read(self.instance.paths)
         needs_restart = self._needs_restart(state, is_preferred=by_restart)
         if needs_restart and before.size < MIB:
@@ -156,7 +158,7 @@ class DefragJob:
             return False
         if defragments_unsafely(self.client.versions(self.own.client_url).server):
             return True
-        is_preferred = is_preferred or kubernetes.has_its_keys(self.session, self.own.client_url)
+        is_preferred = is_preferred or kubernetes.uses_cluster(self.session, self.own.client_url)
         if is_preferred and not at_start.changes_nothing_else(self.instance.paths, state):
             warn(
                 f"{self.own.name} is defragmented without a restart, because its files or its"
@@ -212,7 +214,7 @@ class DefragJob:
         The estimate is the smallest size in use among the up-to-date members, because a member that
         is already defragmented shows the new size best.
         """
-        sizes = [each.in_use for each in self.look_at_all() if each.revision >= own.revision]
+        sizes = [each.in_use for each in self.observe_all() if each.revision >= own.revision]
         needed = min([own.in_use, *sizes]) * 11 // 10
         host.require_space(f"the defragmentation of {own.name}", self.instance.real, needed)
 
@@ -229,7 +231,7 @@ class DefragJob:
                 at_start.restart(self.instance, self.client, _SECONDS)
             else:
                 self._request()
-            seconds, size = time.monotonic() - begun, self.look().size
+            seconds, size = time.monotonic() - begun, self.observe_own().size
             futile = record.last.futile if decide.is_futile(before, size) else 0
             record.last = replace(record.last, size=size, futile=futile)
             record.finished, record.seconds = int(time.time()), round(seconds, 3)
@@ -241,8 +243,8 @@ class DefragJob:
             record.save(self.instance.paths)
         how = "restarted and defragmented" if needs_restart else "defragmented"
         say(
-            f"{before.name}: {how} in {seconds:.1f} s, from {described_size(before.size)} to"
-            f" {described_size(size)}; {described_size(record.reclaimed)} reclaimed"
+            f"{before.name}: {how} in {seconds:.1f} s, from {format_size(before.size)} to"
+            f" {format_size(size)}; {format_size(record.reclaimed)} reclaimed"
         )
         doing("waiting until the member has caught up")
         for _ in attempts(self.session.waits.settle):

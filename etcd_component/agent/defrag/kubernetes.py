@@ -17,7 +17,7 @@ The second key does not depend on the server's prefix.
 """
 
 
-def has_its_keys(session: Session, url: str) -> bool:
+def uses_cluster(session: Session, url: str) -> bool:
     """Return whether the member holds keys of Kubernetes.
 
     An error counts as False, because this check must not hold up a recovery.

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 def _job(run: Run) -> DefragJob:
-    return DefragJob(Instance.load(run.paths), Session.of(run), DefragRecord.load(run.paths))
+    return DefragJob(Instance.load(run.paths), Session.from_run(run), DefragRecord.load(run.paths))
 
 
 def space(run: Run) -> None:
@@ -62,15 +62,15 @@ def disarm(run: Run) -> None:
     """Disarm NOSPACE, or raise Refusal with what keeps it raised. Warns of a tight quota."""
     job = _job(run)
     job.log_in()
-    reason, own = job.disarm(), job.look()
+    reason, own = job.disarm(), job.observe_own()
     # The file counts as full only if little of it can be reclaimed. Otherwise its defragmentation
     # has failed, and that failure was reported already.
-    is_full = defrag.is_full(own) and own.free < defrag.worthwhile(own)
+    is_full = defrag.is_full(own) and own.free < defrag.worthwhile_bytes(own)
     if reason and is_full and not defrag.is_safe(own):
-        refuse("the alarm NOSPACE stays raised: " + job.explain(own))
+        refuse("the alarm NOSPACE stays raised: " + job.explain_fullness(own))
     if reason:
         refuse(
             Text("the alarm NOSPACE stays raised: {reason}. {fix}", reason=reason, fix=waiting.FIX)
         )
     if is_full:
-        warn(job.explain(own))
+        warn(job.explain_fullness(own))

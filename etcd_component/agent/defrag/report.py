@@ -12,7 +12,7 @@ from etcd_component.shared.machine.node_services import DEFRAG
 from etcd_component.shared.machine.paths import UNITS
 from etcd_component.shared.protocol.facts import DefragFacts
 from etcd_component.shared.space.defrag import rule_in
-from etcd_component.shared.values.sizes import described_size
+from etcd_component.shared.values.sizes import format_size
 from etcd_component.shared.values.times import how_old, is_ahead
 
 if TYPE_CHECKING:
@@ -26,7 +26,7 @@ def lines(paths: Paths, now: float) -> Iterator[str]:
     """Yield a status line if the node has the timer. `now` is in seconds since 1970."""
     if paths.defrag_settings.exists():
         record = DefragRecord.load(paths)
-        age, reclaimed = how_old(now - record.finished, "ago"), described_size(record.reclaimed)
+        age, reclaimed = how_old(now - record.finished, "ago"), format_size(record.reclaimed)
         last = f"{age}, {reclaimed} reclaimed" if record.finished else "none yet"
         yield f"{last}; {record.error}" if record.error else last
 
@@ -50,7 +50,7 @@ def facts(paths: Paths) -> tuple[DefragFacts, ...]:
 
 def add_metrics(exposition: Exposition, paths: Paths) -> None:
     """Add the gauges of the timer, if the node has it."""
-    installed = int(files.modified(paths.defrag_settings))
+    installed = int(files.mtime_of(paths.defrag_settings))
     if not installed:
         return
     record = DefragRecord.load(paths)

@@ -30,11 +30,13 @@ def install(run: Run[RemovableOptions]) -> None:
     minute_of_day(settings.rule.time_zone, time.time())
     files.atomic_write(paths.defrag_settings, run.stdin, 0o600)
     question = f"{instance.name} should be defragmented"
-    units.install(timers.with_timer(DEFRAG.unit(paths), _service(instance), TICK, question))
+    units.install(
+        timers.render_units(DEFRAG.unit(paths), _render_service(instance), TICK, question)
+    )
     say(f"{instance.name}: defragmented by rule from now on")
 
 
-def _service(instance: Instance) -> str:
+def _render_service(instance: Instance) -> str:
     """Return the text of the service's unit."""
     unit = DEFRAG.unit(instance.paths)
     return f"""\

@@ -19,7 +19,7 @@ from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Trouble
 from etcd_component.shared.restore import database_file
 from etcd_component.shared.space import defrag
-from etcd_component.shared.values.sizes import described_size
+from etcd_component.shared.values.sizes import format_size
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -43,7 +43,7 @@ class Usage:
 
 
 def count(revisions: Iterable[tuple[bytes, int, bool]]) -> Usage:
-    """Add up what `database_file.revisions` yields, within limits of time and memory."""
+    """Add up what `database_file.iter_revisions` yields, within limits of time and memory."""
     usage, end = Usage(), time.monotonic() + _SECONDS
     seen: set[int] = set()
     # etcd may overwrite the pages that are being read. The count then ends early, as incomplete.
@@ -72,7 +72,7 @@ def advice(usage: Usage, own: ObservedMember) -> str:
         defrag=DEFRAG,
     )
     largest = ", ".join(
-        f"{repr(prefix)[2:-1] or '(other keys)'} {described_size(size)}"
+        f"{repr(prefix)[2:-1] or '(other keys)'} {format_size(size)}"
         for prefix, size in usage.live.most_common(_SHOWN)
     )
     part = "" if usage.is_complete else " among the newest keys"
@@ -81,12 +81,12 @@ def advice(usage: Usage, own: ObservedMember) -> str:
     total = usage.history + sum(usage.live.values())
     is_history = usage.history * 5 >= total > 0
     troubles = {Trouble.NOSPACE_HISTORY, *(() if is_history else (Trouble.NOSPACE_LIVE,))}
-    decision = table.in_trouble(Operation.DEFRAG, troubles)
+    decision = table.decide_in_trouble(Operation.DEFRAG, troubles)
     if not decision.is_refused:
         return Text(
             "{usage}, and {history} % of that is history, which {etcd_compaction_retention}"
             " keeps.{prefixes} Drop the history with {compact}; or {quota}",
-            usage=defrag.described_usage(own),
+            usage=defrag.describe_usage(own),
             history=usage.history * 100 // total,
             prefixes=prefixes,
             compact=compact,
@@ -94,12 +94,12 @@ def advice(usage: Usage, own: ObservedMember) -> str:
         )
     return Text(
         "{usage}, for live data.{prefixes} Fix: {fix}",
-        usage=defrag.described_usage(own),
+        usage=defrag.describe_usage(own),
         prefixes=prefixes,
-        fix=decision.named(decision.remedy),
+        fix=decision.append_rule(decision.remedy),
     )
 
 
 def explain(data: Path, own: ObservedMember) -> str:
     """Read the database in a data directory, and return the advice for its member."""
-    return advice(count(database_file.revisions(data / "member" / "snap" / "db")), own)
+    return advice(count(database_file.iter_revisions(data / "member" / "snap" / "db")), own)

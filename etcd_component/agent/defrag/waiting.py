@@ -49,8 +49,8 @@ class _NotNow(Exception):
         self.is_busy = is_busy
 
 
-def _unasked(voter: Member) -> ObservedMember:
-    return replace(ObservedMember.of(voter), error="it was down a moment ago")
+def _assume_down(voter: Member) -> ObservedMember:
+    return replace(ObservedMember.from_entry(voter), error="it was down a moment ago")
 
 
 class Waiting:
@@ -124,7 +124,7 @@ class Waiting:
                 told = reason
             time.sleep(1)
 
-    def _look(self, members: Sequence[Member]) -> list[ObservedMember]:
+    def _observe(self, members: Sequence[Member]) -> list[ObservedMember]:
         """Observe the members. Raises _NotNow unless enough voters answer and all are idle."""
         # Query other learners only at the beginning of the wait. A learner that hangs must not keep
         # the voters from being defragmented.
@@ -134,20 +134,20 @@ class Waiting:
             each for each in (members if heeds_learners else asked) if each.id not in self.down
         ]
         seen = observe.metrics_of_all(self._client, asked)
-        seen += [_unasked(each) for each in members if each.id in self.down]
+        seen += [_assume_down(each) for each in members if each.id in self.down]
         self.down = {each.id for each in seen if each.is_voter and each.error} - {self._own.id}
-        if reason := decide.busy(seen):
+        if reason := decide.describe_busy_member(seen):
             raise _NotNow(reason, is_busy=True)
         if decide.objection(seen):
-            raise _NotNow(decide.absent(seen))
+            raise _NotNow(decide.describe_absent_voter(seen))
         return seen
 
     def _pass_gate(self) -> tuple[Sequence[Member], list[ObservedMember]]:
         """Pass the gate, and return the members and their activity. Raises _NotNow, ApiError."""
         members = self._client.members(self._instance.peer_url)
-        seen = self._look(members)
+        seen = self._observe(members)
         verdict = decide_gate(
-            gate.view_of(self._instance, self._session, self.down), Operation.DEFRAG
+            gate.observe_members(self._instance, self._session, self.down), Operation.DEFRAG
         )
         if isinstance(verdict, Refuse):
             raise _NotNow(verdict.reason)
@@ -171,15 +171,15 @@ class Waiting:
         if len(members) == 1:
             return
         self._transfer_leadership(seen)
-        if self._heir(self._look(members)):
+        if self._choose_next_leader(self._observe(members)):
             raise _NotNow("it has become the leader", is_busy=True)
 
     def _transfer_leadership(self, seen: Sequence[ObservedMember]) -> None:
-        if heir := self._heir(seen):
+        if heir := self._choose_next_leader(seen):
             transfer_leadership(self._session, self._own.client_url, heir.id)
             say(f"{self._instance.name}: {heir.name} took over as leader")
 
-    def _heir(self, seen: Sequence[ObservedMember]) -> ObservedMember | None:
+    def _choose_next_leader(self, seen: Sequence[ObservedMember]) -> ObservedMember | None:
         """Return the member that must take over as leader from this one, if any."""
         leads = any(each.is_leader and each.id == self._own.id for each in seen)
-        return decide.successor(seen, self._candidates) if leads else None
+        return decide.choose_successor(seen, self._candidates) if leads else None

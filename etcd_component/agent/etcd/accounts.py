@@ -21,8 +21,8 @@ _ACCESSES = {0: "read", 1: "write", 2: "readwrite"}
 def users(database: Path) -> dict[str, tuple[str, ...]]:
     """Return the roles of each user. Raises Damaged, OSError."""
     return {
-        _name(user): tuple(map(_text, _all(user, _ROLES)))
-        for user in database_file.values(database, b"authUsers")
+        _name(user): tuple(map(_text, _field_values(user, _ROLES)))
+        for user in database_file.read_values(database, b"authUsers")
     }
 
 
@@ -30,15 +30,15 @@ def password_hashes(database: Path) -> dict[str, bytes]:
     """Return each user's password hash, empty without a password. Raises Damaged, OSError."""
     return {
         _name(user): _bytes(protobuf.leading_fields(user).get(_HASH, b""))
-        for user in database_file.values(database, b"authUsers")
+        for user in database_file.read_values(database, b"authUsers")
     }
 
 
 def roles(database: Path) -> dict[str, tuple[RangePermission, ...]]:
     """Return the permissions of each role. Raises Damaged, OSError."""
     return {
-        _name(role): tuple(map(_permission, _all(role, _PERMISSIONS)))
-        for role in database_file.values(database, b"authRoles")
+        _name(role): tuple(map(_permission, _field_values(role, _PERMISSIONS)))
+        for role in database_file.read_values(database, b"authRoles")
     }
 
 
@@ -54,7 +54,7 @@ def _name(message: bytes) -> str:
     return _text(protobuf.leading_fields(message).get(_NAME, b""))
 
 
-def _all(message: bytes, field: int) -> list[Any]:
+def _field_values(message: bytes, field: int) -> list[Any]:
     return [value for number, value in protobuf.iter_fields(message) if number == field]
 
 

@@ -79,7 +79,7 @@ class EtcdClient:
         # Compare only the host: until its restart, the member may use another port than its
         # configuration names.
         port = urlsplit(value_in(configuration, "initial-advertise-peer-urls")).port
-        return bool(own_address.instead(configuration, urlsplit(url).hostname, port))
+        return bool(own_address.local_substitute(configuration, urlsplit(url).hostname, port))
 
     def fault(self) -> str:
         """Return why the member's certificate cannot be used, or "" if it can."""
@@ -202,7 +202,7 @@ class EtcdClient:
         """Return a peer's state. A lost connection is retried, since the peer may be starting."""
         for pause in (0.3, 0.3, 0):
             try:
-                return _state_of(self.connection(peer_url).get("/version", SHORT))
+                return _parse_peer_state(self.connection(peer_url).get("/version", SHORT))
             except ConnectionRefused:
                 if self.is_forwarded(peer_url) or not _is_rejected(peer_url):
                     return PeerState(NOT_RUNNING)
@@ -237,10 +237,10 @@ def advance_log(client: EtcdClient, voter_url: str, seconds: float) -> None:
         client.connection(voter_url).call("auth/status", {}, "", seconds)
 
 
-def _state_of(content: bytes) -> PeerState:
+def _parse_peer_state(content: bytes) -> PeerState:
     match = re.search(rb'"etcdcluster":"([^"]*)"', content)
     if match and match[1] == b"not_decided":
         return PeerState(FORMING)
     if match and match[1][:1].isdigit():
         return PeerState(FORMED)
-    return PeerState(UNREACHABLE, f"it answered: {connection.shortened(content)}")
+    return PeerState(UNREACHABLE, f"it answered: {connection.excerpt(content)}")

@@ -39,17 +39,17 @@ def raise_or_renew(client: EtcdClient, before: FlagsReading, holder: str) -> Fla
 
     `before` must have been read just now. Raises ApiError.
     """
-    _count(client, before.url, holder, "renewals" if before.shows(holder) else "switches")
+    _increment(client, before.url, holder, "renewals" if before.shows(holder) else "switches")
     return read(client, before.url)
 
 
 def lower(client: EtcdClient, before: FlagsReading, holder: str) -> None:
     """Lower a flag, if it is raised. `before` was read just now. Raises ApiError."""
     if before.shows(holder):
-        _count(client, before.url, holder, "switches")
+        _increment(client, before.url, holder, "switches")
 
 
-def _count(client: EtcdClient, url: str, holder: str, counter: str) -> None:
+def _increment(client: EtcdClient, url: str, holder: str, counter: str) -> None:
     """Increment one counter of a holder, by opening a keep-alive stream under its name.
 
     A stream without a message touches no lease, and does not count as a failed request.

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice import codes
 from etcd_component.agent.system.waits import attempts
-from etcd_component.etcd_api.errors import ApiError, may_pass
+from etcd_component.etcd_api.errors import ApiError, is_transient
 from etcd_component.etcd_api.metrics import metric_in, total_in
 from etcd_component.shared.io.output import doing, refuse
 
@@ -36,7 +36,7 @@ def transfer_if_leader(
         try:
             transfer_leadership(session, passed.own.client_url, successor.id)
         except ApiError as error:
-            if not left or not may_pass(error):
+            if not left or not is_transient(error):
                 refuse(
                     codes.Coded(
                         "leader-transfer-failed",

@@ -14,10 +14,10 @@ from etcd_component.etcd_api.errors import (
     LearnerBusy,
     NotFound,
     UnhealthyCluster,
-    may_pass,
+    is_transient,
 )
 from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
-from etcd_component.shared.io.output import being_done, doing, progress, refuse, refusing
+from etcd_component.shared.io.output import current_activity, doing, progress, refuse, refusing
 from etcd_component.shared.members import moving
 
 if TYPE_CHECKING:
@@ -50,7 +50,7 @@ def change(
     Retries for up to `seconds` while etcd rejects changes, and reports why. Raises ApiError with
     etcd's last error, or Refusal with the names of unreachable voters if they are the cause.
     """
-    task, announced, begun = being_done(), "", time.monotonic()
+    task, announced, begun = current_activity(), "", time.monotonic()
     # Only removals are requested by several members at once.
     patience = _SHORTEST if method == "remove" else _LONGEST
     while True:
@@ -59,15 +59,15 @@ def change(
             session.call(f"cluster/member/{method}", body, seconds=patience)
         except ApiError as error:
             waited = time.monotonic() - begun
-            if waited >= seconds or not _may_be_done_later(method, error):
+            if waited >= seconds or not _may_retry(method, error):
                 raise
             if isinstance(error, UnhealthyCluster) and waited >= session.waits.distrust:
                 # etcd rejects changes for some seconds after a member has connected. If the error
                 # lasts longer, look for voters that are down.
-                refuse_without_absent(session, instance, error)
+                refuse_if_voters_absent(session, instance, error)
             if isinstance(error, AnswerTimeout):
                 patience = min(patience * 2, _LONGEST)
-            if may_pass(error):
+            if is_transient(error):
                 # The endpoint may itself be leaving.
                 session.choose_again()
                 doing(task)
@@ -100,7 +100,7 @@ def remove(session: Session, instance: Instance, member: Member, seconds: float 
         change(session, instance, seconds or session.waits.remove, "remove", body)
 
 
-def refuse_without_absent(session: Session, instance: Instance, error: ApiError) -> None:
+def refuse_if_voters_absent(session: Session, instance: Instance, error: ApiError) -> None:
     """Raise Refusal if the peer ports of any voters do not answer, and name those voters."""
     absent = [
         f"{member.name or '-'} at {member.peer_url}"
@@ -124,9 +124,9 @@ def refuse_without_absent(session: Session, instance: Instance, error: ApiError)
         )
 
 
-def _may_be_done_later(method: str, error: ApiError) -> bool:
+def _may_retry(method: str, error: ApiError) -> bool:
     # etcd derives a member's ID from its URL and the current second, and never reuses a removed ID:
     # a member that is removed and added within one second is "not found".
     is_same_second = method == "add" and isinstance(error, NotFound)
     is_temporary = isinstance(error, (LearnerBusy, UnhealthyCluster))
-    return is_same_second or is_temporary or may_pass(error)
+    return is_same_second or is_temporary or is_transient(error)

@@ -26,7 +26,7 @@ _NEVER_STARTED = "it never started"
 
 def version(client: EtcdClient, member: Member) -> ObservedMember:
     """Observe a member's versions at its peer port, which answers before it serves clients."""
-    seen = replace(ObservedMember.of(member), address=member.peer_url)
+    seen = replace(ObservedMember.from_entry(member), address=member.peer_url)
     versions = client.versions_or_none(member.peer_url)
     return seen.with_versions(versions) if versions else replace(seen, error="no answer")
 
@@ -51,7 +51,7 @@ def health(client: EtcdClient, member: Member) -> ObservedMember:
 
 def metrics(client: EtcdClient, member: Member) -> ObservedMember:
     """Observe a member's database in its metrics, which it serves even while it defragments."""
-    unknown = ObservedMember.of(member)
+    unknown = ObservedMember.from_entry(member)
     if not member.started:
         return replace(unknown, error=_NEVER_STARTED)
     try:
@@ -70,7 +70,7 @@ def metrics_of_all(client: EtcdClient, members: Sequence[Member]) -> list[Observ
 
 def status(session: Session, member: Member) -> ObservedMember:
     """Observe a member's readiness, quota and status. The status needs a login."""
-    client, url, seen = session.client, member.client_url, ObservedMember.of(member)
+    client, url, seen = session.client, member.client_url, ObservedMember.from_entry(member)
     if not member.started:
         return replace(seen, error=_NEVER_STARTED)
     is_ready = client.is_ready(url, () if member.is_voter else ("non_learner",))
@@ -83,7 +83,9 @@ def status(session: Session, member: Member) -> ObservedMember:
     return replace(seen, healthy=is_ready, quota=quota(client, member))
 
 
-def remaining(client: EtcdClient, members: Sequence[Member], gone: Member) -> list[ObservedMember]:
+def remaining_voters(
+    client: EtcdClient, members: Sequence[Member], gone: Member
+) -> list[ObservedMember]:
     """Observe the readiness of the voters except `gone`.
 
     The check ignores data corruption: `gone` may be the corrupt member, and its alarm is raised for
@@ -92,7 +94,9 @@ def remaining(client: EtcdClient, members: Sequence[Member], gone: Member) -> li
 
     def look(voter: Member) -> ObservedMember:
         ready = voter.started and client.is_ready(voter.client_url, ["data_corruption"])
-        return replace(ObservedMember.of(voter), healthy=ready, error="" if ready else "not ready")
+        return replace(
+            ObservedMember.from_entry(voter), healthy=ready, error="" if ready else "not ready"
+        )
 
     return [look(each) for each in members if each.is_voter and each.id != gone.id]
 

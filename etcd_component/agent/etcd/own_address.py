@@ -22,7 +22,7 @@ LOOPBACK = "127.0.0.1"
 WILDCARDS = ("0.0.0.0", "::")  # noqa: S104
 
 
-def instead(configuration: str, name: str | None, port: int | None) -> str:
+def local_substitute(configuration: str, name: str | None, port: int | None) -> str:
     """Return the local address to dial instead of the member's advertised host and port.
 
     The result is empty for any other host and port, and if the advertised host is on this machine.
@@ -51,7 +51,7 @@ def dial(configuration: Path, name: str, port: int, seconds: float) -> socket.so
     `configuration` is the member's configuration file. Also raises OSError. A caller with less than
     the usual time, such as a probe, does not wait for a slow name server.
     """
-    local = instead(files.read_text(configuration), name, port)
+    local = local_substitute(files.read_text(configuration), name, port)
     if not local and seconds < connection.CONNECT_SECONDS and resolver.look_up(name) is None:
         raise Unresolved(f"{name} cannot be resolved: the name server does not answer")
     if local in {"", LOOPBACK}:

@@ -46,7 +46,9 @@ def is_unknown_to_peers(client: EtcdClient, instance: Instance, named: str = "")
         members = client.members_or_none(peer.url)
         if not members:
             continue
-        if instance.own_among(members) or any(member.name == instance.name for member in members):
+        if instance.find_own_entry(members) or any(
+            member.name == instance.name for member in members
+        ):
             return False
         confirmed = True
     return confirmed
@@ -58,7 +60,7 @@ def is_listed_by_peers(client: EtcdClient, instance: Instance, named: str = "") 
     `named` are peers in addition to the known ones.
     """
     formed = (peer for peer in instance.known_peers(named) if client.probe(peer.url).kind == FORMED)
-    entries = (instance.own_among(client.members_or_none(peer.url) or ()) for peer in formed)
+    entries = (instance.find_own_entry(client.members_or_none(peer.url) or ()) for peer in formed)
     return any(own is not None and own.started for own in entries)
 
 

@@ -17,7 +17,7 @@ from etcd_component.etcd_api.errors import (
     PermissionDenied,
     TokenInvalid,
     WrongPassword,
-    may_pass,
+    is_transient,
 )
 from etcd_component.etcd_api.members import (
     Alarm,
@@ -89,7 +89,7 @@ class Session:
         """Tokens of members that rejected the endpoint's token, by URL."""
 
     @classmethod
-    def of(cls, run: Run) -> Session:
+    def from_run(cls, run: Run) -> Session:
         """Create a session with this machine's certificate and the logins on standard input.
 
         Raises Refusal.
@@ -99,10 +99,10 @@ class Session:
     def log_in(self, url: str) -> None:
         """Use only this member. Raises ApiError, or Refusal if it rejects both passwords."""
         self.token, self._tokens = "", {}
-        self.token = self._token_of(url)
+        self.token = self._authenticate(url)
         self.endpoint, self._choice = url, [url]
 
-    def _token_of(self, url: str) -> str:
+    def _authenticate(self, url: str) -> str:
         for login in self.credentials.root:
             with contextlib.suppress(WrongPassword):
                 token = self.client.connection(url).log_in(login)
@@ -139,7 +139,7 @@ class Session:
     def choose_near(self, instance: Instance) -> None:
         """Use this member if it accepts logins, otherwise another voter. Raises Refusal."""
         members = self.client.members_or_none(instance.peer_url, 10) or ()
-        own = instance.own_among(members)
+        own = instance.find_own_entry(members)
         near = voter_urls(members, instance.peer_urls)
         if own is None or own.is_voter:
             # The process listens on the port it was started with; after a restart, on the new one.
@@ -162,7 +162,7 @@ class Session:
         except (TokenInvalid, NoLogin) as error:
             # NoLogin: authentication was enabled in the meantime.
             try:
-                token = self._token_of(url)
+                token = self._authenticate(url)
             except ApiError:
                 raise error from None
             self._tokens[url] = token
@@ -178,7 +178,7 @@ class Session:
         self,
         request: Callable[[], _T],
         seconds: float,
-        passes: Callable[[ApiError], bool] = may_pass,
+        passes: Callable[[ApiError], bool] = is_transient,
     ) -> _T:
         """Repeat a request at a newly chosen endpoint for `seconds`, while its error `passes`.
 
@@ -196,7 +196,7 @@ class Session:
                     time.sleep(0.3)
             self.choose_again()
 
-    def settle(
+    def call_with_retries(
         self, method: str, body: Mapping[str, Any], done_before: type[EtcdError] | None = None
     ) -> dict[str, Any] | None:
         """Send a request, and retry temporary errors such as an election or a restart.
@@ -204,7 +204,9 @@ class Session:
         Returns None if etcd answers with the error `done_before`. Raises Refusal.
         """
         try:
-            return self.retry(lambda: self.call(method, body), self.waits.access, _passes_for_root)
+            return self.retry(
+                lambda: self.call(method, body), self.waits.access, _is_transient_for_root
+            )
         except ApiError as error:
             if done_before is not None and isinstance(error, done_before):
                 return None
@@ -246,6 +248,6 @@ class Session:
         self.endpoint = url
 
 
-def _passes_for_root(error: ApiError) -> bool:
+def _is_transient_for_root(error: ApiError) -> bool:
     """Return whether an error is temporary. For root, a `PermissionDenied` is too."""
-    return may_pass(error) or isinstance(error, PermissionDenied)
+    return is_transient(error) or isinstance(error, PermissionDenied)

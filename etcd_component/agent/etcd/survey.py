@@ -57,7 +57,7 @@ def await_survey(
     return survey, fault
 
 
-def ask_voters(
+def query_voter_versions(
     client: EtcdClient, members: Sequence[Member], excluding: Sequence[str]
 ) -> list[ObservedMember]:
     """Query the versions of the voters, except those with a peer URL in `excluding`."""

@@ -84,7 +84,7 @@ class Log(NamedTuple):
     """Each term with the index of its first entry, in order."""
 
 
-def log(data: Path) -> Log:
+def read_outline(data: Path) -> Log:
     """Read the outline of a member's last WAL file. A full file takes seconds."""
     last = committed = 0
     terms: list[tuple[int, int]] = []
@@ -111,7 +111,7 @@ def entries_after(member: Path, index: int) -> Iterator[tuple[int, bytes]]:
             for start, length in reversed([*_frames(stream)]):
                 stream.seek(start)
                 record = stream.read(length)
-                kind, numbers = _record(record)
+                kind, numbers = _parse_record(record)
                 if kind != _ENTRY or _INDEX not in numbers:
                     continue
                 if numbers[_INDEX] <= index:
@@ -140,7 +140,7 @@ def highest_entry(data: Path) -> int:
     """Return the highest raft index in a member's data, by file names and the last WAL file."""
     names = (_NAMED.fullmatch(path.name) for path in files.walk(data / "member"))
     highest = max((int(match[1], 16) for match in names if match), default=0)
-    return max(highest, log(data).last)
+    return max(highest, read_outline(data).last)
 
 
 def note_identity(paths: Paths, state: NodeState, data: Path) -> bool:
@@ -156,7 +156,7 @@ def note_identity(paths: Paths, state: NodeState, data: Path) -> bool:
     return bool(identity) or state.has_written_data
 
 
-def data_of_another(state: NodeState, data: Path) -> bool:
+def is_data_of_another_member(state: NodeState, data: Path) -> bool:
     """Return whether the data belongs to another member of the same cluster.
 
     With such data, this member would run as a duplicate of the other one and vote in its name. Data
@@ -167,7 +167,7 @@ def data_of_another(state: NodeState, data: Path) -> bool:
     return len(noted) == len(written) == 2 and noted[1] == written[1] and noted[0] != written[0]  # noqa: PLR2004
 
 
-def read_from(first_entries: Sequence[int], covered: int) -> int:
+def first_replayed_file(first_entries: Sequence[int], covered: int) -> int:
     """Return the position of the first WAL file that etcd reads, given each file's first index.
 
     etcd skips files whose successor starts at or before the latest raft snapshot, `covered`.
@@ -208,7 +208,7 @@ def _has_gap(piece: Path, position: int) -> bool:
         return not any(last) or stream.seek(0, os.SEEK_HOLE) < position
 
 
-def has_all_after(member: Path, index: int) -> bool:
+def can_replay_from(member: Path, index: int) -> bool:
     """Return whether etcd could replay the WAL from a Raft snapshot at this index.
 
     It cannot if those files were purged, or if a snapshot from the leader or a restore has skipped
@@ -217,7 +217,9 @@ def has_all_after(member: Path, index: int) -> bool:
     pieces = numbered_files(member / "wal", "wal")
     if not pieces or pieces[0][0] > index:
         return False
-    replayed = [piece for _, piece in pieces[read_from([first for first, _ in pieces], index) :]]
+    replayed = [
+        piece for _, piece in pieces[first_replayed_file([first for first, _ in pieces], index) :]
+    ]
     if not any(_may_have_snapshot_after(piece, index) for piece in replayed):
         return True
     entry = b""
@@ -227,8 +229,8 @@ def has_all_after(member: Path, index: int) -> bool:
             if head.startswith(_ENTRY_TYPE):
                 entry = head
             elif head.startswith(_SNAPSHOT_TYPE):
-                reached = max(index, _record(entry)[1].get(_INDEX, 0))
-                if _record(head)[1].get(_SNAPSHOT_INDEX, 0) > reached:
+                reached = max(index, _parse_record(entry)[1].get(_INDEX, 0))
+                if _parse_record(head)[1].get(_SNAPSHOT_INDEX, 0) > reached:
                     return False
     return True
 
@@ -247,7 +249,7 @@ def _may_have_snapshot_after(piece: Path, index: int) -> bool:
             for match in _SNAPSHOT_START.finditer(chunk):
                 (length,) = struct.unpack_from("<I", chunk, match.start() - 8)
                 head = chunk[match.start() : match.start() + min(length, _HEAD)]
-                if _record(head)[1].get(_SNAPSHOT_INDEX, 0) > index:
+                if _parse_record(head)[1].get(_SNAPSHOT_INDEX, 0) > index:
                     return True
     return False
 
@@ -265,7 +267,7 @@ def _records(member: Path) -> Iterator[tuple[int, dict[int, int]]]:
     if piece is None:
         return
     with contextlib.suppress(OSError):
-        yield from map(_record, _heads(piece))
+        yield from map(_parse_record, _heads(piece))
 
 
 def _frames(stream: BinaryIO) -> Iterator[tuple[int, int]]:
@@ -284,7 +286,7 @@ def _frames(stream: BinaryIO) -> Iterator[tuple[int, int]]:
         at += 8 + length + padding
 
 
-def _record(record: bytes) -> tuple[int, dict[int, int]]:
+def _parse_record(record: bytes) -> tuple[int, dict[int, int]]:
     """Return the type of a record and the numbers in its data, given its first bytes."""
     fields = protobuf.leading_fields(record)
     data = fields.get(_DATA)

@@ -24,7 +24,7 @@ _MOST = 16
 """The most callers to query. Each costs a thread, and anybody can open a connection."""
 
 
-def unknown(own_url: str, known: Sequence[Peer]) -> list[Peer]:
+def find_unknown(own_url: str, known: Sequence[Peer]) -> list[Peer]:
     """Return the callers that are not among the `known` peers, with this member's peer port.
 
     The result is empty if any member has a host name. That member's address would look unknown, and

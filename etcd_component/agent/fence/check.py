@@ -7,7 +7,7 @@ import threading
 import time
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.lineage import Lineage, later_restore
+from etcd_component.agent.decide.lineage import Lineage, find_later_restore
 from etcd_component.agent.decide.node_state import Replaced
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.client import SHORT, EtcdClient
@@ -58,7 +58,7 @@ class Poll:
 def lineage_of(paths: Paths, state: NodeState) -> Lineage:
     """Return the lineage of the instance here. Its owner is empty if the claim is lost."""
     restored = state.restore_done
-    return Lineage(paths.cluster, claim_file.held(paths).owner, restored)
+    return Lineage(paths.cluster, claim_file.read_holder(paths).owner, restored)
 
 
 def find_missed_restore(instance: Instance, poll: Poll) -> Replaced | None:
@@ -67,7 +67,7 @@ def find_missed_restore(instance: Instance, poll: Poll) -> Replaced | None:
     None does not prove the opposite, because peers may not have answered.
     """
     state = node_state.read(instance.paths)
-    if known := record.fenced(instance, state):
+    if known := record.known_replacement(instance, state):
         return known
     own = wal.cluster_id(instance.data)
     peers = _peers(instance, state, own) if own else []
@@ -81,7 +81,7 @@ def find_missed_restore(instance: Instance, poll: Poll) -> Replaced | None:
         }
         # An update may have ended a restore while the peers were asked.
         ours = lineage_of(instance.paths, node_state.read(instance.paths))
-        if number := later_restore(ours, own, answer.cluster_id, frozenset(urls)):
+        if number := find_later_restore(ours, own, answer.cluster_id, frozenset(urls)):
             return Replaced(own, number, peer.name)
     return None
 
@@ -97,7 +97,7 @@ def _peers(instance: Instance, state: NodeState, cluster_id: int) -> list[Peer]:
     peers = [Peer(member.name, member.peer_url) for member in members] or instance.known_peers()
     former = [Peer(member.name, member.peer_url) for member in record.left_behind(instance, state)]
     known = [*peers, *former, *state.left_behind]
-    known += callers.unknown(instance.peer_url, known)
+    known += callers.find_unknown(instance.peer_url, known)
     return [peer for peer in known if peer.url not in instance.peer_urls]
 
 

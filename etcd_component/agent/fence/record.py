@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from etcd_component.shared.members.peer import Peer
 
 
-def fenced(instance: Instance, state: NodeState) -> Replaced | None:
+def known_replacement(instance: Instance, state: NodeState) -> Replaced | None:
     """Return the recorded restore that forbids serving the current data, or None."""
     replaced = state.replaced
     return replaced if replaced and replaced.cluster_id == wal.cluster_id(instance.data) else None

@@ -38,7 +38,7 @@ def stop_for_rejoin(instance: Instance, state: NodeState, options: PeerOptions) 
         # The member has not missed this restore: it was stopped for it, and the restore is being
         # given up.
         return
-    replaced = replaced or _among_declared(instance, options, poll)
+    replaced = replaced or _find_among_declared(instance, options, poll)
     if replaced is None:
         _refuse_silence(instance, options)
         return
@@ -56,7 +56,9 @@ def stop_for_rejoin(instance: Instance, state: NodeState, options: PeerOptions) 
     systemd.stop(paths.unit)
 
 
-def _among_declared(instance: Instance, options: PeerOptions, poll: check.Poll) -> Replaced | None:
+def _find_among_declared(
+    instance: Instance, options: PeerOptions, poll: check.Poll
+) -> Replaced | None:
     """Find a missed restore by a declared peer that serves another cluster without us.
 
     The stack vouches for its peers, so this also finds a restore whose cluster ID the lineage does
@@ -64,7 +66,7 @@ def _among_declared(instance: Instance, options: PeerOptions, poll: check.Poll) 
     """
     own = wal.cluster_id(instance.data)
     for peer, answer in poll.ask(parse_peers(options.peers)).items():
-        if own and answer.cluster_id != own and not instance.own_among(answer.members):
+        if own and answer.cluster_id != own and not instance.find_own_entry(answer.members):
             return Replaced(own, options.restored, peer.name)
     return None
 

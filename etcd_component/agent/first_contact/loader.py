@@ -34,7 +34,8 @@ def _installed(path: str, sha256: str) -> bytes:
         return b""
     if status.st_uid not in {0, os.geteuid()} or status.st_mode & 0o022:
         return b""
-    # `install_program.installed` writes this comment. Its last checksum covers the byte code too.
+    # `install_program.build_content` writes this comment. Its last checksum covers the byte code
+    # too.
     body, _, comment = content.rpartition(sha256.encode())
     checksum = hashlib.sha256(body[:-2] + bytes(2)).hexdigest()
     return content if body and comment.endswith(checksum.encode()) else b""

@@ -113,7 +113,7 @@ def begin(subject: Subject, found: Found) -> None:
         peer_key_file=peer.key,
         peer_ca_file=peer.ca,
         former_files=[path for path in dict.fromkeys(read) if os.path.lexists(path)],
-        owners={**owners, **former_files.noted_etc_owner(), **(before.owners if before else {})},
+        owners={**owners, **former_files.read_etc_owner(), **(before.owners if before else {})},
     )
     former_files.note_etc_owner(record.owners)
     former_files.close_etc(paths)
@@ -140,7 +140,7 @@ def copy_programs(state: NodeState, version: str) -> bool:
     if not release.is_symlink() and software.reported_version(release / "bin/etcd") == version:
         say(f"etcd {version} is already installed")
         return True
-    sources = {name: _program(record, name) for name in software.PROGRAMS}
+    sources = {name: _find_program(record, name) for name in software.PROGRAMS}
     if not all(sources.values()):
         return False
     doing("copying the programs of the running etcd")
@@ -164,7 +164,7 @@ def require_version(record: NodeAdoption, version: str) -> None:
         )
 
 
-def _program(record: NodeAdoption, name: str) -> str:
+def _find_program(record: NodeAdoption, name: str) -> str:
     """Return the path of one of etcd's programs in the member's version, or ""."""
     places = [str(Path(record.program).with_name(name)), software.system_program(name)]
     if name == "etcd":
@@ -206,6 +206,6 @@ def finish(run: Run) -> None:
             )
         )
     if record:
-        markers.note_adoption(run.paths, record.at(FINISHED))
+        markers.note_adoption(run.paths, record.with_stage(FINISHED))
     stack_takeover.finish(run.paths, state)
     say(f"{name}: the adoption has finished")

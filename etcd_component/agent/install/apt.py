@@ -12,7 +12,7 @@ from etcd_component.agent.system import packages, process, systemd
 from etcd_component.agent.system.packages import require
 from etcd_component.shared.io.output import warn
 from etcd_component.shared.machine import paths
-from etcd_component.shared.values.parsing import captured
+from etcd_component.shared.values.parsing import first_group
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -82,8 +82,8 @@ class Apt:
             packages.Offer(names, version)
             for names in [each for each in kinds if each[0] in present] or kinds
             for entry in process.run("apt-cache", "show", names[0]).out.split("\n\n")
-            if (version := captured(r"^Version: (\S+)", entry))
-            and not _is_transitional(names[0], captured(r"^Depends: (.*)", entry))
+            if (version := first_group(r"^Version: (\S+)", entry))
+            and not _is_transitional(names[0], first_group(r"^Depends: (.*)", entry))
         ]
 
     def install(self, offer: packages.Offer, work: Path) -> None:
@@ -138,7 +138,7 @@ def _is_transitional(name: str, depends: str) -> bool:
 
 def candidate(package: str) -> str:
     """Return the version that apt-get would install; it is empty if the package is unknown."""
-    return captured(r"^ *Candidate: (.*)$", process.run("apt-cache", "policy", package).out)
+    return first_group(r"^ *Candidate: (.*)$", process.run("apt-cache", "policy", package).out)
 
 
 def hold_units_back(directory: Path, patterns: Iterable[str]) -> None:

@@ -19,7 +19,7 @@ from etcd_component.agent.member.installation.software import PROGRAMS, reported
 from etcd_component.agent.runtime import disks
 from etcd_component.agent.system import download, host, process
 from etcd_component.shared.io import files
-from etcd_component.shared.io.mirror import Address, DownloadFailed, first_bytes
+from etcd_component.shared.io.mirror import Address, DownloadFailed, fetch_first_bytes
 from etcd_component.shared.io.output import doing, print_json, refuse, say, warn
 from etcd_component.shared.io.proxy import LOGIN_NAME, Proxy
 from etcd_component.shared.machine.paths import SOFTWARE, VERSIONS
@@ -74,7 +74,7 @@ def install(run: Run[BinaryOptions]) -> None:
         if disks.members_on(work):
             outcome = "; nothing was installed"
             disks.require_space(f"etcd {options.version}", work, _INSTALLATION, outcome)
-        actual = _take(run, work / "etcd.tar.gz")
+        actual = _obtain(run, work / "etcd.tar.gz")
         if actual != expected:
             refuse(
                 f"the archive's SHA-256 is {actual}, expected {expected}; nothing was installed."
@@ -100,7 +100,10 @@ def try_download(run: Run[BinaryOptions]) -> None:
     if not _is_installed(run.options.version):
         with _fetching(run.options, run.stdin) as address:
             # A login page or the listing of a directory also comes with the status 200.
-            if first_bytes(address, len(_GZIP_MAGIC), run.waits.download_stall) != _GZIP_MAGIC:
+            if (
+                fetch_first_bytes(address, len(_GZIP_MAGIC), run.waits.download_stall)
+                != _GZIP_MAGIC
+            ):
                 raise DownloadFailed("the answer is not a .tar.gz archive")
     print_json({"available": True})
 
@@ -136,7 +139,7 @@ def install_release(new: Path, release: Path) -> None:
     process.run("restorecon", "-R", str(new))
     # Without this, a program could be empty after a power failure and still count as installed.
     files.synchronize(*(new / "bin").iterdir(), new / "bin", new)
-    others = clear(release)
+    others = clear_release(release)
     if not others:
         files.move(new, release)
         return
@@ -147,7 +150,7 @@ def install_release(new: Path, release: Path) -> None:
     warn(f"other files in {release} were kept: {' '.join(others)}")
 
 
-def clear(release: Path) -> list[str]:
+def clear_release(release: Path) -> list[str]:
     """Remove a release that etcd-node installed. Returns the names of other files, which are kept.
 
     Raises Refusal if the path was not created by etcd-node.
@@ -178,7 +181,7 @@ def clear(release: Path) -> list[str]:
 # ---- the archive
 
 
-def _take(run: Run[BinaryOptions], into: Path) -> str:
+def _obtain(run: Run[BinaryOptions], into: Path) -> str:
     """Download the archive, or copy the uploaded one. Returns its SHA-256. Raises Refusal."""
     options = run.options
     if options.method == "upload":
@@ -245,7 +248,7 @@ def _take_upload(archive: str, into: Path) -> str:
                 again=_AGAIN,
             )
         )
-    files.keep_upload(shown)
+    files.flush_upload(shown)
     with os.fdopen(descriptor, "rb") as source, into.open("wb") as target:
         shutil.copyfileobj(source, target, _PIECE)
     return files.sha256_of(into)

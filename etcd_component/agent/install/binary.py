@@ -38,9 +38,9 @@ def run(run: Run[BinaryOptions]) -> None:
         _install(run, state)
     state = node_state.read(paths)  # A download takes long, and the instance is not locked.
     if instance and change:
-        snapshot.before_upgrade(run, instance, change)
+        snapshot.take_if_leader(run, instance, change)
     elif instance:
-        downgrade.end_unwanted(run, instance, state, EtcdClient(paths.pki))
+        downgrade.cancel_unwanted(run, instance, state, EtcdClient(paths.pki))
     # Except during a move, only the rollout changes the minor version, because it can switch back.
     if change and state.is_moving:
         # A moved member cannot run with its former settings, so it switches at once.
@@ -78,16 +78,16 @@ def _install(run: Run[BinaryOptions], state: NodeState) -> None:
         )
     elif options.method == "package":
         package.install(run.paths, options.version)
-        _adopt("package", options.version)
+        _link_system_programs("package", options.version)
     elif options.method == "preinstalled":
-        _adopt("preinstalled", options.version)
+        _link_system_programs("preinstalled", options.version)
     else:
         refuse(
             Text("`{method}` is not an install method; see {etcd_install}", method=options.method)
         )
 
 
-def _adopt(name: str, version: str) -> None:
+def _link_system_programs(name: str, version: str) -> None:
     """Link the machine's own etcd programs as a version. Raises Refusal."""
     programs = VERSIONS / name / "bin"
     files.make_directory(programs)
@@ -109,7 +109,7 @@ def _adopt(name: str, version: str) -> None:
         )
     release = VERSIONS / version
     # An existing link is replaced atomically.
-    others = [] if release.is_symlink() else archive.clear(release)
+    others = [] if release.is_symlink() else archive.clear_release(release)
     if others:
         refuse(
             f"{release} has files that etcd-node did not create ({' '.join(others)}); move them"

@@ -45,9 +45,9 @@ def run(run: Run[ClaimOptions]) -> None:
     use_terms(options.terms)
     if not (options.owner and options.name and options.address and options.data):
         refuse("`claim` needs --owner, --name, --address and --data")
-    files.keep_upload(Path(sys.argv[0]))
+    files.flush_upload(Path(sys.argv[0]))
     doing("running the preflight checks")
-    subject = Subject.of(options)
+    subject = Subject.from_options(options)
     _uncover_hidden_etcd(subject)
     found, findings = adoption.examine(subject)
     findings += preflight.collect_findings(subject)
@@ -57,7 +57,7 @@ def run(run: Run[ClaimOptions]) -> None:
     preflight.conclude(subject, findings)
     if found:
         adoption.begin(subject, found)
-    elif subject.state.was_adopted or unit_pin.installed(subject.paths):
+    elif subject.state.was_adopted or unit_pin.list_drop_ins(subject.paths):
         former_files.close_etc(subject.paths)
     release_0_1.convert()
     # An instance of another cluster may be running the agent, so it is replaced atomically.
@@ -102,7 +102,7 @@ def _bring_up_to_date(subject: Subject, method: str) -> None:
     restore_progress.forget_finished(subject.paths, subject.state)
     # Start the list of the directories that the agent has made beside the data (`own_data`). If the
     # disk is missing or has failed, the list is created later, with its first new entry.
-    if not (subject.paths.own_data.exists() or mounts.missing(subject.data)):
+    if not (subject.paths.own_data.exists() or mounts.find_missing(subject.data)):
         with contextlib.suppress(OSError):
             own_data.record(subject.paths, subject.real)
 
@@ -127,7 +127,7 @@ def _uncover_hidden_etcd(subject: Subject) -> None:
     paths = subject.paths
     is_attempt = subject.holding == MachineUse.OURS and not (subject.has_joined or subject.succeeds)
     if is_attempt and unit_names.hides_etcd_in_use(paths):
-        unit_names.uncover(paths)
+        unit_names.uncover_hidden_unit(paths)
         warn(f"{paths.unit_file} hid the unit of another etcd, and was deleted")
 
 
@@ -154,4 +154,4 @@ def _clear_former(subject: Subject) -> None:
     else:
         say(f"{held} claimed this machine but never joined; it is free for {name}")
     services.remove_all(paths)
-    files.remove(*paths.member_files, *drift.all_notes(paths))
+    files.remove(*paths.member_files, *drift.list_checksum_files(paths))

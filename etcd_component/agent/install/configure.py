@@ -8,7 +8,7 @@ from etcd_component.advice.codes import Coded
 from etcd_component.agent.install import etcdctl
 from etcd_component.agent.member.data import data_directory, space
 from etcd_component.agent.member.installation.config_file import compose
-from etcd_component.agent.member.installation.drift import note_as_put
+from etcd_component.agent.member.installation.drift import record_checksums
 from etcd_component.agent.member.process.start import restart_if_down
 from etcd_component.agent.member.units import boot_drop_in, unit_names, unit_pin
 from etcd_component.agent.pki.unsafe_logins import Trust, refuse_unsafe_logins
@@ -23,7 +23,7 @@ from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members.configuration import hides_client_url, quota_in
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, minor_change
-from etcd_component.shared.protocol.sections import sections
+from etcd_component.shared.protocol.sections import split_sections
 from etcd_component.shared.values.parsing import value_in
 
 if TYPE_CHECKING:
@@ -47,7 +47,7 @@ def run(run: Run[VersionOptions]) -> None:
     if not (files.is_ours(paths.unit_file) or _has_run_here(state)):
         unit_names.require_none([unit_names.member_conflict(paths, may_hide_dormant=True)])
     make_user()
-    desired = sections(run.stdin)
+    desired = split_sections(run.stdin)
     for name in ("etcd.yaml", paths.unit):
         if not desired.get(name):
             refuse(f"standard input has no section `--- {name}`")
@@ -83,7 +83,7 @@ def run(run: Run[VersionOptions]) -> None:
     data_directory.prepare(instance)
     _write_unit(paths, desired[paths.unit])
     boot_drop_in.ensure(paths)
-    note_as_put(paths, "config", (paths.settings, paths.unit_file))
+    record_checksums(paths, "config", (paths.settings, paths.unit_file))
     etcdctl.install()
     say(f"{instance.name}: configuration and unit are in place")
     # `move-start` starts a member that has a new address.
@@ -147,10 +147,14 @@ def _refuse_another_member(
 
 
 def _refuse_with_port_change(change: VersionChange) -> None:
-    decision = table.on_one_member(minor_change(change.mine, change.version), Operation.PORT_CHANGE)
+    decision = table.decide_on_one_member(
+        minor_change(change.mine, change.version), Operation.PORT_CHANGE
+    )
     if decision.is_refused:
         change.refuse(
-            decision.named("the peer port changes too. Make the two changes in separate updates")
+            decision.append_rule(
+                "the peer port changes too. Make the two changes in separate updates"
+            )
         )
 
 

@@ -66,7 +66,9 @@ class Dnf:
             )
         # The scriptlets of the new and of the former package would restart etcd.service.
         require(
-            packages.install_with_dnf(_without_hold(work), "--setopt=tsflags=noscripts", exact),
+            packages.install_with_dnf(
+                _config_without_hold(work), "--setopt=tsflags=noscripts", exact
+            ),
             f"dnf could not install {offer}. If you have locked its version, run"
             " `dnf versionlock delete etcd`",
         )
@@ -74,14 +76,14 @@ class Dnf:
     def is_held(self, name: str) -> bool:
         """Return whether upgrades of the machine skip the package."""
         patterns: list[str] = []
-        for items in map(_items, _in_effect(_read())):
+        for items in map(_items, _effective_exclusions(_read())):
             patterns = [*patterns, *items] if items else []  # An empty value clears the list.
         return any(_matches(each, name) for each in patterns)
 
     def hold(self, _name: str) -> None:
         """Make upgrades of the machine skip the package. Raises Refusal."""
         text = _OWN_TEXT.sub("", _read())
-        if lines := _in_effect(text):
+        if lines := _effective_exclusions(text):
             # Add our pattern to the user's line, because a second line with the same key would
             # replace it.
             start, value = lines[-1].start(), lines[-1].start(1)
@@ -105,7 +107,7 @@ class Dnf:
 
 
 def _query(work: Path, *words: str) -> list[str]:
-    done = packages.run("dnf", "-y", "-q", _without_hold(work), "repoquery", *words)
+    done = packages.run("dnf", "-y", "-q", _config_without_hold(work), "repoquery", *words)
     require(
         done,
         Text("dnf cannot read the repositories; fix them, or set {etcd_install} to archive"),
@@ -122,7 +124,7 @@ def _is_missing(requirement: str) -> bool:
     return not process.run("rpm", "-q", "--whatprovides", plain[1]).ok
 
 
-def _without_hold(work: Path) -> str:
+def _config_without_hold(work: Path) -> str:
     """Write a copy of dnf.conf that does not exclude etcd, and return dnf's option for it."""
     text = _read()
     for line in reversed(_exclusions(text)):
@@ -138,7 +140,7 @@ def _exclusions(text: str) -> list[re.Match[str]]:
     return [line for main in sections for line in _EXCLUSION.finditer(text, *main.span(1))]
 
 
-def _in_effect(text: str) -> list[re.Match[str]]:
+def _effective_exclusions(text: str) -> list[re.Match[str]]:
     """Return the exclusions in the order in which dnf applies them: the last one of each key."""
     return [*{line[0].partition("=")[0].strip(): line for line in _exclusions(text)}.values()]
 

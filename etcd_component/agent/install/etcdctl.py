@@ -56,7 +56,7 @@ def install() -> None:
 def _has_other_etcd() -> bool:
     """Return whether an etcd that is not ours is here, under any unit or in a container."""
     return bool(unit_names.other_etcd()) or any(
-        found.installed is None for found in discover.configured()
+        found.installed is None for found in discover.read_configurations()
     )
 
 
@@ -67,7 +67,7 @@ def run(run: Run) -> None:
     if not program.exists():
         refuse(f"{program} is missing; run `pulumi up` to install it")
     desired = environment(paths, run.argv, os.environ)
-    status = _run_to_its_end([str(program), *run.argv], desired)
+    status = _run_forwarding_signals([str(program), *run.argv], desired)
     if status and needs_login(run.argv, os.environ):
         complain("etcdctl: etcd requires a login: etcdctl --user root ...")
     raise SystemExit(status)
@@ -108,7 +108,7 @@ def environment(paths: Paths, argv: Sequence[str], inherited: Mapping[str, str])
 def _endpoint(configuration: str) -> str:
     advertised = client_url_in(configuration)
     url = urlsplit(advertised)
-    local = own_address.instead(configuration, url.hostname, url.port)
+    local = own_address.local_substitute(configuration, url.hostname, url.port)
     return f"https://{own_address.LOOPBACK}:{url.port}" if local else advertised
 
 
@@ -118,7 +118,7 @@ def needs_login(argv: Sequence[str], inherited: Mapping[str, str]) -> bool:
     return not inherited.get("ETCDCTL_USER") and not any(word.startswith(others) for word in argv)
 
 
-def _run_to_its_end(argv: Sequence[str], desired: Mapping[str, str]) -> int:
+def _run_forwarding_signals(argv: Sequence[str], desired: Mapping[str, str]) -> int:
     """Run the program, pass signals on to it, and return its exit status.
 
     A signal from a terminal reaches both processes; one sent only to this process is forwarded.

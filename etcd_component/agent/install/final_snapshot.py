@@ -38,13 +38,13 @@ def would_be_in(directory: Path) -> bool:
     return host.is_inside(FINAL_SNAPSHOTS, directory)
 
 
-def database(paths: Paths, state: NodeState) -> Path | None:
+def find_database(paths: Paths, state: NodeState) -> Path | None:
     """Return the database file to keep, or None if there is none or the member has left."""
     claimed, instance = claim_file.read(paths), Instance.find(paths)
     data = Path(claimed.data) if claimed and claimed.data else instance.data if instance else None
     if data is None or state.has_left:
         return None
-    if lost := next_start.lost_database(paths.unit, data):
+    if lost := next_start.find_lost_database(paths.unit, data):
         return lost
     current = data / "member" / _DATABASE
     if current.is_file():
@@ -61,7 +61,7 @@ def is_lost(source: Path) -> bool:
 
 
 @contextlib.contextmanager
-def held_open(source: Path) -> Iterator[Path]:
+def hold_open(source: Path) -> Iterator[Path]:
     """Keep a lost database open, and provide a path that outlasts etcd's stop. Raises OSError."""
     with source.open("rb") as stream:
         yield host.PROC / "self" / "fd" / str(stream.fileno())
@@ -72,7 +72,7 @@ def require_space(paths: Paths, source: Path) -> None:
     mounts.require(FINAL_SNAPSHOTS)
     place, size = host.existing_parent(FINAL_SNAPSHOTS), database_file.snapshot_size(source)
     # This member stops first, so only the members of other clusters need a reserve.
-    spare = disk.floor(disks.members_on(place, without=paths.cluster))
+    spare = disk.floor_bytes(disks.members_on(place, without=paths.cluster))
     try:
         host.require_space("the final snapshot", place, size, "; no data was deleted", spare)
     except Refusal as refusal:

@@ -52,10 +52,10 @@ def run(run: Run[GuardOptions]) -> None:
         stack_takeover.give_back(paths, state)
         say(f"{options.name}: will not be uninstalled")
         return
-    keeps_data = hand_back.if_unfinished(run, state)
+    keeps_data = hand_back.undo_unfinished_adoption(run, state)
     # No member has stopped yet, so a refusal leaves the cluster running.
     if not (keeps_data or options.no_final_snapshot) and (
-        database := final_snapshot.database(paths, state)
+        database := final_snapshot.find_database(paths, state)
     ):
         final_snapshot.require_space(paths, database)
     markers.forget_in_use(paths)
@@ -98,7 +98,7 @@ def check(run: Run, state: NodeState) -> Verdict:
 
 
 def _objection_to_leaving(paths: Paths, state: NodeState) -> str:
-    denial = f"{claim_file.held(paths).name} cannot leave"
+    denial = f"{claim_file.read_holder(paths).name} cannot leave"
     # Deletions come last in an update, so the other members have finished or given up a restore.
     ending = (Operation.RESTORE,)
     return state.adoption_fault or conflicts.objection(state, Operation.SHRINK, denial, ending)
@@ -133,10 +133,10 @@ def _observe(paths: Paths, state: NodeState) -> guard.Guarded:
     is_member = (
         state.has_joined
         if state.has_membership
-        else final_snapshot.database(paths, state) is not None
+        else final_snapshot.find_database(paths, state) is not None
     )
     return guard.Guarded(
-        name=claim_file.held(paths).name,
+        name=claim_file.read_holder(paths).name,
         is_member=is_member,
         is_in_use=state.is_in_use,
         safeguard=state.has_safeguard,

@@ -20,7 +20,7 @@ from etcd_component.agent.runtime import disks, markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import dependents, locking, systemd
 from etcd_component.etcd_api.errors import ApiError
-from etcd_component.etcd_api.versions import minor_of, older
+from etcd_component.etcd_api.versions import is_older, minor_of
 from etcd_component.shared.adoption.adoption_record import CLAIMED
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse, say, warn
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 _FORMER = ".before-adoption"
 
 
-def if_unfinished(run: Run, state: NodeState) -> bool:
+def undo_unfinished_adoption(run: Run, state: NodeState) -> bool:
     """Hand the member back if its adoption is unfinished, and return whether it was.
 
     Raises Refusal.
@@ -80,7 +80,7 @@ def _switch_back(
         _require_program(instance, record)
         _require_space(instance)
         former_unit.require_no_other_stop(paths, record, f"{instance.name} is not handed back")
-        for dependent in dependents.of(paths.unit):
+        for dependent in dependents.find(paths.unit):
             warn(str(dependent))
         if systemd.is_active(paths.unit):
             await_others(run, instance, client, turn, "handed back")
@@ -88,10 +88,10 @@ def _switch_back(
         _leave_certificates(instance, record, client)
     turn.confirm()
     former_unit.put_back(instance, record)
-    if reason := readiness.takes_part_within(instance, client, run.waits.start, record.unit):
+    if reason := readiness.wait_and_explain(instance, client, run.waits.start, record.unit):
         details, outcome = systemd.journal_tail(record.unit), "It stays under that unit"
         if not record.awaits_switch:
-            outcome = _take_again(run, instance, record, client)
+            outcome = _return_to_our_unit(run, instance, record, client)
         if had_pigsty_paths:
             pigsty_paths.provide(paths)
         refuse(
@@ -115,7 +115,7 @@ def _warn_of_alarm(instance: Instance, client: EtcdClient) -> None:
     with contextlib.suppress(ApiError):
         if space.has_alarm(client, instance.client_url):
             troubles = {Trouble.LOST_STATE, Trouble.NOSPACE_HISTORY}
-            fix = table.in_trouble(Operation.ADOPTION, troubles).remedy
+            fix = table.decide_in_trouble(Operation.ADOPTION, troubles).remedy
             warn(
                 "the alarm NOSPACE is raised, so the cluster takes no writes; " + fix,
                 is_urgent=True,
@@ -132,7 +132,7 @@ def _require_program(instance: Instance, record: NodeAdoption) -> None:
             f" is {f'etcd {theirs}' if theirs else 'missing'}; it was not handed back. Install etcd"
             f" {minor_of(ours)} there, and run this again"
         )
-    if older(theirs, ours):
+    if is_older(theirs, ours):
         warn(f"{instance.name} goes back from etcd {ours} to {theirs}, which {record.unit} starts")
 
 
@@ -142,17 +142,19 @@ def _require_space(instance: Instance) -> None:
     No unit could start the member then, which would look like a fault of the former unit.
     """
     troubles = {Trouble.DISK_FULL} if disks.is_full(instance) else ()
-    if (decision := table.in_trouble(Operation.HAND_BACK, troubles)).is_refused:
+    if (decision := table.decide_in_trouble(Operation.HAND_BACK, troubles)).is_refused:
         problem = f"{instance.name} is not handed back, because the disk of {instance.data} is full"
-        refuse(decision.named(f"{problem}: " + decision.remedy + ", and run this again"))
+        refuse(decision.append_rule(f"{problem}: " + decision.remedy + ", and run this again"))
 
 
-def _take_again(run: Run, instance: Instance, record: NodeAdoption, client: EtcdClient) -> str:
+def _return_to_our_unit(
+    run: Run, instance: Instance, record: NodeAdoption, client: EtcdClient
+) -> str:
     """Switch back to our unit, and return a sentence about the result. Raises Refusal."""
     former_unit.install_ours(instance, record)
     former_unit.start_ours(instance, record)
     markers.note_adoption(instance.paths, record)
-    down = readiness.takes_part_within(instance, client, run.waits.start)
+    down = readiness.wait_and_explain(instance, client, run.waits.start)
     state = "but is not ready: " + down if down else "and serves"
     return "It is under the unit of etcd-node again, " + state
 
@@ -206,4 +208,4 @@ def _replace(paths: Paths, path: Path, present: Path) -> None:
     if not os.path.lexists(kept) and os.path.lexists(former):
         former_files.copy(former, kept)
     model = former if former.exists() else present
-    former_files.write_like(path, present.read_bytes(), model.stat())
+    former_files.write_with_owner(path, present.read_bytes(), model.stat())

@@ -19,7 +19,7 @@ from etcd_component.agent.system import process, service_account, systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, doing, refuse, say, warn
 from etcd_component.shared.machine import paths
-from etcd_component.shared.values.parsing import captured
+from etcd_component.shared.values.parsing import first_group
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -40,8 +40,8 @@ class _Changes:
         self._file, self._former = directory / "changes", directory / "present-before"
         self.exist = any(path.exists() for path in (self._file, self._former, directory / "bin"))
         text = files.read_text(self._file)
-        self.installed = {*captured(r"^installed:(.*)", text).split()}
-        self.held = {*captured(r"^held:(.*)", text).split()}
+        self.installed = {*first_group(r"^installed:(.*)", text).split()}
+        self.held = {*first_group(r"^held:(.*)", text).split()}
         if self.exist and not text:
             # Releases 0.4 and 0.5 listed the user's packages instead, and earlier ones nothing.
             ours = {*manager.usual_names} - {*files.read_text(self._former).split()}
@@ -90,15 +90,15 @@ def _install(manager: Apt | Dnf, changes: _Changes, version: str) -> None:
     service_account.make_user()
     present = {*manager.present()}
     changes.installed = (changes.installed & present) | ({*offer.names} - present)
-    changes.held |= _unheld(manager, offer.names)
+    changes.held |= _find_unheld(manager, offer.names)
     changes.save()
     doing(f"installing {offer}")
     try:
-        with archive.working_directory() as work, _same_owner(paths.CONFIGURATIONS):
+        with archive.working_directory() as work, _preserving_owner(paths.CONFIGURATIONS):
             manager.install(offer, work)
     finally:
         # apt ends all holds of these packages, including the user's, even if it fails.
-        for name in _unheld(manager, manager.present()) & {*offer.names}:
+        for name in _find_unheld(manager, manager.present()) & {*offer.names}:
             manager.hold(name)
     say(f"{offer} is installed and held")
 
@@ -137,7 +137,7 @@ def _keep_former_programs() -> None:
 
 
 @contextlib.contextmanager
-def _same_owner(directory: Path) -> Iterator[None]:
+def _preserving_owner(directory: Path) -> Iterator[None]:
     """Restore a directory's owner and mode afterwards. Pigsty's rpm gives it to the user etcd."""
     user, group, mode = former_files.owner_of(directory)
     try:
@@ -153,7 +153,7 @@ def _same_owner(directory: Path) -> Iterator[None]:
 # ---- the hold
 
 
-def _unheld(manager: Apt | Dnf, names: Iterable[str]) -> set[str]:
+def _find_unheld(manager: Apt | Dnf, names: Iterable[str]) -> set[str]:
     return {name for name in names if not manager.is_held(name)}
 
 
@@ -162,7 +162,7 @@ def _protect(own: paths.Paths, manager: Apt | Dnf, changes: _Changes) -> None:
 
     Raises Refusal.
     """
-    unheld = _unheld(manager, manager.present())
+    unheld = _find_unheld(manager, manager.present())
     changes.held |= unheld
     changes.save()
     for name in unheld:

@@ -29,7 +29,7 @@ _CONVERTED = "a later release manages this instance\n"
 def convert() -> None:
     """Convert the instances of all clusters, since they share the program. Raises Refusal."""
     for directory in sorted(paths.CONFIGURATIONS.glob("*")):
-        if formats.is_of_first(directory):
+        if formats.is_of_first_release(directory):
             doing(f"converting {directory}")
             _convert(paths.Paths(directory.name))
             say(f"{directory}: converted the files of release 0.1")
@@ -43,7 +43,7 @@ def _convert(own: Paths) -> None:
     if instance := Instance.find(own):
         peer, client = urlsplit(instance.new_peer_url), urlsplit(instance.client_url)
         claim = Claim(
-            formats.first_owner(own.etc),
+            formats.first_release_owner(own.etc),
             instance.name,
             peer.hostname or "",
             client.port or 0,

@@ -26,7 +26,7 @@ def authorize(run: Run) -> Verdict:
     state = node_state.read(paths)
     if not options.owner and isinstance(options, LeaveOptions):
         _confirm_removal(
-            run.word, UninstallOptions(**vars(options)), paths, state, claim_file.held(paths)
+            run.word, UninstallOptions(**vars(options)), paths, state, claim_file.read_holder(paths)
         )
     verdict = claim_file.authorize(run)
     return guard.check(run, state) if isinstance(verdict, Proceed) else verdict
@@ -44,7 +44,7 @@ def _confirm_removal(
         return
     if options.yes and options.meant:
         return
-    complain("\n".join(_described(word, options, paths, state, held)))
+    complain("\n".join(_describe_instance(word, options, paths, state, held)))
     refuse(
         f"nothing was removed. To confirm: etcd-node {word} --cluster {held.cluster} --name"
         f" {held.name}{more} --yes"
@@ -65,7 +65,7 @@ def _confirm_leftovers(word: str, options: UninstallOptions, paths: Paths, more:
         )
 
 
-def _described(
+def _describe_instance(
     word: str, options: UninstallOptions, paths: Paths, state: NodeState, held: Held
 ) -> list[str]:
     claimed = claim_file.read(paths)

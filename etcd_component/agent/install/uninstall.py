@@ -87,17 +87,17 @@ def run(run: Run[UninstallOptions]) -> None:
     state = node_state.read(run.paths)
     if run.options.owner and state.is_taken_over:
         stack_takeover.give_back(run.paths, state)
-    elif hand_back.if_unfinished(run, state):
+    elif hand_back.undo_unfinished_adoption(run, state):
         _uninstall_handed_back(run, node_state.read(run.paths))
     else:
-        _uninstall(run, _removal(run, state))
+        _uninstall(run, _plan_removal(run, state))
 
 
-def after_hand_back(run: Run[LeaveOptions]) -> None:
+def run_hand_back(run: Run[LeaveOptions]) -> None:
     """Return the member to its former unit, then uninstall (`hand-back`). Raises Refusal."""
     paths, options = run.paths, run.options
     state = node_state.read(paths)
-    name, record = claim_file.held(paths).name, state.adoption
+    name, record = claim_file.read_holder(paths).name, state.adoption
     is_confirmed = options.yes and options.meant
     if record is None and is_confirmed and _has_only_its_claim(paths):
         _uninstall(run, _Removal(UninstallOptions(), paths, name, data_stay=True))
@@ -141,7 +141,7 @@ def _uninstall_handed_back(run: Run, state: NodeState) -> None:
         # Remove the data directory from the claim. After an interruption the adoption record may be
         # gone, and the next run must not take the data for ours.
         files.atomic_write(paths.claim, str(replace(claimed, data="", real_data="")))
-    name = claim_file.held(paths).name
+    name = claim_file.read_holder(paths).name
     removal = _Removal(UninstallOptions(owner=run.options.owner), paths, name, data_stay=True)
     removal.keep(f"The member and its data stay with {record.unit}.")
     # The hand-back has restored the former files, so our copies are not needed.
@@ -173,14 +173,14 @@ def _uninstall(run: Run, removal: _Removal) -> None:
         files.discard(paths.backup_trial)
         verify.remove_leftovers(paths)
     doing("removing files")
-    if removal.data and (missing := mounts.missing_for_data(removal.data)):
+    if removal.data and (missing := mounts.find_missing_for_data(removal.data)):
         removal.data_stay = True
         removal.keep(f"Its data remains in {removal.data}: {missing.point} is not mounted.")
     elif removal.real and removal.real.is_dir():
         _remove_data(removal)
     if claimed := claim_file.read(paths):
         own_files.remove_uploads(removal.name, claimed.address)
-    if missing := mounts.missing(paths.snapshots):
+    if missing := mounts.find_missing(paths.snapshots):
         removal.keep(f"Any snapshots remain in {paths.snapshots}: {missing.point} is not mounted.")
     elif removal.is_known and paths.snapshots.is_dir():
         _clear_snapshot_directory(removal)
@@ -193,7 +193,7 @@ def _uninstall(run: Run, removal: _Removal) -> None:
     _remove_what_is_shared(removal)
     locking.forget_if_free(run.program.directory, locking.BACKUP.format(cluster=paths.cluster))
     locking.forget(run.program.directory, paths.cluster, "machine")
-    kept = "".join([*removal.kept, own_files.kept_files(_emptied(removal))])
+    kept = "".join([*removal.kept, own_files.describe_kept_files(_emptied_directories(removal))])
     say(f"{removal.name or paths.cluster} was removed from this machine.{kept}")
 
 
@@ -207,14 +207,14 @@ def _stop_for_good(run: Run, removal: _Removal) -> None:
     if removal.database and systemd.is_active(paths.unit) and (own := Instance.find(paths)):
         leadership.let_followers_stop(EtcdClient(paths.pki), own.client_url, run.waits.followers)
     if removal.database and final_snapshot.is_lost(removal.database):
-        with final_snapshot.held_open(removal.database) as source:
+        with final_snapshot.hold_open(removal.database) as source:
             _remove_unit(removal)
             removal.keep(final_snapshot.take(paths, removal.name, source))
     else:
         _remove_unit(removal)
 
 
-def _emptied(removal: _Removal) -> Iterator[Path]:
+def _emptied_directories(removal: _Removal) -> Iterator[Path]:
     """Yield the directories that should be empty now."""
     is_last = not clusters()
     yield CONFIGURATIONS if is_last else removal.paths.etc
@@ -224,19 +224,19 @@ def _emptied(removal: _Removal) -> Iterator[Path]:
         yield removal.paths.snapshots
 
 
-def _removal(run: Run[UninstallOptions], state: NodeState) -> _Removal:
+def _plan_removal(run: Run[UninstallOptions], state: NodeState) -> _Removal:
     paths = run.paths
     claimed = claim_file.read(paths)
     removal = _Removal(run.options, paths)
     if claimed:
-        removal.name = claim_file.held(paths).name
+        removal.name = claim_file.read_holder(paths).name
         removal.data = Path(claimed.data) if claimed.data else None
         removal.real = Path(claimed.real_data) if claimed.real_data else None
     elif files.has_content(paths.configuration):
         instance = Instance.load(paths)
         removal.name, removal.data, removal.real = instance.name, instance.data, instance.real
     if run.options.remove_data and not run.options.no_final_snapshot:
-        removal.database = final_snapshot.database(paths, state)
+        removal.database = final_snapshot.find_database(paths, state)
         if removal.database is None and state.has_joined:
             warn(f"{removal.name} keeps no final snapshot, because its database file is missing")
     return removal
@@ -251,10 +251,10 @@ def _remove_unit(removal: _Removal) -> None:
     ):
         return
     if unit_names.hides_running_etcd(paths):
-        unit_names.uncover(paths)
+        unit_names.uncover_hidden_unit(paths)
         removal.keep(f"{paths.unit} belongs to another etcd, which keeps running.")
         return
-    for dependent in dependents.of(paths.unit):
+    for dependent in dependents.find(paths.unit):
         if dependent.needs_the_unit:
             warn(f"{dependent.cause}, so its next start will fail. Fix: " + dependent.fix)
     if removal.database and removal.data:
@@ -269,7 +269,7 @@ def _remove_unit(removal: _Removal) -> None:
     relay.remove(paths)
     if unit_names.hides_enabled_unit(paths):
         systemd.stop(paths.unit)
-        unit_names.uncover(paths)
+        unit_names.uncover_hidden_unit(paths)
     else:
         systemd.turn_off(paths.unit, "--no-reload")
         files.remove(paths.unit_file)
@@ -284,7 +284,7 @@ def _remove_data(removal: _Removal) -> None:
     removal.data_stay = True
     if not removal.options.remove_data:
         removal.keep(f"Its data remains in {data}.")
-    elif reason := data_directory.reason_to_stay(data, real):
+    elif reason := data_directory.objection_to_removal(data, real):
         removal.keep(reason)
     elif systemd.show(removal.paths.unit).is_active:
         removal.keep(

@@ -53,7 +53,7 @@ def add(
     known = rejoin.members_to_join(run, instance, client, peer.url)
     session.choose(voter_urls(known, instance.peer_urls))
     members = session.members()
-    former = instance.own_among(members)
+    former = instance.find_own_entry(members)
     decision = admission.decide_admission(seen, former)
     if former and decision is admission.Admission.REMOVE_FORMER:
         if not former.is_learner:
@@ -69,7 +69,7 @@ def add(
         decision = admission.decide_admission(seen, None)
     if isinstance(decision, Refuse):
         refuse(decision.reason)
-    decided = admission.names_corrupt_member(seen, former)
+    decided = admission.is_declared_corrupt(seen, former)
     _disarm_alarms_of_removed(instance, session, members, decided=decided)
     _set_leftovers_aside(instance)
     if decision is admission.Admission.ADD:
@@ -87,7 +87,7 @@ def add(
         instance = learner.promote(run, instance, session)
     client_url.end_hiding(instance.paths)
     run.result.member = "joined"
-    say(f"{instance.name}: joined the cluster; runs, {bootstrap.role(instance, client)}")
+    say(f"{instance.name}: joined the cluster; runs, {bootstrap.query_role(instance, client)}")
 
 
 def _disarm_alarms_of_removed(
@@ -174,10 +174,10 @@ def _await_turn(instance: Instance, session: Session, declared: str, end: float)
     announced, before, since = "", None, 0.0
     while True:
         members, now = session.members(), time.monotonic()
-        if instance.own_among(members):
+        if instance.find_own_entry(members):
             raise AlreadyExists(f"{instance.peer_url} is in the member list")
         learners = [member.label for member in members if not member.is_voter]
-        ahead = admission.joining_ahead(members, declared, instance.peer_url)
+        ahead = admission.count_joining_ahead(members, declared, instance.peer_url)
         if (learners, ahead) != before:
             before, since = (learners, ahead), now
         if len(learners) < allowed:

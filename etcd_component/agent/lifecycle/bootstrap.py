@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.admission import LEARNER, VOTER
-from etcd_component.agent.decide.joining import founders_to_come
+from etcd_component.agent.decide.joining import pending_founders
 from etcd_component.agent.decide.node_state import NEW
 from etcd_component.agent.etcd import peers, wal
 from etcd_component.agent.member.data import data_directory
@@ -55,7 +55,7 @@ def _founder_watch(
             next_look = waited + _PAUSE
             reports = peers.observe(client, instance.known_peers(founders))
             doing("waiting for etcd to be ready")
-            missing = founders_to_come(founders, reports)
+            missing = pending_founders(founders, reports)
             # If a majority has started, keep waiting for its election. Otherwise the stack's state
             # would record as unformed a cluster that forms a moment later.
             is_electing = 2 * len(missing) < len(parse_peers(founders)) and waited < _ELECTION
@@ -79,7 +79,7 @@ def bootstrap(run: Run[JoinOptions], instance: Instance, client: EtcdClient) -> 
         others = [peer for peer in parse_peers(founders) if peer.name != instance.name]
         say(
             f"{instance.name}: bootstrapped the cluster with {len(others)} other members; runs,"
-            f" {role(instance, client)}"
+            f" {query_role(instance, client)}"
         )
 
 
@@ -127,9 +127,9 @@ def prepare(run: Run[JoinOptions], instance: Instance, state: str, initial_clust
     data_directory.prepare(instance)
 
 
-def role(instance: Instance, client: EtcdClient) -> str:
+def query_role(instance: Instance, client: EtcdClient) -> str:
     """Return `voter` or `learner`, as the peer port reports; `unknown` if it does not answer."""
-    own = instance.own_among(client.members_or_none(instance.peer_url, 10) or ())
+    own = instance.find_own_entry(client.members_or_none(instance.peer_url, 10) or ())
     if own is None:
         return "unknown"
     return VOTER if own.is_voter else LEARNER

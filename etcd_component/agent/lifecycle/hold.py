@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 def place(run: Run) -> None:
     """Replace the member's hold by that on standard input. Raises Refusal."""
-    hold = _given(run)
+    hold = _read_hold(run)
     hold_file.write(run.paths, hold, run.options)
     say(f"this member holds {hold or 'nothing'}")
 
@@ -29,13 +29,13 @@ def release(run: Run) -> None:
 
     Raises Refusal.
     """
-    rest = hold_file.require(run.paths) - _given(run)
-    revocation_list.catch_up(run.paths, rest)
+    rest = hold_file.require(run.paths) - _read_hold(run)
+    revocation_list.revoke_released(run.paths, rest)
     hold_file.reduce_to(run.paths, rest)
     say(f"this member holds {rest or 'nothing'}")
 
 
-def _given(run: Run) -> Hold:
+def _read_hold(run: Run) -> Hold:
     try:
         return Hold.from_json(json_object(run.stdin))
     except (KeyError, TypeError, ValueError):

@@ -37,7 +37,7 @@ _PAUSE = 0.5
 
 def run(run: Run[JoinOptions]) -> None:
     """Bootstrap, join, or start the member again. Raises Refusal."""
-    instance, session = Instance.load(run.paths), Session.of(run)
+    instance, session = Instance.load(run.paths), Session.from_run(run)
     _prepare(run, instance, session)
     state = node_state.read(run.paths)
     if cause := rejoin.damage_while_serving(run, instance, state):
@@ -142,7 +142,7 @@ def _observe(run: Run[JoinOptions], instance: Instance) -> Observed:
         data=str(instance.data),
         peer_url=instance.peer_url,
         # A process that serves still has the data whose files were deleted.
-        holds_member=instance.holds_member or bool(next_start.in_data(instance)),
+        holds_member=instance.holds_member or bool(next_start.find_data_obstacles(instance)),
         has_membership=state.has_membership,
         has_joined=state.has_joined,
         has_left=state.has_left,
@@ -155,7 +155,7 @@ def _observe(run: Run[JoinOptions], instance: Instance) -> Observed:
         was_reset=state.restore_done > 0 and not state.has_membership,
         restore_is_open=not state.is_past_restore(options.restored),
         was_switching=state.is_switching_to_restore(options.restored),
-        has_copy=rejoin.copy_kept(state, options.rejoin) is not None,
+        has_copy=rejoin.find_kept_copy(state, options.rejoin) is not None,
         founders=options.founders,
         is_new=options.new or bool(options.founders),
         names_peers=bool(options.peers),

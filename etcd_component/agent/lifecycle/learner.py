@@ -87,7 +87,7 @@ class LearnerWatcher:
                 systemd.restart_without_waiting(self._instance.paths.unit)
             return
         listed = self._client.members_or_none(self._instance.peer_url, _OVERLOOKED)
-        own = self._instance.own_among(listed or ())
+        own = self._instance.find_own_entry(listed or ())
         patience = _ANNOUNCED if own is not None and own.started else _OVERLOOKED
         self._wake_at = min(self._wake_at, now + patience)
 
@@ -107,7 +107,7 @@ def must_be_promoted(run: Run[JoinOptions], instance: Instance, client: EtcdClie
 
     Raises Refusal if a voter is declared as a learner.
     """
-    role = bootstrap.role(instance, client)
+    role = bootstrap.query_role(instance, client)
     decision = admission.decide_role(instance.name, role, wants_learner=run.options.learner)
     if isinstance(decision, Refuse):
         refuse(decision.reason)
@@ -125,7 +125,7 @@ def end_hiding_before_rollout(instance: Instance, state: NodeState, client: Etcd
 
     The restart then loads the URL that the settings name.
     """
-    if not state.awaits_promotion or bootstrap.role(instance, client) == admission.VOTER:
+    if not state.awaits_promotion or bootstrap.query_role(instance, client) == admission.VOTER:
         client_url.end_hiding(instance.paths)
 
 
@@ -138,7 +138,7 @@ def promote(run: Run[JoinOptions], instance: Instance, session: Session) -> Inst
     Returns the instance, whose peer port the restart may have changed. Raises Refusal.
     """
     client, members = session.client, session.members()
-    own = instance.own_among(members)
+    own = instance.find_own_entry(members)
     if own is None:
         refuse(f"{session.endpoint} does not list {instance.name} as a member")
     if own.is_voter:
@@ -166,7 +166,7 @@ def promote(run: Run[JoinOptions], instance: Instance, session: Session) -> Inst
 
 def _find_own_entry(instance: Instance, client: EtcdClient) -> Member | None:
     """Return the member's entry in its own member list; None if it does not answer."""
-    return instance.own_among(client.members_or_none(instance.peer_url) or ())
+    return instance.find_own_entry(client.members_or_none(instance.peer_url) or ())
 
 
 def _request_promotion(instance: Instance, session: Session, member_id: int) -> None:
@@ -180,7 +180,9 @@ def _request_promotion(instance: Instance, session: Session, member_id: int) -> 
 def _is_listed_as_voter(instance: Instance, client: EtcdClient, members: Sequence[Member]) -> bool:
     """Return whether any voter among `members` lists the instance as a voter now."""
     urls = [each.peer_url for each in members if each.is_voter]
-    entries = (instance.own_among(each or ()) for each in for_each(client.members_or_none, urls))
+    entries = (
+        instance.find_own_entry(each or ()) for each in for_each(client.members_or_none, urls)
+    )
     return any(entry and entry.is_voter for entry in entries)
 
 

@@ -49,12 +49,12 @@ def run(run: Run) -> None:
             config_file.compose_if_configured(paths)
         say(f"cluster {paths.cluster} has no member on this machine")
         return
-    instance, session = _load(paths), Session.of(run)
+    instance, session = _load(paths), Session.from_run(run)
     dependents.require_none(paths.unit, f"{instance.name} cannot leave", *FOLLOW_AN_EXIT)
     doing("looking for the other members")
     found = split_brain.require_one_running(instance, f"{instance.name} cannot leave")
     if split_brain.is_stopped_side(instance, found):
-        warn(f"{instance.name} leaves with the writes of its side: {sides.in_a_clause(found)}")
+        warn(f"{instance.name} leaves with the writes of its side: {sides.describe_split(found)}")
     seen = _observe_peers(session.client, instance, state)
     departure = leaving.how_to_leave(seen)
     if isinstance(departure, Refuse):
@@ -156,12 +156,12 @@ def _await_quorum_without(session: Session, instance: Instance, turn: Turn) -> M
 
     def look() -> tuple[Member | None, Proceed | Refuse]:
         members = session.members()
-        own = instance.own_among(members)
+        own = instance.find_own_entry(members)
         doing("checking the remaining members")
         if own is None:
             return None, Proceed()
-        others = observe.remaining(session.client, members, own)
-        return own, leaving.leave(ObservedMember.of(own), others)
+        others = observe.remaining_voters(session.client, members, own)
+        return own, leaving.decide_leave(ObservedMember.from_entry(own), others)
 
     # A member that is down needs no turn: its removal takes nothing from the quorum, and may even
     # restore the cluster's health.
@@ -186,7 +186,7 @@ def _transfer_leadership(session: Session, instance: Instance, own: Member) -> N
         status = session.status()
         if status.leader == own.id:
             # The endpoint is another voter, which was healthy a moment ago.
-            successor = _preferred(session, instance, own) or status.member_id
+            successor = _find_preferred_successor(session, instance, own) or status.member_id
             leadership.transfer_leadership(session, own.client_url, successor)
             say(f"{instance.name}: handed the leadership over")
 
@@ -195,11 +195,11 @@ def _transfer_leadership(session: Session, instance: Instance, own: Member) -> N
         session.retry(transfer, session.waits.leave, lambda _: True)
 
 
-def _preferred(session: Session, instance: Instance, own: Member) -> int | None:
+def _find_preferred_successor(session: Session, instance: Instance, own: Member) -> int | None:
     """Return the ID of another healthy voter in the preferred zone, or None. Raises ApiError."""
     if not (names := preferred_leaders.read(instance.paths)):
         return None
-    chosen = leader_zone.successor(session, own, names)
+    chosen = leader_zone.choose_successor(session, own, names)
     return None if isinstance(chosen, Refuse) else chosen.id
 
 

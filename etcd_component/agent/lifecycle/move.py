@@ -58,8 +58,8 @@ def begin(run: Run[MoveOptions]) -> None:
         resume.restore_membership(run, instance, state)
         state = node_state.read(paths)
     start.require_joined(instance, state)
-    if not _rejoins(run, state):
-        next_start.require_none(instance, next_start.in_data(instance))
+    if not _is_rejoin_requested(run, state):
+        next_start.require_none(instance, next_start.find_data_obstacles(instance))
     _stop(run, instance)
     _refuse_copy(instance, state)
     # Data that was copied here may belong to another user.
@@ -100,7 +100,7 @@ def _is_moving(run: Run[MoveOptions], instance: Instance, state: NodeState) -> b
     if is_new or not state.is_moving:
         say(f"{instance.name}: no move is in progress")
         return False
-    if not (instance.holds_member or _rejoins(run, state)):
+    if not (instance.holds_member or _is_rejoin_requested(run, state)):
         refuse(
             Text(
                 "{name} is moving, but its data is no longer in {data}. {fix}",
@@ -117,7 +117,7 @@ def _is_moving(run: Run[MoveOptions], instance: Instance, state: NodeState) -> b
     return True
 
 
-def _rejoins(run: Run[MoveOptions], state: NodeState) -> bool:
+def _is_rejoin_requested(run: Run[MoveOptions], state: NodeState) -> bool:
     """Return whether etcd_rejoin was raised, so that `join` may replace the member's data.
 
     `join` finds the former member by its new URL.
@@ -135,7 +135,9 @@ def _refuse_copy(instance: Instance, state: NodeState) -> None:
     # After an interrupted change of the peer port, the original still listens on the listed port.
     listed = (each.peer_url for each in state.members_seen if each.name == instance.name)
     ports = dict.fromkeys(urlsplit(url).port for url in (instance.peer_url, *listed))
-    if not any(_answers(instance, former, f"https://{instance.name}:{port}") for port in ports):
+    if not any(
+        _is_served_at(instance, former, f"https://{instance.name}:{port}") for port in ports
+    ):
         return
     # Disable the unit: on a clone of the whole machine, the next boot would start the copy.
     systemd.require("disable", "-q", instance.paths.unit)
@@ -152,7 +154,7 @@ def _refuse_copy(instance: Instance, state: NodeState) -> None:
     )
 
 
-def _answers(instance: Instance, address: str, url: str) -> bool:
+def _is_served_at(instance: Instance, address: str, url: str) -> bool:
     pki = instance.paths.pki
     tls = client_context(pki / "ca.crt", pki / "server.crt", pki / "server.key")
     try:
@@ -166,22 +168,22 @@ def _answers(instance: Instance, address: str, url: str) -> bool:
 
 def finish(run: Run[MoveOptions]) -> None:
     """Tell the cluster the new peer URLs of all moved members. Raises Refusal."""
-    instance, session = Instance.load(run.paths), Session.of(run)
+    instance, session = Instance.load(run.paths), Session.from_run(run)
     state = node_state.read(run.paths)
     if not _is_moving(run, instance, state):
         return
     session.choose(_await_quorum(run, instance, state, session.client))
-    for member in moving.updates(session.members(), parse_peers(run.options.peers)):
+    for member in moving.list_url_updates(session.members(), parse_peers(run.options.peers)):
         doing(f"announcing the peer URL {member.peer_url}")
         problem = f"updating the peer URL of {member.name} to {member.peer_url} failed"
         with refusing(ApiError, problem, "Run `pulumi up` again"):
             membership.update(session, instance, member, run.waits.announce)
     # Wait until the member has applied the new URLs, because it then runs without the relay
     # (`member.process.relay`).
-    if not _rejoins(run, state):
+    if not _is_rejoin_requested(run, state):
         readiness.start_member(run, instance, session.client, run.waits.start)
     elif instance.holds_member:
-        readiness.takes_part_within(instance, session.client, run.waits.can_run)
+        readiness.wait_and_explain(instance, session.client, run.waits.can_run)
     _end(run.paths)
     say(f"{instance.name}: the cluster knows it at {instance.peer_url}")
 
@@ -210,8 +212,8 @@ def _await_quorum(
             if ready := next(filter(client.takes_part, moving.endpoints(members, moved)), ""):
                 return [ready]
         reason = readiness.why_given_up(systemd.show(unit), failures, _FAILURES)
-        if reason and not _rejoins(run, state):
-            readiness.break_off(run, instance, client, reason)
+        if reason and not _is_rejoin_requested(run, state):
+            readiness.fail_with_diagnosis(run, instance, client, reason)
     raise Refusal(
         f"{instance.name} runs at its new address, but there is no quorum within"
         f" {run.waits.start:g} s; its data is intact. Start the other members, open their peer"

@@ -43,7 +43,7 @@ def _update_member_list(instance: Instance, session: Session, url: str) -> None:
     doing(f"announcing the peer URL {url}")
     if not session.endpoint:
         session.choose_near(instance)
-    own = instance.own_among(session.members())
+    own = instance.find_own_entry(session.members())
     if own is None:
         refuse(f"{name} is not in the member list, so its peer URL {url} cannot be announced")
     if own.peer_url == url:

@@ -53,7 +53,7 @@ _SPARE_MIB = 192
 # ---- recorded state
 
 
-def copy_kept(state: NodeState, number: int) -> Path | None:
+def find_kept_copy(state: NodeState, number: int) -> Path | None:
     """Return the copy that was made for this value of etcd_rejoin, if it exists."""
     begun = state.rejoin_begun
     if begun is None or begun.number != number:
@@ -67,7 +67,7 @@ def note_done(run: Run[JoinOptions], instance: Instance, state: NodeState) -> No
     if number <= state.rejoin_done:
         return
     markers.note_rejoin_done(instance.paths, number)
-    copy = copy_kept(state, number)
+    copy = find_kept_copy(state, number)
     if copy is not None:
         say(
             f"{instance.name}: its former data is kept in {copy}; delete it when it is no longer"
@@ -82,7 +82,7 @@ def damage_while_serving(run: Run[JoinOptions], instance: Instance, state: NodeS
     """Return what a serving member lacks for its next start, if it is to rejoin; else ""."""
     if run.options.rejoin <= state.rejoin_done:
         return ""
-    return "; ".join(each.evidence for each in next_start.in_data(instance))
+    return "; ".join(each.evidence for each in next_start.find_data_obstacles(instance))
 
 
 def examine(run: Run[JoinOptions], instance: Instance, state: NodeState, session: Session) -> str:
@@ -90,7 +90,7 @@ def examine(run: Run[JoinOptions], instance: Instance, state: NodeState, session
 
     Unless a reason is known beforehand, this starts the member to find out.
     """
-    if replaced := record.fenced(instance, state):
+    if replaced := record.known_replacement(instance, state):
         return str(replaced)
     if side := _side_to_join(run, instance):
         return f"it is split off from {', '.join(side.names)}"
@@ -99,10 +99,10 @@ def examine(run: Run[JoinOptions], instance: Instance, state: NodeState, session
         return "the alarm CORRUPT is raised for its data"
     if not software.has_program(instance.paths):
         software.link_version(instance.paths, run.options.version)
-    evidence = cause = divergence.look_before_rejoin(instance)
+    evidence = cause = divergence.find_evidence_before_rejoin(instance)
     if not evidence:
         readiness.start(instance)
-        cause = readiness.takes_part_within(instance, session.client, run.waits.can_run)
+        cause = readiness.wait_and_explain(instance, session.client, run.waits.can_run)
         # Look for diverged data again, because a member reports its revision only while it runs.
         evidence = cause and divergence.find_evidence(instance, systemd.show(instance.paths.unit))
     if evidence:
@@ -163,7 +163,7 @@ def _is_corrupt(run: Run[JoinOptions], instance: Instance, session: Session) -> 
 
 
 def _has_corruption_alarm(instance: Instance, session: Session) -> bool:
-    own = instance.own_among(session.members())
+    own = instance.find_own_entry(session.members())
     with refusing(ApiError, f"{instance.name}: the alarms cannot be read", "No changes were made"):
         alarms = session.alarms()
     # etcd raises the alarm for member 0 if it does not know whose data is wrong; with etcd_rejoin,
@@ -220,7 +220,7 @@ def set_data_aside(
         )
     elif turn is None:
         _warn_of_unreplicated_writes(instance, reference, last_crash.text)
-    copy = data_directory.kept_copy(instance.data, LABEL)
+    copy = data_directory.new_copy_path(instance.data, LABEL)
     markers.begin_rejoin(paths, run.options.rejoin, copy)
     # It has been a member, even if the bootstrap was interrupted before that was recorded.
     if not state.has_joined:
@@ -278,7 +278,7 @@ def check_quorum_of_others(
 ) -> None:
     """Raise Refusal if the others have no quorum without this member."""
     doing("checking the quorum of the other members")
-    own = instance.own_among(tuple(members))
+    own = instance.find_own_entry(tuple(members))
     others = [member for member in members if member.is_voter and member != own]
     # The alarm CORRUPT makes `/readyz` fail, so check whether the member has a leader instead.
     absent = [
@@ -319,7 +319,7 @@ def await_room_for_learner(
             if not (learners := blocking(members)):
                 check_quorum_of_others(instance, session.client, members)
                 return
-    refuse(admission.no_room_to_rejoin(instance.name, learners[0], declared))
+    refuse(admission.describe_blocked_rejoin(instance.name, learners[0], declared))
 
 
 def _check_room_for_copy(instance: Instance, reference: MemberStatus) -> None:
@@ -340,7 +340,7 @@ def _warn_of_unreplicated_writes(
 ) -> None:
     journal = systemd.journal(instance.paths.unit, 3000)
     clusters = re.findall(r'"cluster-id":"([0-9a-f]*)"', journal)
-    reason = admission.writes_only_here(
+    reason = admission.describe_unique_writes(
         clusters[-1] if clusters else "",
         f"{reference.cluster_id:x}",
         wal.highest_entry(instance.data),

@@ -17,7 +17,7 @@ from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member.checks import split_brain
 from etcd_component.agent.member.process.readiness import describe_peers
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.etcd_api.members import at_peer_url, voter_urls
+from etcd_component.etcd_api.members import find_by_peer_url, voter_urls
 from etcd_component.shared.io.output import Refusal, doing, refuse, say
 from etcd_component.shared.machine.service import ALONE
 from etcd_component.shared.members import leaving
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 def run(run: Run[RemoveMemberOptions]) -> None:
     """Remove the member that `--lost NAME=PEER-URL` specifies. Raises Refusal."""
-    instance, session = Instance.load(run.paths), Session.of(run)
+    instance, session = Instance.load(run.paths), Session.from_run(run)
     client = session.client
     named = parse_peers(run.options.lost)
     if len(named) != 1:
@@ -45,10 +45,10 @@ def run(run: Run[RemoveMemberOptions]) -> None:
     # of any other.
     denial = f"{lost.name} is not removed"
     split_brain.require_one_running(instance, denial, run.options.peers, warns=False)
-    session.choose(_survivors(client, instance, lost, run.options.peers))
+    session.choose(_find_surviving_voters(client, instance, lost, run.options.peers))
     members = session.members()
     declared = {instance.name, *(peer.name for peer in parse_peers(run.options.peers))}
-    theirs = listed_as(lost, members, declared)
+    theirs = find_lost_member(lost, members, declared)
     if theirs is None:
         say(f"{lost.name}: the cluster no longer has this member")
         return
@@ -70,8 +70,8 @@ def run(run: Run[RemoveMemberOptions]) -> None:
             )
         )
     doing("checking the remaining members")
-    others = observe.remaining(client, members, theirs)
-    decision = leaving.remove_lost(ObservedMember.of(theirs), others)
+    others = observe.remaining_voters(client, members, theirs)
+    decision = leaving.decide_remove_lost(ObservedMember.from_entry(theirs), others)
     if isinstance(decision, Refuse):
         refuse(
             Coded(
@@ -87,17 +87,21 @@ def run(run: Run[RemoveMemberOptions]) -> None:
     say(f"{lost.name}: the lost member was removed from the cluster")
 
 
-def listed_as(lost: Peer, members: Sequence[Member], declared: Container[str]) -> Member | None:
+def find_lost_member(
+    lost: Peer, members: Sequence[Member], declared: Container[str]
+) -> Member | None:
     """Return the lost member's entry, even if the cluster never learned its new address.
 
     The entry is found by URL, or else by name. A name that is still in `declared` is not matched:
     it belongs to an instance whose address was corrected, and which stays in the cluster.
     """
     named = (each for each in members if each.name == lost.name and each.name not in declared)
-    return at_peer_url(members, [lost.url]) or next(named, None)
+    return find_by_peer_url(members, [lost.url]) or next(named, None)
 
 
-def _survivors(client: EtcdClient, instance: Instance, lost: Peer, named: str) -> list[str]:
+def _find_surviving_voters(
+    client: EtcdClient, instance: Instance, lost: Peer, named: str
+) -> list[str]:
     """Return the client URLs of the started voters except the lost one. Raises Refusal."""
     known = instance.known_peers(named)
     for url in (instance.peer_url, *(peer.url for peer in known)):

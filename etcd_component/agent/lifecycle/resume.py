@@ -56,4 +56,4 @@ def resume(run: Run[JoinOptions], instance: Instance, state: NodeState, session:
     # A member that became a voter while it was hidden is restarted by its rollout, behind the gate.
     client_url.end_hiding(instance.paths)
     run.result.member = "running"
-    say(f"{instance.name}: runs, {bootstrap.role(instance, session.client)}")
+    say(f"{instance.name}: runs, {bootstrap.query_role(instance, session.client)}")

@@ -54,7 +54,7 @@ if TYPE_CHECKING:
 
 def run(run: Run[RolloutOptions]) -> None:
     """Restart the member if needed, once the other members allow it. Raises Refusal."""
-    instance, session = Instance.load(run.paths), Session.of(run)
+    instance, session = Instance.load(run.paths), Session.from_run(run)
     state = node_state.read(run.paths)
     if state.awaits_switch:
         refuse(
@@ -151,7 +151,7 @@ class Rollout:
             return
         differs = declared != start.fingerprint(paths)
         if differs and (
-            drift.is_as_put(paths, "config", "tls")
+            drift.is_unchanged(paths, "config", "tls")
             or start.repair_is_requested(state, self.run.options)
         ):
             # Refuse: if this update succeeded, no later one would restart the member with the
@@ -195,11 +195,13 @@ class Rollout:
         passed = self._prepare(own_version) if self._is_active() else None
         if passed is None:
             split_brain.require_safe_start(self.instance, self.run.options.peers)
-        if old_entries.must_be_left_behind(self.instance, own_version, self.version):
+        if old_entries.needs_raft_snapshot(self.instance, own_version, self.version):
             self._transfer_leadership(passed)
             self._turn.confirm()
             state = node_state.read(paths)
-            old_entries.leave_behind(self.run, self.instance, state, self.client, own_version)
+            old_entries.snapshot_to_leave_behind(
+                self.run, self.instance, state, self.client, own_version
+            )
             passed = self._pass_gate()
         elif passed is None and self._is_active():
             # The member was down and has started in the meantime, so the gate has not been checked
@@ -256,7 +258,7 @@ class Rollout:
             )
         change = VersionChange(self.instance.name, own_version, self.version, survey)
         if change.is_upgrade:
-            downgrade.call_off(self.instance, self.session())
+            downgrade.cancel(self.instance, self.session())
             state = node_state.read(self.paths)
             waited = not change.has_begun and snapshot.ensure(
                 self.session(), self.instance, state, change

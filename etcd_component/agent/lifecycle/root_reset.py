@@ -32,20 +32,20 @@ def ensure(run: Run[PeerOptions], instance: Instance, session: Session) -> None:
     root = session.credentials.desired
     # After an interrupted reset, the member may still be starting.
     readiness.start_member(run, instance, session.client, run.waits.start)
-    if _token(instance, session, root) is not None:
+    if _log_in(instance, session, root) is not None:
         return
     logins = installed.timer_logins(instance.paths)
-    if login := next((each for each in logins if _set_as(each, instance, session)), None):
+    if login := next((each for each in logins if _set_password_as(each, instance, session)), None):
         how = f"by the user {login['name']}, without a restart"
     else:
         _set_with_restart(run, instance, session)
         how = "with a restart of this member"
-    if _token(instance, session, root) is None:
+    if _log_in(instance, session, root) is None:
         refuse(f"{instance.name}: etcd rejects root's password after it was reset. {_AGAIN}")
     say(f"{instance.name}: root's password was reset {how}")
 
 
-def _token(instance: Instance, session: Session, login: Mapping[str, str]) -> str | None:
+def _log_in(instance: Instance, session: Session, login: Mapping[str, str]) -> str | None:
     """Log in and return the token. Raises Refusal.
 
     The result is None for a wrong password, and empty while authentication is off.
@@ -61,9 +61,9 @@ def _token(instance: Instance, session: Session, login: Mapping[str, str]) -> st
     raise Refusal(f"{instance.name} answers no login: {failure}. {_AGAIN}")
 
 
-def _set_as(login: Mapping[str, str], instance: Instance, session: Session) -> bool:
+def _set_password_as(login: Mapping[str, str], instance: Instance, session: Session) -> bool:
     """Set root's password as the user `login`, and return whether that worked. Raises Refusal."""
-    root, token = session.credentials.desired, _token(instance, session, login)
+    root, token = session.credentials.desired, _log_in(instance, session, login)
     if not token:
         return False
     with refusing(ApiError, f"{instance.name}: root's password was not reset", _AGAIN):
@@ -80,8 +80,8 @@ def _set_with_restart(run: Run[PeerOptions], instance: Instance, session: Sessio
         await_others(run, instance, session.client, turn, "restarted to reset root's password")
         doing("resetting root's password")
         turn.confirm()
-        with private_start.serving(instance, run.waits.start + run.waits.access) as member:
-            failure = _set_at(member, session.credentials.desired, run.waits.start)
+        with private_start.serve(instance, run.waits.start + run.waits.access) as member:
+            failure = _set_password_at(member, session.credentials.desired, run.waits.start)
         readiness.start_member(run, instance, session.client, run.waits.start)
         await_reconnection(run, instance, session.client)
     if failure:
@@ -91,7 +91,9 @@ def _set_with_restart(run: Run[PeerOptions], instance: Instance, session: Sessio
         )
 
 
-def _set_at(member: private_start.PrivateMember, root: Mapping[str, str], seconds: float) -> str:
+def _set_password_at(
+    member: private_start.PrivateMember, root: Mapping[str, str], seconds: float
+) -> str:
     """Set root's password at the privately started member. Return why that failed, or ""."""
     failure = ""
     for _ in attempts(seconds, _PAUSE):

@@ -188,7 +188,7 @@ def _require_serving(
     run: Run[JoinOptions], instance: Instance, client: EtcdClient, unit: str
 ) -> None:
     """Raise Refusal unless the member is part of a quorum under its former unit."""
-    reason = readiness.takes_part_within(instance, client, run.waits.start, unit)
+    reason = readiness.wait_and_explain(instance, client, run.waits.start, unit)
     if not reason:
         return
     problem = Coded(
@@ -198,7 +198,7 @@ def _require_serving(
         unit=unit,
         reason=reason,
     )
-    log, state = systemd.journal_tail(unit), systemd.known(unit)
+    log, state = systemd.journal_tail(unit), systemd.show_or_refuse(unit)
     if state.is_active or state.is_starting:
         advice = f"Start the members that are down, or fix what the log shows, {_AGAIN}"
         raise Symptom(problem, advice, log, CauseScope.NETWORK)
@@ -217,7 +217,7 @@ def _switch(
         new_leader = transfer_if_leader(session, instance.name, gate(), gate)
     turn.confirm()
     former_unit.start_ours(instance, record)
-    reason = readiness.takes_part_within(instance, client, run.waits.start)
+    reason = readiness.wait_and_explain(instance, client, run.waits.start)
     if not reason and not former_unit.runs_ours(paths):
         reason = f"a drop-in makes it start something else (`systemctl cat {paths.unit}`)"
     if reason:
@@ -226,7 +226,7 @@ def _switch(
     # Record the current etcd_rejoin as done, so that its value does not make this member rejoin.
     rejoin.note_done(run, instance, node_state.read(paths))
     etcdctl.install()
-    markers.note_adoption(paths, record.at(SWITCHED))
+    markers.note_adoption(paths, record.with_stage(SWITCHED))
     await_reconnection(run, instance, client)
     run.result.restarted, run.result.new_leader = True, new_leader
     after = f", after {new_leader} took over as leader" if new_leader else ""
@@ -241,7 +241,7 @@ def _give_up(
     """Put the member back under its former unit, and raise Refusal."""
     details = systemd.journal_tail(instance.paths.unit)
     former_unit.put_back(instance, record)
-    down = readiness.takes_part_within(instance, client, run.waits.start, record.unit)
+    down = readiness.wait_and_explain(instance, client, run.waits.start, record.unit)
     state = "where it does not serve either (" + down + ")" if down else "and serves again"
     refuse(
         Coded(

@@ -20,7 +20,7 @@ from etcd_component.shared.machine.monitor_paths import (
     OWNER,
     PROGRAM,
     RUN,
-    recorded,
+    read_value,
 )
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ def authorize(run: Run[Options]) -> Verdict:
     # files there.
     is_there = OWNER.exists() or DATA.exists() or bool(own_files.names())
     return decide(
-        Holding(is_there, recorded(OWNER), recorded(DATA)),
+        Holding(is_there, read_value(OWNER), read_value(DATA)),
         owner=options.owner,
         removes=run.command.removes,
         remove_data=removal.remove_data,

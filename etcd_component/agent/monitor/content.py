@@ -24,10 +24,10 @@ from etcd_component.shared.machine.monitor_paths import (
     REAL_DATA,
     STORE,
     USER,
-    recorded,
+    read_value,
 )
 from etcd_component.shared.machine.paths import UNITS
-from etcd_component.shared.protocol.sections import sections
+from etcd_component.shared.protocol.sections import split_sections
 
 if TYPE_CHECKING:
     from etcd_component.agent.monitor.options import FilesOptions
@@ -78,7 +78,7 @@ def parse(text: str) -> dict[str, str]:
                 end=_END,
             )
         )
-    desired = sections(f"{text}\n")
+    desired = split_sections(f"{text}\n")
     del desired["end"]
     for name in desired:
         is_unit = name.endswith(".service")
@@ -101,7 +101,7 @@ def _put(name: str, text: str, kind: str) -> None:
 
 def _own_data_directory(data: Path) -> None:
     real = Path(os.path.realpath(data))
-    former = recorded(REAL_DATA) or str(real)
+    former = read_value(REAL_DATA) or str(real)
     if former != str(real):
         refuse(
             f"{data} resolves to {real}, but resolved to {former} when the monitor was installed."

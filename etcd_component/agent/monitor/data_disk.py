@@ -10,7 +10,7 @@ from etcd_component.agent.monitor.options import RemovalOptions
 from etcd_component.agent.system import drop_ins, host, mounts, systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.machine import paths
-from etcd_component.shared.machine.monitor_paths import DATA, STORE, recorded
+from etcd_component.shared.machine.monitor_paths import DATA, STORE, read_value
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
@@ -26,7 +26,7 @@ RequiresMountsFor={paths}
 def require(run: Run[Options]) -> None:
     """Raise Refusal if the disk is missing, except for a removal that keeps the data."""
     keeps_data = isinstance(run.options, RemovalOptions) and not run.options.remove_data
-    data = getattr(run.options, "data", "") or recorded(DATA)
+    data = getattr(run.options, "data", "") or read_value(DATA)
     if data and not keeps_data:
         mounts.require(Path(data))
 
@@ -38,7 +38,7 @@ def drop_in() -> Path:
 
 def require_at_start(data: Path) -> None:
     """Have the unit require the disks behind links. Restarts nothing. Raises Refusal, OSError."""
-    links = [path for path in map(Path, host.way_to(data)) if path.is_symlink()]
+    links = [path for path in map(Path, host.iter_visited_paths(data)) if path.is_symlink()]
     needed = [*(str(link.parent) for link in links), os.path.realpath(data)]
     text = _DROP_IN.format(paths=" ".join(f'"{path}"' for path in needed).replace("%", "%%"))
     is_written = files.read_text(drop_in()) == (text if links else "")

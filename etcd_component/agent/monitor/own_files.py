@@ -25,7 +25,9 @@ FOLDERS = {
 
 def names() -> set[str]:
     """Return the paths of the installed files, relative to the configuration directory."""
-    return set(files.read_text(INSTALLED).split()) if INSTALLED.exists() else _of_release_0_5()
+    return (
+        set(files.read_text(INSTALLED).split()) if INSTALLED.exists() else _infer_from_release_0_5()
+    )
 
 
 def record(installed: Collection[str]) -> None:
@@ -43,7 +45,7 @@ def remove(unwanted: Collection[str]) -> None:
         files.remove_if_empty(*(CONFIGURATION / folder for folder in folders))
 
 
-def _of_release_0_5() -> set[str]:
+def _infer_from_release_0_5() -> set[str]:
     """Return the files that releases up to 0.5 installed.
 
     Those releases kept no list, but their file names follow from the scraped clusters.

@@ -14,7 +14,7 @@ from etcd_component.agent.system import packages, process, systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, say
 from etcd_component.shared.machine.monitor_paths import CONFIGURATION, INSTALLING
-from etcd_component.shared.values.parsing import captured
+from etcd_component.shared.values.parsing import first_group
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
@@ -28,24 +28,24 @@ _UNITS = ("victoria-metrics", "victoria-metrics.*", "victoria-metrics-*", "vmale
 
 def available_version() -> str:
     """Return the installed version, or else the one that apt-get offers; "" if there is none."""
-    if version := _version_here() or _version_offered():
+    if version := _installed_version() or _offered_version():
         return version
     doing("asking apt-get for victoria-metrics")
     # Updates only the package lists, which a new machine does not have.
     packages.run("apt-get", "update")
-    return _version_offered()
+    return _offered_version()
 
 
-def _version_here() -> str:
+def _installed_version() -> str:
     """Return the installed version, or "" if the package is not installed."""
-    return captured(
+    return first_group(
         r"^installed ([^+~\s-]*)",
         process.run("dpkg-query", "-W", "-f", "${db:Status-Status} ${Version}\n", _PACKAGE).out,
     )
 
 
-def _version_offered() -> str:
-    return captured(r"^(\d[^+~\s-]*)", candidate(_PACKAGE))
+def _offered_version() -> str:
+    return first_group(r"^(\d[^+~\s-]*)", candidate(_PACKAGE))
 
 
 def run(_: Run[Options]) -> None:
@@ -55,7 +55,7 @@ def run(_: Run[Options]) -> None:
     shows an interrupted installation, after which that service could start at the next boot.
     """
     files.discard_temporary(CONFIGURATION, ".apt-")
-    here = _version_here()
+    here = _installed_version()
     whole = all(os.access(program, os.X_OK) for program in PROGRAMS)
     if here and whole and not INSTALLING.exists():
         say(f"VictoriaMetrics {here} is already installed")
@@ -69,7 +69,7 @@ def run(_: Run[Options]) -> None:
     if INSTALLING.exists() and (service.enabled or service.active != "inactive"):
         systemd.require("disable", "--now", "-q", _SERVICE)
     files.remove(INSTALLING)
-    say(f"VictoriaMetrics {_version_here()} is installed")
+    say(f"VictoriaMetrics {_installed_version()} is installed")
 
 
 def _install(work: Path) -> None:

@@ -17,8 +17,8 @@ from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.system import host, mounts, process
 from etcd_component.shared.io import write_errors
 from etcd_component.shared.io.output import refuse, say
-from etcd_component.shared.machine.finding import MachineFinding, listed
-from etcd_component.shared.machine.monitor_paths import ALERTS, DATA, MARK, OWNER, STORE, recorded
+from etcd_component.shared.machine.finding import MachineFinding, format_list
+from etcd_component.shared.machine.monitor_paths import ALERTS, DATA, MARK, OWNER, STORE, read_value
 from etcd_component.shared.machine.paths import Paths, clusters
 
 if TYPE_CHECKING:
@@ -39,23 +39,23 @@ _FREE_MIB = 1024
 def run(run: Run[PlaceOptions]) -> None:
     """Run the checks; nothing is changed. Raises Refusal with all findings."""
     options = run.options
-    if missing := mounts.missing(Path(options.data)):
+    if missing := mounts.find_missing(Path(options.data)):
         _require_none([MachineFinding(missing.problem, missing.fix())])
     real = Path(os.path.realpath(options.data))
-    ours = bool(options.owner) and recorded(OWNER) == options.owner
+    ours = bool(options.owner) and read_value(OWNER) == options.owner
     findings = [
-        *_programs(),
-        *_owner(options),
-        *_address(options),
-        *_port(options.port, STORE, ours=ours),
-        *_port(options.alerts_port, ALERTS, ours=ours),
-        *_data(options, real, ours=ours),
-        *_units(),
-        *_disk(options, real, ours=ours),
+        *_program_findings(),
+        *_owner_findings(options),
+        *_address_findings(options),
+        *_port_findings(options.port, STORE, ours=ours),
+        *_port_findings(options.alerts_port, ALERTS, ours=ours),
+        *_data_findings(options, real, ours=ours),
+        *_unit_findings(),
+        *_disk_findings(options, real, ours=ours),
     ]
     _require_none(findings)
     version = package.available_version()
-    _require_none([*_version(version)])
+    _require_none([*_version_findings(version)])
     free = host.free_mib(host.existing_parent(real))
     say(f"preflight passed (VictoriaMetrics {version}, {free} MiB free)")
 
@@ -65,12 +65,12 @@ def _require_none(findings: list[MachineFinding]) -> None:
         refuse(
             Text(
                 "preflight failed for the monitor; no changes were made:{listed}",
-                listed=listed(findings),
+                listed=format_list(findings),
             )
         )
 
 
-def _version(version: str) -> Iterator[MachineFinding]:
+def _version_findings(version: str) -> Iterator[MachineFinding]:
     if not version:
         yield MachineFinding(
             "the package sources of this machine have no victoria-metrics",
@@ -87,7 +87,7 @@ def _version(version: str) -> Iterator[MachineFinding]:
         )
 
 
-def _programs() -> Iterator[MachineFinding]:
+def _program_findings() -> Iterator[MachineFinding]:
     yield from system()
     if not all(map(process.exists, _PACKAGES)):
         yield MachineFinding(
@@ -96,8 +96,8 @@ def _programs() -> Iterator[MachineFinding]:
         )
 
 
-def _owner(options: PlaceOptions) -> Iterator[MachineFinding]:
-    owner = recorded(OWNER)
+def _owner_findings(options: PlaceOptions) -> Iterator[MachineFinding]:
+    owner = read_value(OWNER)
     if options.owner and owner and owner != options.owner:
         yield MachineFinding(
             "this machine has the monitor of another stack (or the state of this one was lost)",
@@ -109,7 +109,7 @@ def _owner(options: PlaceOptions) -> Iterator[MachineFinding]:
         )
 
 
-def _address(options: PlaceOptions) -> Iterator[MachineFinding]:
+def _address_findings(options: PlaceOptions) -> Iterator[MachineFinding]:
     own = host.own_addresses()
     address = options.listen
     if address.startswith("127.") or address in _ANYWHERE or address in own:
@@ -121,7 +121,7 @@ def _address(options: PlaceOptions) -> Iterator[MachineFinding]:
     )
 
 
-def _port(port: int, unit: str, *, ours: bool) -> Iterator[MachineFinding]:
+def _port_findings(port: int, unit: str, *, ours: bool) -> Iterator[MachineFinding]:
     holder = host.holder_of_port(port, unit)
     if holder is None or (not holder and ours):
         return
@@ -134,8 +134,8 @@ def _port(port: int, unit: str, *, ours: bool) -> Iterator[MachineFinding]:
     )
 
 
-def _data(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[MachineFinding]:
-    last = recorded(DATA)
+def _data_findings(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[MachineFinding]:
+    last = read_value(DATA)
     if last and ours and last != options.data:
         yield MachineFinding(
             f"the monitor has its data in {last} and cannot be moved to {options.data}",
@@ -150,7 +150,7 @@ def _data(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[MachineF
     choose = Remedy(
         "set data in {monitor} to another directory", monitor=Edit("etcd_monitor", EditKind.SET)
     )
-    if unusable := data_directory.system_directory(Path(options.data), real, choose):
+    if unusable := data_directory.find_path_problem(Path(options.data), real, choose):
         yield unusable
     for cluster in () if ours else clusters():
         claimed = claim_file.read(Paths(cluster))
@@ -166,7 +166,7 @@ def _data(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[MachineF
             )
     if real.exists() and not real.is_dir():
         yield MachineFinding(f"{real} is not a directory", choose)
-    elif real.is_dir() and not _may_hold(real):
+    elif real.is_dir() and not _is_usable_directory(real):
         yield MachineFinding(
             f"{real} is not empty and was not created by etcd-monitor",
             by_hand(
@@ -176,16 +176,16 @@ def _data(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[MachineF
         )
 
 
-def _may_hold(real: Path) -> bool:
+def _is_usable_directory(real: Path) -> bool:
     """Return whether the directory is empty or contains the data of a former monitor."""
     return (real / MARK).exists() or {path.name for path in real.iterdir()} <= {"lost+found"}
 
 
-def _units() -> Iterator[MachineFinding]:
+def _unit_findings() -> Iterator[MachineFinding]:
     return unit_names.conflicts((STORE, ALERTS), "to keep it, use another machine")
 
 
-def _disk(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[MachineFinding]:
+def _disk_findings(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[MachineFinding]:
     free = host.free_mib(host.existing_parent(real))
     # Do not block an installed monitor: its change, such as a shorter retention, may fix a full
     # disk.
@@ -197,5 +197,5 @@ def _disk(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[MachineF
     if not (ours or host.has_inodes(real)):
         yield MachineFinding(
             f"the disk of {options.data} is out of inodes",
-            by_hand(Action.FREE_DISK, write_errors.free_inodes(options.data)),
+            by_hand(Action.FREE_DISK, write_errors.advise_on_inodes(options.data)),
         )

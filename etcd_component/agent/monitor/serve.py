@@ -13,9 +13,15 @@ from etcd_component.agent.system import process, systemd
 from etcd_component.agent.system.waits import attempts
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, say, warn
-from etcd_component.shared.machine.monitor_paths import ALERTS, CONFIGURATION, RUN, STORE, recorded
+from etcd_component.shared.machine.monitor_paths import (
+    ALERTS,
+    CONFIGURATION,
+    RUN,
+    STORE,
+    read_value,
+)
 from etcd_component.shared.machine.paths import UNITS
-from etcd_component.shared.values.parsing import captured
+from etcd_component.shared.values.parsing import first_group
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -34,10 +40,10 @@ def run(run: Run[ServeOptions]) -> None:
     """Start or reload the servers. Targets that are down are reported, but are not an error."""
     RUN.mkdir(exist_ok=True)
     _check_files()
-    _renew(STORE, _SCRAPED)
-    _await(STORE, f"{recorded(targets.URL)}/health", run.waits.start)
-    _renew(ALERTS, _RULES)
-    _await(ALERTS, f"http://{_alerts_address()}/health", run.waits.start)
+    _apply_changes(STORE, _SCRAPED)
+    _wait_for_unit(STORE, f"{read_value(targets.URL)}/health", run.waits.start)
+    _apply_changes(ALERTS, _RULES)
+    _wait_for_unit(ALERTS, f"http://{_alerts_address()}/health", run.waits.start)
     _await_targets(run.waits.scrape)
 
 
@@ -62,7 +68,7 @@ def complaints(text: str) -> str:
     return "\n".join(f"  {line[:_LINE]}" for line in lines[-_LINES:])
 
 
-def _renew(unit: str, reloaded: Path) -> None:
+def _apply_changes(unit: str, reloaded: Path) -> None:
     """Restart the unit if its file changed; reload it if the files at `reloaded` changed.
 
     The servers reload targets and certificates by themselves. The checksums of both are saved last,
@@ -90,10 +96,10 @@ def _fingerprint(path: Path) -> str:
 
 def _alerts_address() -> str:
     """Return the address that vmalert listens on, from its unit."""
-    return captured(r"-httpListenAddr=(\S+)", files.read_text(UNITS / ALERTS))
+    return first_group(r"-httpListenAddr=(\S+)", files.read_text(UNITS / ALERTS))
 
 
-def _await(unit: str, url: str, seconds: float) -> None:
+def _wait_for_unit(unit: str, url: str, seconds: float) -> None:
     """Wait until the unit answers. Raises Refusal if it does not."""
     doing(f"waiting for {unit}")
     before = systemd.show(unit).restarts
@@ -115,7 +121,7 @@ def _break_off(unit: str, problem: str) -> NoReturn:
 def _await_targets(seconds: float) -> None:
     """Wait until every target has been scraped at least once, then report the failing ones."""
     doing("waiting for the targets to be scraped")
-    desired = targets.desired()
+    desired = targets.read_addresses()
     for more in attempts(seconds):
         try:
             result = targets.parse(targets.fetch())

@@ -10,7 +10,7 @@ from etcd_component.agent.monitor import client
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse, refusing
 from etcd_component.shared.io.printable import printable_message
-from etcd_component.shared.machine.monitor_paths import CONFIGURATION, recorded
+from etcd_component.shared.machine.monitor_paths import CONFIGURATION, read_value
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
@@ -45,22 +45,22 @@ def parse(text: str) -> list[ScrapeTarget]:
     return sorted(targets, key=lambda target: target.address)
 
 
-def desired() -> list[str]:
+def read_addresses() -> list[str]:
     """Return the addresses in the target files, sorted."""
     # Read only the files that the scrape jobs name: an administrator may keep a copy beside them.
-    scraped = re.findall(r"/(targets(?:-node)?/\S+\.yml)", recorded(CONFIGURATION / "scrape.yml"))
+    scraped = re.findall(r"/(targets(?:-node)?/\S+\.yml)", read_value(CONFIGURATION / "scrape.yml"))
     texts = [files.read_text(CONFIGURATION / name) for name in set(scraped)]
     return sorted(re.findall(r"^  - '?([^']*?)'?$", "\n".join(texts), re.MULTILINE))
 
 
 def fetch() -> str:
     """Return the output of `/targets`. Raises NoAnswer."""
-    return client.get(f"{recorded(URL)}/targets")
+    return client.get(f"{read_value(URL)}/targets")
 
 
 def run(_: Run[Options]) -> None:
     """Print the targets. Raises Refusal if this machine is not a monitor."""
-    if not recorded(URL):
+    if not read_value(URL):
         refuse("this machine is not a monitor; run `pulumi up` to install one")
     advice = "See `journalctl -u etcd-monitor`"
     with refusing(client.NoAnswer, "VictoriaMetrics does not answer", advice):

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.member.data import data_directory
-from etcd_component.agent.member.installation.own_files import kept_files
+from etcd_component.agent.member.installation.own_files import describe_kept_files
 from etcd_component.agent.monitor import data_disk, own_files
 from etcd_component.agent.system import drop_ins, locking, mounts, process, service_account, systemd
 from etcd_component.shared.io import files
@@ -26,7 +26,7 @@ from etcd_component.shared.machine.monitor_paths import (
     RUN,
     STORE,
     USER,
-    recorded,
+    read_value,
 )
 from etcd_component.shared.machine.paths import UNITS
 
@@ -51,7 +51,7 @@ def run(run: Run[RemovalOptions]) -> None:
     _remove_configuration()
     files.remove(PROGRAM, *RUN.glob("*.started"))
     locking.forget(RUN, "software", "monitor")
-    say(f"the monitor was removed from this machine.{kept}{kept_files([CONFIGURATION])}")
+    say(f"the monitor was removed from this machine.{kept}{describe_kept_files([CONFIGURATION])}")
 
 
 def _remove_units() -> None:
@@ -67,14 +67,14 @@ def _remove_units() -> None:
 
 def _remove_data(*, remove: bool) -> str:
     """Remove the data if requested. Returns a sentence about data that remains, or nothing."""
-    data, real = recorded(DATA), Path(recorded(REAL_DATA) or "/nonexistent")
-    if data and (missing := mounts.missing(Path(data))):
+    data, real = read_value(DATA), Path(read_value(REAL_DATA) or "/nonexistent")
+    if data and (missing := mounts.find_missing(Path(data))):
         return f" Its data remains in {data}: {missing.point} is not mounted."
     if not real.is_dir():
         return ""
     if not remove:
         return f" Its data remains in {data}."
-    if reason := data_directory.reason_to_stay(Path(data), real):
+    if reason := data_directory.objection_to_removal(Path(data), real):
         return f" {reason}"
     others = {path.name for path in real.iterdir()} - {*_OWN, data_directory.LOST_AND_FOUND}
     kept = data_directory.remove(real, MADE_PARENT, sorted(others))

@@ -43,7 +43,7 @@ _OUT_OF_DATE = "certificate expired"
 """Go sends this TLS alert for a certificate that is not valid yet, too."""
 
 
-def await_begin(directory: Path) -> None:
+def await_validity(directory: Path) -> None:
     """Wait until the new certificates are valid by this machine's clock.
 
     They are valid from the time of the machine that runs Pulumi, whose clock may be ahead. Raises
@@ -163,7 +163,7 @@ def _members_to_check(instance: Instance) -> list[Peer]:
     return [Peer(member.label, member.peer_url) for member in members]
 
 
-def _attempt(pki: Path, url: str) -> ApiError | None:
+def _connect(pki: Path, url: str) -> ApiError | None:
     """Connect with the files in `pki`. Return the error, or None if the member accepts them."""
     # A new client each time: a connection that is already open proves nothing.
     try:
@@ -173,12 +173,12 @@ def _attempt(pki: Path, url: str) -> ApiError | None:
     return None
 
 
-def _attempt_when_valid(present: Path, new: Path, url: str) -> ApiError | None:
+def _connect_when_valid(present: Path, new: Path, url: str) -> ApiError | None:
     """Connect with the new files, retrying while they are not yet valid by the member's clock."""
     for _ in attempts(CLOCK_SECONDS, _PAUSE):
-        error = _attempt(new, url)
+        error = _connect(new, url)
         # If the member's CA has expired, the current files fail too.
-        if not _is_out_of_date(error) or _attempt(present, url):
+        if not _is_out_of_date(error) or _connect(present, url):
             break
     return error
 
@@ -190,7 +190,7 @@ def rejection_reason(present: Path, new: Path, url: str, *, drops: bool) -> ApiE
     rejection.
     """
     for _ in range(_ATTEMPTS):
-        error = _attempt_when_valid(present, new, url)
+        error = _connect_when_valid(present, new, url)
         if error is None:
             return None
         # Do not retry an unreachable member: the files are not the cause.
@@ -201,6 +201,6 @@ def rejection_reason(present: Path, new: Path, url: str, *, drops: bool) -> ApiE
         time.sleep(_PAUSE)
     # The new files are not the cause if the current ones fail too, or if the new ones work now
     # because the member was fixed in the meantime.
-    if not drops and (_attempt(present, url) or not _attempt(new, url)):
+    if not drops and (_connect(present, url) or not _connect(new, url)):
         return None
     return error

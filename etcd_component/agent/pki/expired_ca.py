@@ -18,7 +18,7 @@ from etcd_component.agent.system import systemd
 from etcd_component.etcd_api.errors import ApiError, CertificateRefused
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, say, warn
-from etcd_component.shared.members.next_start import described
+from etcd_component.shared.members.next_start import describe_obstacles
 from etcd_component.shared.pki import certificates
 
 if TYPE_CHECKING:
@@ -38,7 +38,7 @@ It has the expiry time of the former CA, followed by the inputs of the start tha
 
 def has_expired(pki: Path) -> bool:
     """Return whether the CA that signed the certificate in this directory has expired."""
-    end = _end(pki)
+    end = _issuer_expiry(pki)
     return end is not None and end < time.time()
 
 
@@ -48,18 +48,18 @@ def prevents_connections(pki: Path) -> bool:
     return has_expired(pki) or certificates.has_expired(own, time.time())
 
 
-def note_former(paths: Paths, state: NodeState, new: Path) -> None:
+def record_former_expiry(paths: Paths, state: NodeState, new: Path) -> None:
     """Record in the directory `new` when the CA that the running process loaded expires."""
-    end = _noted_end(paths, state)
+    end = _recorded_expiry(paths, state)
     if end is None and files.read_text(paths.pki / "ca.crt") != files.read_text(new / "ca.crt"):
-        end = _end(paths.pki)
+        end = _issuer_expiry(paths.pki)
     if end is not None and state.has_membership:
         files.atomic_write(new / _NOTE, f"{end}\n{state.started_with}")
 
 
 def is_locked_out(paths: Paths, state: NodeState) -> bool:
     """Return whether the member was started with a CA that has expired, and has a valid one now."""
-    end = _noted_end(paths, state)
+    end = _recorded_expiry(paths, state)
     return end is not None and end < time.time() and not has_expired(paths.pki)
 
 
@@ -72,10 +72,10 @@ def restart_if_locked_out(instance: Instance, state: NodeState) -> bool:
     is_member = state.has_joined and instance.holds_member and not state.has_left
     if not (is_member and is_locked_out(paths, state)):
         return False
-    if obstacles := next_start.in_data(instance):
+    if obstacles := next_start.find_data_obstacles(instance):
         # Only warn: a refusal would also block the member's rejoin or a restore, which come later
         # in the update.
-        warn(f"{instance.name} is not restarted for its new CA: {described(obstacles)}")
+        warn(f"{instance.name} is not restarted for its new CA: {describe_obstacles(obstacles)}")
         return False
     if systemd.is_active(paths.unit):
         doing("restarting etcd")
@@ -100,14 +100,14 @@ def _rejects(client: EtcdClient, url: str) -> bool:
     return False
 
 
-def _end(pki: Path) -> int | None:
+def _issuer_expiry(pki: Path) -> int | None:
     own, bundle = (files.read_text(pki / name) for name in ("server.crt", "ca.crt"))
     if certificates.has_postdated_issuer(own, bundle, time.time()):
         return 0
     return certificates.issuer_end(own, bundle)
 
 
-def _noted_end(paths: Paths, state: NodeState) -> int | None:
+def _recorded_expiry(paths: Paths, state: NodeState) -> int | None:
     """Return the recorded expiry of the former CA.
 
     Return None if there is no record, or the member has since started with other files.

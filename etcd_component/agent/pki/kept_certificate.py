@@ -32,7 +32,10 @@ def read(paths: Paths, state: NodeState) -> dict[str, str]:
     for certificate, key in pairs:
         # Extract the blocks: one file may hold both, and the key must not be printed with the
         # certificate.
-        pair = {"server.crt": _blocks(certificate, _CERTIFICATE), "server.key": _blocks(key, _KEY)}
+        pair = {
+            "server.crt": _read_pem_blocks(certificate, _CERTIFICATE),
+            "server.key": _read_pem_blocks(key, _KEY),
+        }
         if all(pair.values()):
             return pair
     raise Refusal(
@@ -45,6 +48,6 @@ def read(paths: Paths, state: NodeState) -> dict[str, str]:
     )
 
 
-def _blocks(path: Path, kind: str) -> str:
+def _read_pem_blocks(path: Path, kind: str) -> str:
     pattern = rf"-----BEGIN {kind}-----[^-]+-----END {kind}-----"
     return "".join(f"{block}\n" for block in re.findall(pattern, files.read_text(path)))

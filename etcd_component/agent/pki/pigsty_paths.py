@@ -14,7 +14,7 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import api
 from etcd_component.agent.etcd import session
 from etcd_component.agent.member.adopted import former_files
-from etcd_component.agent.member.installation.drift import note_as_put
+from etcd_component.agent.member.installation.drift import record_checksums
 from etcd_component.agent.member.units import unit_names, unit_pin
 from etcd_component.agent.runtime import node_state
 from etcd_component.shared.io import files
@@ -48,7 +48,7 @@ def install(run: Run[PigstyOptions]) -> None:
         # Root's shell profile from Pigsty reads this file. No original is kept, because its
         # password would be out of date.
         password = session.Credentials(run.stdin).desired["password"]
-        former_files.write_like(file, password.encode(), file.stat())
+        former_files.write_with_owner(file, password.encode(), file.stat())
         names.append(file.name)
     say(f"{', '.join(names)} in {CONFIGURATIONS} are up to date")
 
@@ -61,10 +61,10 @@ def unit_of_playbook(paths: Paths) -> str:
 def provide(paths: Paths) -> None:
     """Keep the originals, and install the files. Raises Refusal."""
     if not is_installed(paths):
-        for path in _present():
-            if not _original(path).exists():
-                _copy(path, _original(path))
-        note_as_put(paths, _STEP, ())
+        for path in _existing_files():
+            if not _original_path(path).exists():
+                _copy(path, _original_path(path))
+        record_checksums(paths, _STEP, ())
     refresh(paths)
     if not os.path.lexists(SYSTEM_ETCDCTL) and os.access(SYSTEM_ETCDCTL.parent, os.W_OK):
         files.replace_link(SYSTEM_ETCDCTL, str(ETCDCTL))
@@ -83,10 +83,10 @@ def refresh(paths: Paths) -> None:
         mode = 0o600 if name.endswith(".key") else 0o644
         content = files.read_bytes(paths.pki / name)
         files.atomic_write(CONFIGURATIONS / name, content, mode, SERVICE_USER, SERVICE_USER)
-    note_as_put(paths, _STEP, (CONFIGURATIONS / name for name in NAMES))
+    record_checksums(paths, _STEP, (CONFIGURATIONS / name for name in NAMES))
 
 
-def outdated(paths: Paths) -> tuple[str, ...]:
+def find_outdated_files(paths: Paths) -> tuple[str, ...]:
     """Return the provided files that differ from the member's own."""
     pairs = ((CONFIGURATIONS / name, paths.pki / name) for name in NAMES if is_installed(paths))
     return tuple(str(copy) for copy, own in pairs if files.sha256_of(copy) != files.sha256_of(own))
@@ -101,13 +101,13 @@ def uninstall(paths: Paths) -> None:
     if not any(is_installed(Paths(cluster)) for cluster in clusters()):
         # Delete the saved originals only after the checksum file. While that exists, a repeated run
         # deletes every file that has no saved original.
-        files.remove(*(_original(path) for path in provided if _is_original(path)))
+        files.remove(*(_original_path(path) for path in provided if _is_original(path)))
 
 
 def _put_back(provided: list[Path]) -> None:
     for path in provided:
-        if _original(path).exists():
-            _copy(_original(path), path)
+        if _original_path(path).exists():
+            _copy(_original_path(path), path)
         else:
             files.remove(path)
     if files.link_target(SYSTEM_ETCDCTL) == str(ETCDCTL):
@@ -115,7 +115,7 @@ def _put_back(provided: list[Path]) -> None:
 
 
 def _is_original(path: Path) -> bool:
-    return files.sha256_of(path) == files.sha256_of(_original(path))
+    return files.sha256_of(path) == files.sha256_of(_original_path(path))
 
 
 def _refuse_taken(paths: Paths, state: NodeState) -> None:
@@ -140,7 +140,7 @@ def _refuse_taken(paths: Paths, state: NodeState) -> None:
                 fix=Remedy("set {off}", off=Edit("etcd_pigsty_paths", False)),
             )
         )
-    if state.adoption is None and (present := _present()):
+    if state.adoption is None and (present := _existing_files()):
         refuse(
             Text(
                 "etcd-node did not create {present}, and another etcd may use them; move them"
@@ -150,7 +150,7 @@ def _refuse_taken(paths: Paths, state: NodeState) -> None:
         )
 
 
-def _present() -> list[Path]:
+def _existing_files() -> list[Path]:
     return [CONFIGURATIONS / name for name in NAMES if (CONFIGURATIONS / name).exists()]
 
 
@@ -158,7 +158,7 @@ def _note(paths: Paths) -> Path:
     return paths.etc / f"as-put.{_STEP}"
 
 
-def _original(path: Path) -> Path:
+def _original_path(path: Path) -> Path:
     return path.with_name(f"{path.name}.before-etcd-node")
 
 
@@ -167,4 +167,4 @@ def _copy(source: Path, target: Path) -> None:
     if source.is_symlink():
         files.replace_link(target, files.link_target(source))
     else:
-        former_files.write_like(target, source.read_bytes(), source.stat())
+        former_files.write_with_owner(target, source.read_bytes(), source.stat())

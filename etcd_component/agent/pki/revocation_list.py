@@ -28,13 +28,13 @@ _DECLARED = "declared.crl"
 def write(paths: Paths, directory: Path, declared: bytes, hold: Hold) -> None:
     """Put the list into a directory of certificates. Raises Refusal."""
     present = files.read_bytes(paths.pki / _IN_USE)
-    wanted = certificates.sparing(declared, hold.serials, present)
+    wanted = certificates.without_serials(declared, hold.serials, present)
     if wanted != declared:
         _put(directory / _DECLARED, declared)
     _put(directory / _IN_USE, wanted)
 
 
-def catch_up(paths: Paths, hold: Hold) -> None:
+def revoke_released(paths: Paths, hold: Hold) -> None:
     """Revoke the certificates that were on hold and that `hold` no longer lists.
 
     Raises Refusal.
@@ -46,7 +46,7 @@ def catch_up(paths: Paths, hold: Hold) -> None:
     if not certificates.is_whole_der(declared):
         refuse(f"{kept} is damaged, so the list in use stays. Repair this member")
     write(paths, paths.pki, declared, hold)
-    drift.note_again(paths, "tls", in_use)
+    drift.update_checksum(paths, "tls", in_use)
     if files.read_bytes(in_use) == declared:
         files.remove(kept)
 

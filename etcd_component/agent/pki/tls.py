@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.member.installation import own_files
-from etcd_component.agent.member.installation.drift import note_as_put
+from etcd_component.agent.member.installation.drift import record_checksums
 from etcd_component.agent.member.process import failed_join, readiness
 from etcd_component.agent.pki import (
     certificate_trial,
@@ -29,7 +29,7 @@ from etcd_component.shared.io.output import refuse, say
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.machine.service import ALONE, SERVICE_USER
 from etcd_component.shared.pki import certificates
-from etcd_component.shared.protocol.sections import sections
+from etcd_component.shared.protocol.sections import split_sections
 from etcd_component.shared.values.parsing import from_base64
 
 if TYPE_CHECKING:
@@ -58,14 +58,14 @@ def run(run: Run[TlsOptions]) -> None:
     _discard_unused(paths, former)
     new = own_files.new_pki_directory(paths)
     try:
-        _write(paths, new, {**sections(run.stdin), **kept})
-        _refuse_unfit(new)
+        _write(paths, new, {**split_sections(run.stdin), **kept})
+        _refuse_unusable(new)
         trust = Trust(files.read_text(paths.configuration), files.read_text(paths.pki / "ca.crt"))
         refuse_unsafe_logins(state, trust, trust._replace(bundle=files.read_text(new / "ca.crt")))
-        certificate_trial.await_begin(new)
+        certificate_trial.await_validity(new)
         # etcd may start during that wait and during the trial, which changes the state.
         restarts = _try_out(paths, node_state.read(paths), new, run.options)
-        expired_ca.note_former(paths, node_state.read(paths), new)
+        expired_ca.record_former_expiry(paths, node_state.read(paths), new)
         new.chmod(0o755)
         files.synchronize(new, paths.etc)
         # Switching one link replaces the certificate and its key together.
@@ -80,12 +80,12 @@ def run(run: Run[TlsOptions]) -> None:
         # The process is still waiting for the others with the CA that it was started with.
         systemd.systemctl("try-restart", "--no-block", ALONE, paths.unit)
     there = (paths.pki / name for name in _NOTED if (paths.pki / name).exists())
-    note_as_put(paths, "tls", there)
+    record_checksums(paths, "tls", there)
     pigsty_paths.refresh(paths)
     instance = Instance.find(paths)
     if instance and expired_ca.restart_if_locked_out(instance, node_state.read(paths)):
         # The next steps may need a quorum, to remove a lost member or to add a new one.
-        readiness.takes_part_within(instance, EtcdClient(paths.pki), run.waits.new_ca)
+        readiness.wait_and_explain(instance, EtcdClient(paths.pki), run.waits.new_ca)
     revoked = f"; revoked: {', '.join(run.options.revoked)}" if run.options.revoked else ""
     if revoked and hold_file.read(paths).serials:
         revoked += ", except the certificates that a credential rotation holds"
@@ -143,7 +143,7 @@ def _write(paths: Paths, new: Path, parts: Mapping[str, str]) -> None:
     revocation_list.write(paths, new, revoked, hold_file.require(paths))
 
 
-def _refuse_unfit(new: Path) -> None:
+def _refuse_unusable(new: Path) -> None:
     """Raise Refusal if etcd could not use the certificate and the key."""
     try:
         client_context(*(new / name for name in _REQUIRED))

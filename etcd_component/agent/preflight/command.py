@@ -23,7 +23,7 @@ from etcd_component.agent.preflight.subject import Subject
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.system import host
 from etcd_component.shared.io.output import print_json, refuse, say, warn, warnings
-from etcd_component.shared.machine.finding import MachineFinding, Remark, listed
+from etcd_component.shared.machine.finding import MachineFinding, Remark, format_list
 from etcd_component.shared.machine.paths import Paths, clusters
 
 if TYPE_CHECKING:
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 _CHECKS: tuple[_Check, ...] = (
     diagnosis.causes,
     machine.programs,
-    machine.age,
+    machine.age_program,
     ownership.holder,
     ownership.other_claims,
     network.address,
@@ -53,20 +53,20 @@ _CHECKS: tuple[_Check, ...] = (
     ownership.moved_data,
     ownership.units,
     neighbours.dependent_units,
-    file_access.hidden,
+    file_access.hidden_data_directory,
     file_access.hidden_program,
-    file_access.reachable,
-    file_access.system,
-    file_access.programs,
+    file_access.path_permissions,
+    file_access.system_directories,
+    file_access.program_directories,
     fapolicyd.programs,
     selinux.program,
     leftovers.user,
     leftovers.drop_ins,
-    disk.mounted,
-    disk.room,
-    disk.kind,
+    disk.required_mounts,
+    disk.free_space,
+    disk.persistence,
     disk.quota,
-    machine.upload,
+    machine.upload_directory,
     machine.clock,
 )
 USUAL_DATA = "/data/etcd"
@@ -76,7 +76,8 @@ def run(run: Run[PreflightCommandOptions]) -> None:
     """Check the specified instance, or each instance that has claimed this machine."""
     checks = (firewall.own_ports,) if run.options.only_firewall else _CHECKS
     reports = [
-        (each, collect_findings(each, checks)) for each in map(Subject.of, subjects(run.options))
+        (each, collect_findings(each, checks))
+        for each in map(Subject.from_options, list_subjects(run.options))
     ]
     # Report the instances that passed first, because the first failure ends the run.
     for subject, findings in sorted(reports, key=lambda report: bool(report[1])):
@@ -103,7 +104,11 @@ def conclude(subject: Subject, findings: list[MachineFinding], *, with_json: boo
 
     `with_json` also prints the result for `etcd-cluster preflight`.
     """
-    details = listed([*ownership.running_etcd(subject), *findings]) if findings else _facts(subject)
+    details = (
+        format_list([*ownership.advise_on_running_etcd(subject), *findings])
+        if findings
+        else _describe_machine(subject)
+    )
     if with_json:
         print_json({"passed": not findings, "details": details, "warnings": warnings()})
     if findings:
@@ -117,7 +122,7 @@ def conclude(subject: Subject, findings: list[MachineFinding], *, with_json: boo
     say(f"{_prefix(subject)}preflight passed (" + details + ")")
 
 
-def _facts(subject: Subject) -> str:
+def _describe_machine(subject: Subject) -> str:
     free = host.free_mib(host.existing_parent(subject.real))
     facts = f"{host.architecture()}, {free} MiB free"
     if round_trips := latency.measure(subject.options):
@@ -125,7 +130,7 @@ def _facts(subject: Subject) -> str:
     return facts
 
 
-def subjects(options: PreflightOptions) -> list[PreflightOptions]:
+def list_subjects(options: PreflightOptions) -> list[PreflightOptions]:
     """Return the options of the instances to check, completed from their claims."""
     if options.data and options.name:
         return [options]

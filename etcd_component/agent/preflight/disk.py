@@ -20,9 +20,9 @@ _LEAST_MIB = 512
 _VOLATILE = {"tmpfs", "ramfs"}
 
 
-def room(subject: Subject) -> Iterator[MachineFinding | Remark]:
+def free_space(subject: Subject) -> Iterator[MachineFinding | Remark]:
     """Check that the data directory has enough free space."""
-    if mounts.missing(subject.data):
+    if mounts.find_missing(subject.data):
         return  # Unmounted: this would measure the wrong disk.
     directory = host.existing_parent(subject.real)
     free = host.free_mib(directory)
@@ -35,7 +35,7 @@ def room(subject: Subject) -> Iterator[MachineFinding | Remark]:
         yield Remark(problem) if subject.has_joined else MachineFinding(problem, fix)
 
 
-def kind(subject: Subject) -> Iterator[MachineFinding | Remark]:
+def persistence(subject: Subject) -> Iterator[MachineFinding | Remark]:
     """Check that the data is not on a file system in memory, which a reboot would empty."""
     name = host.file_system_type(subject.real)
     if name not in _VOLATILE:
@@ -53,9 +53,9 @@ def kind(subject: Subject) -> Iterator[MachineFinding | Remark]:
         )
 
 
-def mounted(subject: Subject) -> Iterator[MachineFinding | Remark]:
+def required_mounts(subject: Subject) -> Iterator[MachineFinding | Remark]:
     """Check that the disks of the data, the configuration and the programs are mounted."""
-    missing = required_disks.missing(subject.paths, subject.options.data)
+    missing = required_disks.find_missing(subject.paths, subject.options.data)
     if missing is None:
         return
     is_member = subject.is_ours and subject.state.has_membership

@@ -32,9 +32,9 @@ _PROGRAMS_MIB = 150
 """The space for an archive and its unpacked programs, in MiB."""
 
 
-def hidden(subject: Subject) -> Iterator[MachineFinding]:
+def hidden_data_directory(subject: Subject) -> Iterator[MachineFinding]:
     """Check that the unit's sandbox does not hide the data directory, or a link on its path."""
-    if problem := _hidden_step(subject.data):
+    if problem := _describe_hidden_path(subject.data):
         yield MachineFinding(
             problem,
             Remedy(
@@ -52,7 +52,7 @@ def hidden_program(subject: Subject) -> Iterator[MachineFinding | Remark]:
     That program may be a link into a home directory.
     """
     etcd = software.system_program("etcd") if subject.options.method == "preinstalled" else ""
-    if etcd and (problem := _hidden_step(Path(etcd))):
+    if etcd and (problem := _describe_hidden_path(Path(etcd))):
         fix = Remedy(
             "replace the link by a copy: {copy}",
             copy=Command(
@@ -67,11 +67,11 @@ def hidden_program(subject: Subject) -> Iterator[MachineFinding | Remark]:
         yield Remark(problem + "; " + fix) if subject.has_joined else MachineFinding(problem, fix)
 
 
-def _hidden_step(target: Path) -> str:
+def _describe_hidden_path(target: Path) -> str:
     """Describe how the sandbox hides the path to a file; empty if it does not."""
     for hidden_path, setting in _HIDDEN.items():
         real = os.path.realpath(hidden_path)
-        for path in host.visited(target):
+        for path in host.visited_paths(target):
             if host.is_below(path, hidden_path) or host.is_below(path, real):
                 return (
                     f"{target} leads through {path}, which is hidden from etcd: its unit sets"
@@ -80,17 +80,17 @@ def _hidden_step(target: Path) -> str:
     return ""
 
 
-def reachable(subject: Subject) -> Iterator[MachineFinding]:
+def path_permissions(subject: Subject) -> Iterator[MachineFinding]:
     """Check that the user etcd can enter all directories on the paths that it needs."""
-    ways = {target: host.visited(target) for target in (subject.paths.etc, VERSIONS)}
-    if not any(hidden(subject)):
+    ways = {target: host.visited_paths(target) for target in (subject.paths.etc, VERSIONS)}
+    if not any(hidden_data_directory(subject)):
         # The data directory itself will belong to this user.
         ways[subject.data] = [
-            path for path in host.visited(subject.data) if Path(path) != subject.real
+            path for path in host.visited_paths(subject.data) if Path(path) != subject.real
         ]
     if subject.options.method == "preinstalled" and not any(hidden_program(subject)):
         program = Path(software.system_program("etcd") or "/usr/bin/etcd")
-        ways[program] = host.visited(program)
+        ways[program] = host.visited_paths(program)
 
     def closed() -> str:
         """Return one line for each target: its first inaccessible path, or nothing."""
@@ -107,7 +107,8 @@ def reachable(subject: Subject) -> Iterator[MachineFinding]:
                 Text(", or set {etcd_data} to another directory") if target == subject.data else ""
             )
             yield MachineFinding(
-                f"the user etcd cannot {verb} {path} ({_rights(Path(path))}), which is on the path"
+                f"the user etcd cannot {verb} {path} ({_describe_permissions(Path(path))}),"
+                " which is on the path"
                 f" to {target}",
                 Remedy(
                     "run {chmod}{other}",
@@ -137,12 +138,12 @@ def _class_of_etcd(path: Path) -> str:
     return "u" if status.st_uid == etcd.uid else "g" if status.st_gid == etcd.gid else "o"
 
 
-def _rights(path: Path) -> str:
+def _describe_permissions(path: Path) -> str:
     status = path.stat()
     return f"mode {status.st_mode & 0o7777:o}, owner {service_account.name_of(status.st_uid)}"
 
 
-def system(subject: Subject) -> Iterator[MachineFinding]:
+def system_directories(subject: Subject) -> Iterator[MachineFinding]:
     """Check that the system directories of the installation can be created and written."""
     desired = {
         PROGRAM.parent: "etcd-node must be installed",
@@ -175,7 +176,7 @@ def system(subject: Subject) -> Iterator[MachineFinding]:
         yield MachineFinding(f"{path} is not writable, but {what} there{how}", fix)
 
 
-def programs(subject: Subject) -> Iterator[MachineFinding]:
+def program_directories(subject: Subject) -> Iterator[MachineFinding]:
     """Check that the programs' directories have enough space and are not mounted noexec."""
     directories = [PROGRAM.parent]
     if subject.options.method in {"archive", "upload"}:
@@ -186,7 +187,9 @@ def programs(subject: Subject) -> Iterator[MachineFinding]:
         if not (is_there or host.has_inodes(there)):
             yield MachineFinding(
                 f"the disk of {there}, where etcd's programs are installed, is out of inodes",
-                by_hand(Action.FREE_DISK, write_errors.free_inodes(there), subject.options.name),
+                by_hand(
+                    Action.FREE_DISK, write_errors.advise_on_inodes(there), subject.options.name
+                ),
             )
         if free < _PROGRAMS_MIB and not is_there:
             yield MachineFinding(

@@ -14,7 +14,7 @@ from etcd_component.agent.preflight.inbound import SOURCE, Block, PacketOrigin
 from etcd_component.agent.system import host, process, resolver
 from etcd_component.shared.machine.finding import Remark
 from etcd_component.shared.members.peer import parse_peers
-from etcd_component.shared.values.parsing import captured
+from etcd_component.shared.values.parsing import first_group
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -62,15 +62,15 @@ def ssh_limit(_subject: Subject) -> Iterator[Remark]:
 
 def _warnings(own: str, callers: Sequence[_Caller]) -> Iterator[Remark]:
     if ufw.is_on():
-        yield from _shut_out(ufw.block, own, callers)
+        yield from _warn_of_blocked_callers(ufw.block, own, callers)
     if callers and (firewalld := Firewalld.find()):
         try:
-            yield from _shut_out(firewalld.block, own, callers)
+            yield from _warn_of_blocked_callers(firewalld.block, own, callers)
         except UnreadableError as error:
             yield Remark(f"firewalld's rules are unchecked, because `{error}` has failed")
 
 
-def _shut_out(
+def _warn_of_blocked_callers(
     block_of: Callable[[PacketOrigin, Sequence[int]], Block | None],
     own: str,
     callers: Sequence[_Caller],
@@ -88,11 +88,11 @@ def _shut_out(
         first = f"{block.first}, then " if block.first else ""
         yield Remark(
             f"{block.summary} to {' and '.join(dict.fromkeys(names.values()))}. In a shell of root,"
-            f" {first}run {_for_each(block.command, [*names])}"
+            f" {first}run {_format_command(block.command, [*names])}"
         )
 
 
-def _for_each(command: str, sources: Sequence[str]) -> str:
+def _format_command(command: str, sources: Sequence[str]) -> str:
     if len(sources) > 1:
         return f"`for ip in {' '.join(sources)}; do {command.replace(SOURCE, '$ip')}; done`"
     if sources[0]:
@@ -122,4 +122,4 @@ def _interface(source: str, destination: str) -> str:
     else:
         query = ["route", "show", "default"]
     family = "-6" if ":" in source + destination else "-4"
-    return captured(r" dev (\S+)", process.run("ip", family, *query, seconds=10).out)
+    return first_group(r" dev (\S+)", process.run("ip", family, *query, seconds=10).out)

@@ -13,10 +13,10 @@ from etcd_component.agent.preflight.inbound import (
     PacketOrigin,
     contains,
     covers,
-    named,
+    describe_ports,
 )
 from etcd_component.agent.system import process
-from etcd_component.shared.values.parsing import captured
+from etcd_component.shared.values.parsing import first_group
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -46,11 +46,11 @@ class _Section(NamedTuple):
         return self.text.split()[0]
 
     def words(self, field: str) -> list[str]:
-        return captured(rf"^ +{field}:(.*)$", self.text).split()
+        return first_group(rf"^ +{field}:(.*)$", self.text).split()
 
     @property
     def priority(self) -> int:
-        return int(captured(r"^ +(?:ingress-)?priority: (-?\d+)", self.text) or 0)
+        return int(first_group(r"^ +(?:ingress-)?priority: (-?\d+)", self.text) or 0)
 
 
 class _Verdict(NamedTuple):
@@ -83,11 +83,11 @@ class _Configuration:
 
     def _zones(self, origin: PacketOrigin) -> list[_Section]:
         """Return the zone of the packets, followed by other candidates for an unknown source."""
-        zones = self._listed("zone", "--list-all-zones")
+        zones = self._list_sections("zone", "--list-all-zones")
         by_source = [
             zone
             for zone in zones
-            if any(self._has(each, origin.source) for each in zone.words("sources"))
+            if any(self._source_contains(each, origin.source) for each in zone.words("sources"))
         ]
         by_interface = [
             zone
@@ -100,10 +100,14 @@ class _Configuration:
         met += [zone for zone in zones if zone.name == self._default_zone]
         if not met:
             raise UnreadableError(" ".join([*self.command, f"--info-zone={self._default_zone}"]))
-        others = [] if origin.source else [it for it in zones if self._is_for(it, origin.family)]
+        others = (
+            []
+            if origin.source
+            else [it for it in zones if self._has_sources_of_family(it, origin.family)]
+        )
         return [met[0], *others]
 
-    def _is_for(self, zone: _Section, family: str) -> bool:
+    def _has_sources_of_family(self, zone: _Section, family: str) -> bool:
         """Return whether a zone has sources of an address family."""
         entries = (each for source in zone.words("sources") for each in self._entries(source))
         return any((":" in each) == (family == "ipv6") or _MAC.fullmatch(each) for each in entries)
@@ -112,7 +116,7 @@ class _Configuration:
         """Apply the early policies, the zone's rules, the late policies, and the zone's target."""
         policies = [
             policy
-            for policy in self._listed("policy", "--list-all-policies")
+            for policy in self._list_sections("policy", "--list-all-policies")
             if "HOST" in policy.words("egress-zones")
             and {"ANY", zone.name}.intersection(policy.words("ingress-zones"))
             and policy.words("disable") != ["yes"]
@@ -134,28 +138,30 @@ class _Configuration:
             yield 0, True
         for line in re.findall(r"^\s+(rule .*)$", section.text, re.MULTILINE):
             rule = re.sub(r' prefix="[^"]*"', "", line)
-            action = captured(r" (accept|reject|drop)(?: |$)", rule)
+            action = first_group(r" (accept|reject|drop)(?: |$)", rule)
             accepts = action == "accept"
             is_addressed = action and self._is_for_origin(rule, origin, if_unknown=accepts)
             if is_addressed and self._is_for_port(rule, origin, port):
-                yield int(captured(r' priority="(-?\d+)"', rule) or 0), accepts
+                yield int(first_group(r' priority="(-?\d+)"', rule) or 0), accepts
 
     def _is_for_origin(self, rule: str, origin: PacketOrigin, *, if_unknown: bool) -> bool:
         ends = re.findall(r' (source|destination) (not )?(\w+)="([^"]*)"', rule, re.IGNORECASE)
         for end, negated, kind, value in ends:
             address = origin.source if end == "source" else origin.destination
             is_any = value.endswith("/0")
-            has = is_any or self._has(f"ipset:{value}" if kind == "ipset" else value, address)
+            has = is_any or self._source_contains(
+                f"ipset:{value}" if kind == "ipset" else value, address
+            )
             if not (has != bool(negated) if address or is_any else if_unknown):
                 return False
-        return captured(r' family="(\w+)"', rule) in {"", origin.family}
+        return first_group(r' family="(\w+)"', rule) in {"", origin.family}
 
     def _is_for_port(self, rule: str, origin: PacketOrigin, port: int) -> bool:
-        if service := captured(r' service name="([^"]*)"', rule):
+        if service := first_group(r' service name="([^"]*)"', rule):
             return self._opens(self._info("service", service), origin, port)
         if match := re.search(r' port port="([^"]*)" protocol="(\w+)"', rule):
             return _is_port(f"{match[1]}/{match[2]}", port)
-        if protocol := captured(r' protocol value="([^"]*)"', rule):
+        if protocol := first_group(r' protocol value="([^"]*)"', rule):
             return protocol in _TCP
         return not re.search(" (source-port|icmp-type) ", rule)
 
@@ -172,7 +178,7 @@ class _Configuration:
             if name not in seen
         )
 
-    def _has(self, source: str, address: str) -> bool:
+    def _source_contains(self, source: str, address: str) -> bool:
         return any(contains(each, address) for each in self._entries(source))
 
     def _entries(self, source: str) -> list[str]:
@@ -182,7 +188,7 @@ class _Configuration:
     def _info(self, kind: str, name: str) -> _Section:
         return _Section(kind, self._ask(f"--info-{kind}={name}"))
 
-    def _listed(self, kind: str, query: str) -> list[_Section]:
+    def _list_sections(self, kind: str, query: str) -> list[_Section]:
         texts = re.split(r"\n(?=\S)", self._ask(query))
         return sorted(_Section(kind, text) for text in texts if text.strip())
 
@@ -225,7 +231,7 @@ class Firewalld:
             for verdict, closed in denials.items()
         ]
         problem = " and ".join(
-            f"firewalld's {each.section.kind} {each.section.name} closes {named(closed)}"
+            f"firewalld's {each.section.kind} {each.section.name} closes {describe_ports(closed)}"
             for each, closed in (now or later).items()
         )
         is_unbeatable = any(each.priority < _FIRST_PRIORITY for each in (*now, *later))

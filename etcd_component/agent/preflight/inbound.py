@@ -58,6 +58,6 @@ def covers(ports: str, port: int) -> bool:
     return any(min(ends) <= port <= max(ends) for ends in ranges)
 
 
-def named(ports: Iterable[int]) -> str:
+def describe_ports(ports: Iterable[int]) -> str:
     """Return the ports as a message names them."""
     return " and ".join(f"port {port}" for port in sorted(set(ports)))

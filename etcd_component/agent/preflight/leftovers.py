@@ -65,9 +65,9 @@ def drop_ins(subject: Subject) -> Iterator[MachineFinding | Remark]:
     unit = subject.paths.unit
     for path, is_general in _drop_ins_of(unit):
         own = (module.drop_in(subject.paths) for module in (boot_drop_in, relay, user_namespaces))
-        if path in {unit_pin.file_of(subject.paths, unit), *own}:
+        if path in {unit_pin.drop_in(subject.paths, unit), *own}:
             continue
-        keys = settings(files.read_text(path))
+        keys = setting_names(files.read_text(path))
         decisive = [key for key in keys if _DECISIVE.fullmatch(key)]
         if decisive and not subject.has_joined:
             yield MachineFinding(
@@ -78,7 +78,7 @@ def drop_ins(subject: Subject) -> Iterator[MachineFinding | Remark]:
                     unit=unit,
                     decisive=", ".join(decisive),
                 ),
-                _without(path, unit, subject.options.name),
+                _removal_remedy(path, unit, subject.options.name),
             )
         elif decisive or (keys and not is_general):
             yield Remark(f"{path} changes {unit} ({', '.join(keys)})")
@@ -86,7 +86,11 @@ def drop_ins(subject: Subject) -> Iterator[MachineFinding | Remark]:
 
 def foreign_drop_ins(paths: Paths, loaded: Iterable[str]) -> tuple[str, ...]:
     """Return the `loaded` drop-ins, except etcd-node's permanent ones and system defaults."""
-    own = {*unit_pin.installed(paths), boot_drop_in.drop_in(paths), user_namespaces.drop_in(paths)}
+    own = {
+        *unit_pin.list_drop_ins(paths),
+        boot_drop_in.drop_in(paths),
+        user_namespaces.drop_in(paths),
+    }
     return tuple(file for file in loaded if Path(file) not in own and not is_system_default(file))
 
 
@@ -98,10 +102,10 @@ def is_system_default(drop_in: str) -> bool:
     """
     path = Path(drop_in)
     is_general = path.parent.name == "service.d" and not drop_in.startswith("/etc/")
-    return is_general and not any(map(_DECISIVE.fullmatch, settings(files.read_text(path))))
+    return is_general and not any(map(_DECISIVE.fullmatch, setting_names(files.read_text(path))))
 
 
-def _without(drop_in: Path, unit: str, instance: str) -> Remedy:
+def _removal_remedy(drop_in: Path, unit: str, instance: str) -> Remedy:
     """Return how to remove a drop-in from one unit. Other units or a package may need the file."""
     if drop_in.parent.name == f"{unit}.d" and drop_in.parts[1] not in {"usr", "lib"}:
         return Remedy(
@@ -138,7 +142,7 @@ def names_of_directories(unit: str) -> list[str]:
     return [unit, *(f"{name}.service" for name in begun)]
 
 
-def settings(text: str) -> list[str]:
+def setting_names(text: str) -> list[str]:
     """Return the names of the settings in a drop-in, without duplicates."""
     keys = re.findall(r"^[ \t]*([A-Z][A-Za-z]*)[ \t]*=", text, re.MULTILINE)
     return list(dict.fromkeys(keys))

@@ -74,8 +74,8 @@ def programs(subject: Subject) -> Iterator[MachineFinding]:
                 )
 
 
-def age(subject: Subject) -> Iterator[MachineFinding | Remark]:
-    """Check that `age`, which encrypts backups, is installed or can be installed."""
+def age_program(subject: Subject) -> Iterator[MachineFinding | Remark]:
+    """Check that `age_program`, which encrypts backups, is installed or can be installed."""
     if not subject.options.needs_age or process.exists("age"):
         return
     problem = "encrypted backups need the program age, which is not installed"
@@ -91,7 +91,7 @@ def age(subject: Subject) -> Iterator[MachineFinding | Remark]:
         )
 
 
-def upload(subject: Subject) -> Iterator[MachineFinding]:
+def upload_directory(subject: Subject) -> Iterator[MachineFinding]:
     """Check that the upload directory, which is the login's home, is not world-writable."""
     here = Path.cwd()
     # Skip a home that root cannot enter: that is reported separately, before an upload.
@@ -115,14 +115,14 @@ def clock(subject: Subject) -> Iterator[MachineFinding | Remark]:
         return
     behind = subject.options.clock - int(time.time())
     troubles = () if -_EARLY <= behind <= _LATE else {Trouble.WRONG_CLOCK}
-    if (decision := table.in_trouble(Operation.CLAIM, troubles)).is_refused:
+    if (decision := table.decide_in_trouble(Operation.CLAIM, troubles)).is_refused:
         problem = (
             f"the clock is {behind} s behind the machine that runs Pulumi, so new certificates are"
             " not valid here yet"
             if behind > 0
             else f"the clock is {-behind} s ahead of the machine that runs Pulumi"
         )
-        yield MachineFinding(problem, decision.named(decision.remedy))
+        yield MachineFinding(problem, decision.append_rule(decision.remedy))
     elif behind < -_A_LITTLE_EARLY:
         yield Remark(
             f"the clock is {-behind} s ahead of the time when this run started. If the run did not"

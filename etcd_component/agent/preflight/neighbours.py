@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.member.units.unit_names import PACKAGES_UNIT
 from etcd_component.agent.system import dependents
-from etcd_component.shared.machine.dependent_units import CONFLICTS, running_with
+from etcd_component.shared.machine.dependent_units import CONFLICTS, select_running
 from etcd_component.shared.machine.finding import MachineFinding, Remark
 
 if TYPE_CHECKING:
@@ -24,7 +24,7 @@ def dependent_units(subject: Subject) -> Iterator[MachineFinding | Remark]:
     own, adoption = subject.paths.unit, subject.state.adoption
     # Also check the other tool's etcd unit, which is usually disabled once this member serves.
     for unit in sorted({own, adoption.unit if adoption else PACKAGES_UNIT} - {""}):
-        found = dependents.of(unit)
+        found = dependents.find(unit)
         is_new = unit == own and not subject.has_joined
-        stopped = running_with(found, CONFLICTS) if is_new else []
+        stopped = select_running(found, CONFLICTS) if is_new else []
         yield from (each.finding if each in stopped else Remark(str(each)) for each in found)

@@ -31,7 +31,7 @@ def address(subject: Subject) -> Iterator[MachineFinding | Remark]:
     if not desired:
         return
     if ":" in desired or not re.search("[^0-9.]", desired):
-        yield from _on_this_machine(subject, [desired])
+        yield from _report_foreign_address(subject, [desired])
         return
     resolved = tcp.addresses_of(desired)
     loopback = [address for address in resolved if ipaddress.ip_address(address).is_loopback]
@@ -44,13 +44,13 @@ def address(subject: Subject) -> Iterator[MachineFinding | Remark]:
         yield MachineFinding(
             f"the name {desired} resolves to {loopback[0]} on this machine, not to the address that"
             " the other members use",
-            _without_loopback(desired, loopback[0]),
+            _loopback_remedy(desired, loopback[0]),
         )
     else:
-        yield from _on_this_machine(subject, resolved)
+        yield from _report_foreign_address(subject, resolved)
 
 
-def _without_loopback(name: str, loopback: str) -> Remedy:
+def _loopback_remedy(name: str, loopback: str) -> Remedy:
     """Return the fix for a name that resolves to loopback, depending on what /etc/hosts has."""
     text = files.read_text(tcp.HOSTS)
     fix = f"add a line with the machine's own address and {name} to {tcp.HOSTS}"
@@ -66,7 +66,7 @@ def _without_loopback(name: str, loopback: str) -> Remedy:
 
 def listen_address(subject: Subject) -> Iterator[MachineFinding]:
     """Check that the additional listen address is on this machine, or etcd would not start."""
-    desired = tcp.plain(subject.options.listen_address)
+    desired = tcp.normalize_address(subject.options.listen_address)
     if not desired or desired in host.own_addresses():
         return
     address = ipaddress.ip_address(desired)
@@ -80,17 +80,19 @@ def listen_address(subject: Subject) -> Iterator[MachineFinding]:
         )
 
 
-def _on_this_machine(subject: Subject, resolved: list[str]) -> Iterator[MachineFinding | Remark]:
+def _report_foreign_address(
+    subject: Subject, resolved: list[str]
+) -> Iterator[MachineFinding | Remark]:
     desired, listen = subject.options.address, subject.options.listen_address
     own = host.own_addresses()
-    if {tcp.plain(address) for address in resolved} & set(own):
+    if {tcp.normalize_address(address) for address in resolved} & set(own):
         return
     here = " ".join(address for address in own if not address.startswith("fe80"))
     problem = f"the address {desired} is not on this machine (it has: {here})"
     # The member's address may be forwarded if etcd listens on a wildcard, or if the address is a
     # name and etcd has a listen address. An IP address must be local otherwise, because etcd binds
     # to it.
-    if listen in WILDCARDS or (listen and not tcp.plain(desired)):
+    if listen in WILDCARDS or (listen and not tcp.normalize_address(desired)):
         if subject.claimed is None or subject.moves_from:
             yield Remark(
                 Text(
@@ -131,7 +133,11 @@ def _on_this_machine(subject: Subject, resolved: list[str]) -> Iterator[MachineF
 
 def _lacks_private_network(address: str) -> bool:
     """Return whether this is a private IPv4 address that only the default route covers."""
-    if ":" in address or not tcp.plain(address) or not ipaddress.ip_address(address).is_private:
+    if (
+        ":" in address
+        or not tcp.normalize_address(address)
+        or not ipaddress.ip_address(address).is_private
+    ):
         return False
     number = int.from_bytes(socket.inet_aton(address), sys.byteorder)
     rows = [line.split() for line in files.read_text(host.PROC / "net/route").splitlines()[1:]]
@@ -156,7 +162,7 @@ def source_address(subject: Subject) -> Iterator[MachineFinding | Remark]:
     sources = {tcp.source_for(target) for target in targets} - {"", "127.0.0.1", "::1", *advertised}
     for name in (*options.cert_names, options.name, options.cluster):
         if sources and name:
-            sources -= _matching(name, sources)
+            sources -= _sources_matching(name, sources)
     if not sources:
         return
     listed = ", ".join(sorted(sources))
@@ -177,7 +183,7 @@ def source_address(subject: Subject) -> Iterator[MachineFinding | Remark]:
         yield Remark(Text("{problem}; {fix}", problem=problem, fix=fix))
 
 
-def _matching(name: str, sources: set[str]) -> set[str]:
+def _sources_matching(name: str, sources: set[str]) -> set[str]:
     """Return the source addresses that etcd accepts for this name in a certificate."""
     if name.startswith("*."):
         return {source for source in sources if socket.getfqdn(source).endswith(name[1:])}

@@ -9,9 +9,9 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import discover
 from etcd_component.agent.decide.claiming import (
     MachineUse,
-    another_directory,
+    advise_another_directory,
     data_conflicts,
-    foreign_data,
+    foreign_data_finding,
     port_conflicts,
 )
 from etcd_component.agent.member.data import data_directory, data_owner
@@ -57,7 +57,7 @@ def holder(subject: Subject) -> Iterator[MachineFinding]:
                 data=subject.data,
             ),
         )
-    elif claimed.real_data != str(subject.real) and (missing := mounts.missing(subject.data)):
+    elif claimed.real_data != str(subject.real) and (missing := mounts.find_missing(subject.data)):
         yield MachineFinding(missing.problem, missing.fix())
     elif claimed.real_data != str(subject.real):
         yield MachineFinding(
@@ -102,16 +102,16 @@ def other_claims(subject: Subject) -> Iterator[MachineFinding]:
             yield from port_conflicts(other, (claimed.client_port, claimed.peer_port), ports)
             yield from data_conflicts(other, claimed.real_data, options.data, str(subject.real))
     if not (subject.has_joined or subject.is_adopted):
-        yield from _shared_by_another_name(subject)
+        yield from _find_overlaps(subject)
 
 
-def _shared_by_another_name(subject: Subject) -> Iterator[MachineFinding]:
+def _find_overlaps(subject: Subject) -> Iterator[MachineFinding]:
     """Check that no link or bind mount makes the data overlap with another of our directories.
 
     The inventory and `data_conflicts` compare only names. A removal would delete both directories.
     """
     uses = {
-        monitor_paths.recorded(monitor_paths.REAL_DATA): "the monitor's data",
+        monitor_paths.read_value(monitor_paths.REAL_DATA): "the monitor's data",
         str(SNAPSHOTS): "snapshots",
         str(FINAL_SNAPSHOTS): "final snapshots",
         str(VERSIONS): "etcd's programs",
@@ -120,23 +120,25 @@ def _shared_by_another_name(subject: Subject) -> Iterator[MachineFinding]:
         claimed = claim_file.read(Paths(cluster))
         if claimed and not overlap(claimed.real_data, str(subject.real)):
             uses[claimed.real_data] = f"the data of {claimed.name}"
-    if data_directory.system_directory(subject.data, subject.real):
+    if data_directory.find_path_problem(subject.data, subject.real):
         return  # The check `data` reports that.
     for directory, use in uses.items():
         if directory and host.overlap(subject.real, directory):
             yield MachineFinding(
                 f"{subject.data} overlaps with {directory}, which holds {use}",
-                another_directory(subject.options.name),
+                advise_another_directory(subject.options.name),
             )
 
 
 def data(subject: Subject) -> Iterator[MachineFinding]:
     """Check that the data directory is allowed, and that its data belongs to this instance."""
     real = subject.real
-    if wrong := data_directory.system_directory(subject.data, real):
+    if wrong := data_directory.find_path_problem(subject.data, real):
         yield wrong
     elif real.exists() and not real.is_dir():
-        yield MachineFinding(f"{real} is not a directory", another_directory(subject.options.name))
+        yield MachineFinding(
+            f"{real} is not a directory", advise_another_directory(subject.options.name)
+        )
     elif not (subject.is_ours or subject.is_adopted) and data_directory.foreign_content(real):
         yield from _data_of_another(subject)
 
@@ -151,7 +153,7 @@ def _data_of_another(subject: Subject) -> Iterator[MachineFinding]:
     has_member = (subject.real / "member").is_dir()
     owner = options.owner or subject.held.owner
     if not has_member or not names_instance(lines, options.cluster, options.name, owner):
-        yield foreign_data(
+        yield foreign_data_finding(
             lines, has_member=has_member, real=str(subject.real), owner=options.owner
         )
 
@@ -177,7 +179,7 @@ def units(subject: Subject) -> Iterator[MachineFinding]:
         yield found
 
 
-def running_etcd(subject: Subject) -> list[MachineFinding]:
+def advise_on_running_etcd(subject: Subject) -> list[MachineFinding]:
     """Return the advice for a machine that fails its preflight because an etcd already runs.
 
     The advice precedes the findings, whose fixes would stop that etcd or move its data.
@@ -196,7 +198,7 @@ def running_etcd(subject: Subject) -> list[MachineFinding]:
                 inspect=Manual(Action.LOOK, "`etcd-cluster inspect HOST...`"),
             ),
         )
-        for found in discover.configured()
+        for found in discover.read_configurations()
         if (
             adoption.is_in_the_way(found, (options.client_port, options.peer_port), options.data)
             or (found.unit and host.overlap(found.data_dir, options.data))

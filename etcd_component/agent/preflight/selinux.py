@@ -11,7 +11,7 @@ from etcd_component.advice.remedy import Command, Remedy
 from etcd_component.agent.member.installation import software
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.finding import MachineFinding, Remark
-from etcd_component.shared.values.parsing import captured
+from etcd_component.shared.values.parsing import first_group
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -47,4 +47,4 @@ def _type_of(path: str) -> str:
         label = os.getxattr(path, "security.selinux").decode(errors="replace")
     except OSError:
         return ""
-    return captured(r"^[^:]*:[^:]*:(\w+)", label)
+    return first_group(r"^[^:]*:[^:]*:(\w+)", label)

@@ -39,7 +39,7 @@ class Subject:
     claimed: claim_file.Claim | None
     held: claiming.Held
     holding: MachineUse | MachineFinding
-    """Who uses the machine, or a finding if another instance occupies it (`claiming.holding`)."""
+    """Who uses the machine, or a finding if another instance occupies it."""
     succeeds: bool = False
     """Whether the instance is installed for another stack, and is adopted from it."""
     differs_from_claim: bool = False
@@ -51,7 +51,7 @@ class Subject:
     """
 
     @classmethod
-    def of(cls, options: PreflightOptions) -> Subject:
+    def from_options(cls, options: PreflightOptions) -> Subject:
         """Collect what exists on the machine for these options.
 
         Peers are queried only if an instance with another number has claimed the machine, or if
@@ -60,16 +60,16 @@ class Subject:
         data_disk.require_answer(options.name or options.cluster, Path(options.data))
         paths = Paths(options.cluster)
         state = node_state.read(paths)
-        held, claimed = claim_file.held(paths), claim_file.read(paths)
+        held, claimed = claim_file.read_holder(paths), claim_file.read(paths)
         other = held.name not in {"", options.name} and not held.is_of_another(options.owner)
-        occupant = former_instance(paths, state, options.peers) if other else MachineUse.UNKNOWN
+        occupant = classify_occupant(paths, state, options.peers) if other else MachineUse.UNKNOWN
         succeeds = bool(options.adopt) and held.name == options.name and held.owner != options.owner
         holding = (
             MachineUse.OURS
             if succeeds
-            else claiming.holding(held, options.name, options.owner, occupant)
+            else claiming.decide_use(held, options.name, options.owner, occupant)
         )
-        differs = _is_other(claimed, options)
+        differs = _differs_from_claim(claimed, options)
         is_corrected = holding == MachineUse.OURS and differs and _was_only_tried(paths, state)
         real = Path(os.path.realpath(options.data))
         return cls(
@@ -133,7 +133,7 @@ class Subject:
         )
 
 
-def _is_other(claimed: claim_file.Claim | None, options: PreflightOptions) -> bool:
+def _differs_from_claim(claimed: claim_file.Claim | None, options: PreflightOptions) -> bool:
     """Return whether the declared settings differ from those of the claim."""
     if claimed is None:
         return False
@@ -150,7 +150,7 @@ def _was_only_tried(paths: Paths, state: NodeState) -> bool:
     )
 
 
-def former_instance(paths: Paths, state: NodeState, peers: str) -> MachineUse:
+def classify_occupant(paths: Paths, state: NodeState, peers: str) -> MachineUse:
     """Return the state of the instance with another number that has claimed this machine.
 
     `peers` is the option --peers.

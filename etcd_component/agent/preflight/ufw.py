@@ -12,10 +12,10 @@ from etcd_component.agent.preflight.inbound import (
     PacketOrigin,
     contains,
     covers,
-    named,
+    describe_ports,
 )
 from etcd_component.shared.io import files
-from etcd_component.shared.values.parsing import captured
+from etcd_component.shared.values.parsing import first_group
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -101,8 +101,8 @@ def block(origin: PacketOrigin, ports: Sequence[int]) -> Block | None:
     # that rule with `ufw allow`, and delete it.
     if any((each.source, each.ports) == (origin.source, listed) for each in earlier):
         command = f"ufw {rule} && ufw delete {rule} && {command}"
-    return Block(f"ufw closes {named(closed)}", command)
+    return Block(f"ufw closes {describe_ports(closed)}", command)
 
 
 def _setting(file: str, name: str) -> str:
-    return captured(rf"""^{name}=["']?(\w+)""", files.read_text(ETC / file)).lower()
+    return first_group(rf"""^{name}=["']?(\w+)""", files.read_text(ETC / file)).lower()

@@ -10,8 +10,8 @@ from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.runtime import disks, required_disks
 from etcd_component.agent.system import mounts, systemd
-from etcd_component.shared.space.disk import free_space
-from etcd_component.shared.values.parsing import captured
+from etcd_component.shared.space.disk import advise_on_full_disk
+from etcd_component.shared.values.parsing import first_group
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -139,23 +139,23 @@ def observe(instance: Instance, state: UnitState) -> Crash:
     """Return why the member is down, from its disk and its journal since the last boot."""
     if state.is_active:
         return Crash()
-    if missing := required_disks.missing(instance.paths, str(instance.data), mounts.BRIEF):
+    if missing := required_disks.find_missing(instance.paths, str(instance.data), mounts.BRIEF):
         return Crash(str(missing))
     # Check for a full disk before the log: its errors often read like damaged data, and the journal
     # may lack space too.
-    disk = disks.of_instance(instance)[0]
+    disk = disks.observe_all(instance)[0]
     if disk.is_full(is_running=False):
         text = Text(
             "its data disk is {lack}: {disk}; {fix}",
             lack=disk.lack,
             disk=disk,
-            fix=free_space(disk),
+            fix=advise_on_full_disk(disk),
         )
         return Crash(text, is_disk_full=True)
-    return in_journal(instance.paths.unit)
+    return find_in_journal(instance.paths.unit)
 
 
-def in_journal(unit: str) -> Crash:
+def find_in_journal(unit: str) -> Crash:
     """Return the last error that a unit has logged since the last boot."""
     return read(systemd.journal(unit, _LINES, this_boot=True))
 
@@ -200,5 +200,5 @@ def last_words(lines: Iterable[str]) -> str:
 
 
 def _value(line: str, name: str) -> str:
-    value = captured(rf'"{name}":"((?:[^"\\]|\\.)*)', line)
+    value = first_group(rf'"{name}":"((?:[^"\\]|\\.)*)', line)
     return re.sub(r"\\[nt]", " ", value.replace('\\"', "'"))

@@ -30,7 +30,7 @@ _FAULTS = {errno.EIO, errno.ESTALE, errno.ENOTCONN, errno.EBADMSG}
 
 def observe(target: ProbeTarget) -> DataDisk:
     """Return whether the disk responds, and whether it is read-only. Writes nothing."""
-    seen = _listing(target.data)
+    seen = _probe_listing(target.data)
     if seen.silence or seen.error or target.is_preflight:
         return seen
     # Ask for systemd's view: in the sandbox of a timer, every disk is read-only.
@@ -45,12 +45,12 @@ def require_answer(name: str, data: Path) -> None:
 
     Call this before a step touches the disk: once the step blocks there, no timeout can end it.
     """
-    if (seen := _listing(data)).silence:
+    if (seen := _probe_listing(data)).silence:
         found = causes.diagnose({name: readings.Readings(data_disk=seen)})
-        refuse(cause.before_symptom(found, "this step has not begun"))
+        refuse(cause.explain_symptom(found, "this step has not begun"))
 
 
-def _listing(data: Path) -> DataDisk:
+def _probe_listing(data: Path) -> DataDisk:
     way = ["/"]
     errors, unknown = runner.gather({"list": lambda: _listing_error(data, way)}, _PATIENCE)
     if not any(each.timed_out for each in unknown):
@@ -68,7 +68,7 @@ def _listing_error(data: Path, way: list[str]) -> str:
     shows where.
     """
     for directory in (data, data / "member/wal", data / "member/snap"):
-        way.extend(host.way_to(directory))
+        way.extend(host.iter_visited_paths(directory))
         try:
             # On a network file system, statvfs always reaches the server, while a listing may be
             # cached.
@@ -80,28 +80,28 @@ def _listing_error(data: Path, way: list[str]) -> str:
     return ""
 
 
-def space(target: ProbeTarget) -> tuple[Disk, ...]:
+def observe_space(target: ProbeTarget) -> tuple[Disk, ...]:
     """Return the disks of a configured instance.
 
     Return nothing in a preflight, which has its own, stricter check of free space.
     """
-    return () if target.is_preflight else disks.of_instance(Instance.load(target.paths))
+    return () if target.is_preflight else disks.observe_all(Instance.load(target.paths))
 
 
 def trial_write(target: ProbeTarget) -> TrialWrite:
     """Time synchronous writes like etcd's. Outside a preflight, write nothing."""
-    if not target.is_preflight or mounts.missing(target.data, seconds=mounts.BRIEF):
+    if not target.is_preflight or mounts.find_missing(target.data, seconds=mounts.BRIEF):
         return TrialWrite()  # Unmounted, this would measure the wrong disk.
     directory = host.existing_parent(Path(os.path.realpath(target.data)))
     if not host.has_inodes(directory):
         return TrialWrite(str(directory), lacks_inodes=True)
     try:
-        return TrialWrite(str(directory), synchronous_write(directory))
+        return TrialWrite(str(directory), time_synchronous_write(directory))
     except OSError as error:
         return TrialWrite(str(directory), has_failed=error.errno != errno.ENOSPC)
 
 
-def synchronous_write(directory: Path) -> float:
+def time_synchronous_write(directory: Path) -> float:
     """Return the mean duration of a synchronous write in milliseconds. Raises OSError.
 
     Like etcd, this writes small records and waits for the disk after each one. The directory is

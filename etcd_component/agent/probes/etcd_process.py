@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.system import host, systemd
 from etcd_component.shared.diagnosis.machine_readings import EtcdProcess
 from etcd_component.shared.io import files
-from etcd_component.shared.values.parsing import as_number, captured
+from etcd_component.shared.values.parsing import as_number, first_group
 
 if TYPE_CHECKING:
     from etcd_component.agent.probes.target import ProbeTarget
@@ -23,7 +23,7 @@ def observe(target: ProbeTarget) -> EtcdProcess:
     """
     if not target.is_member:
         return EtcdProcess()
-    unit = systemd.known(target.paths.unit)
+    unit = systemd.show_or_refuse(target.paths.unit)
     if not unit.main_pid:
         return EtcdProcess(target.paths.unit, unit.active)
     process = host.PROC / str(unit.main_pid)
@@ -45,4 +45,4 @@ def observe(target: ProbeTarget) -> EtcdProcess:
 
 def _field(file: Path, label: str) -> str:
     """Return the word after `label`, in the line of the file that begins with it."""
-    return captured(rf"^{label}[ \t]*(\S+)", files.read_text(file))
+    return first_group(rf"^{label}[ \t]*(\S+)", files.read_text(file))

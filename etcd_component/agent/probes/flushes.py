@@ -18,7 +18,7 @@ from etcd_component.etcd_api.metrics import metric_in
 from etcd_component.shared.diagnosis.disks import SLOW_FLUSH
 from etcd_component.shared.diagnosis.machine_readings import Flushes
 from etcd_component.shared.io import files
-from etcd_component.shared.values.parsing import captured
+from etcd_component.shared.values.parsing import first_group
 
 if TYPE_CHECKING:
     from etcd_component.agent.probes.target import ProbeTarget
@@ -113,7 +113,7 @@ class _Calls:
         with contextlib.suppress(OSError):
             for thread in (self._process / "task").iterdir():
                 call = files.read_text(thread / "syscall")
-                descriptor = int(captured(r"^\d+ (0x[0-9a-f]+)", call) or "-1", 16)
+                descriptor = int(first_group(r"^\d+ (0x[0-9a-f]+)", call) or "-1", 16)
                 if files.link_target(self._process / f"fd/{descriptor}").endswith(".wal"):
                     # The thread's count of writes tells one long call from many short ones.
                     calls.append((thread.name, call, files.read_text(thread / "io")))

@@ -36,7 +36,7 @@ Such a status means that systemd could not start the program, and the name of th
 def observe(target: ProbeTarget) -> EtcdExit:
     """Return the last exit of an etcd that is down, or that systemd has restarted by itself."""
     name = target.paths.unit
-    unit = systemd.known(name) if target.is_member else None
+    unit = systemd.show_or_refuse(name) if target.is_member else None
     if unit is None or (unit.is_active and not unit.restarts):
         return EtcdExit()
     last = read(systemd.events(name), time.monotonic())
@@ -44,7 +44,7 @@ def observe(target: ProbeTarget) -> EtcdExit:
     if unit.is_active or is_new_process:
         return replace(last, is_overcome=True) if unit.restarts else EtcdExit()
     # Ignore the errors of an etcd that was stopped afterwards: they may have been fixed since.
-    last_words = "" if unit.active == "inactive" else crash.in_journal(name).text
+    last_words = "" if unit.active == "inactive" else crash.find_in_journal(name).text
     hit_start_limit = last.hit_start_limit and unit.active == "failed"
     return replace(last, last_words=last_words, hit_start_limit=hit_start_limit, unit=name)
 

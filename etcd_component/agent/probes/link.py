@@ -53,19 +53,21 @@ handshakes.
 _STALLED, _CLOSED = "stalled", "closed"
 
 
-def to_client_port(peer: Peer) -> Link:
+def probe_client_port(peer: Peer) -> Link:
     """Probe a client port with a TCP handshake only. `peer` has the client URL."""
     return replace(_connect(peer)[0], is_peer_port=False)
 
 
-def to_peer_port(peer: Peer, tls: ssl.SSLContext | None) -> Link:
+def probe_peer_port(peer: Peer, tls: ssl.SSLContext | None) -> Link:
     """Probe a peer port, step by step until one fails. Without `tls`, stop before TLS."""
     link, handshake = _connect(peer)
     if link.outcome in links.BLOCKED:
         return link
     mtu = packets.hidden_mtu(link.address, link.port, handshake)
     if link.outcome == links.OPEN and tls and peer.url.startswith("https:") and mtu < _LEAST_TUNNEL:
-        link = _converse(link, peer.url, tls, _ANSWER_SECONDS + 4 * handshake.milliseconds / 1000)
+        link = _probe_over_tls(
+            link, peer.url, tls, _ANSWER_SECONDS + 4 * handshake.milliseconds / 1000
+        )
     if mtu and link.outcome != links.ANSWERED:
         return replace(link, loses_large_packets=True, mtu=mtu)
     return link
@@ -92,7 +94,7 @@ def _connect(peer: Peer) -> tuple[Link, tcp.Handshake]:
     return Link(peer.name, host, port, outcome, address=address, source=source), results[address]
 
 
-def _converse(link: Link, url: str, tls: ssl.SSLContext, seconds: float) -> Link:
+def _probe_over_tls(link: Link, url: str, tls: ssl.SSLContext, seconds: float) -> Link:
     """Send requests over TLS, and return the link with their outcome.
 
     A stalled or closed connection counts only if it is repeated, because the member may be busy or

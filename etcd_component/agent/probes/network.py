@@ -65,7 +65,7 @@ def observe(target: ProbeTarget) -> Network:
         # link would show the failure.
         clients.append(Peer(target.name, target.client_url))
     network = Network(
-        links_to(target.paths, peers, clients),
+        probe_links(target.paths, peers, clients),
         own.hostname or "",
         tuple(addresses or ()),
         ports,
@@ -81,14 +81,16 @@ def _addresses(url: str) -> list[str] | None:
     return resolver.look_up(name) if name else []
 
 
-def links_to(paths: Paths, peers: Sequence[Peer], clients: Sequence[Peer] = ()) -> tuple[Link, ...]:
+def probe_links(
+    paths: Paths, peers: Sequence[Peer], clients: Sequence[Peer] = ()
+) -> tuple[Link, ...]:
     """Probe the links to these peer URLs and client URLs, all at once."""
     client = EtcdClient(paths.pki)
     tls = None if client.fault() else client.tls
     # Skip this machine's own forwarded URL: a NAT gateway may not route connections back here.
     direct = [each for each in peers if not client.is_forwarded(each.url)]
-    probes = {each.url: partial(link.to_peer_port, each, tls) for each in direct}
-    probes.update({each.url: partial(link.to_client_port, each) for each in clients})
+    probes = {each.url: partial(link.probe_peer_port, each, tls) for each in direct}
+    probes.update({each.url: partial(link.probe_client_port, each) for each in clients})
     found, _ = runner.gather(probes, _SECONDS)
     # If one port of a member refused and the other was open, try again: etcd may have started or
     # stopped between the two probes.

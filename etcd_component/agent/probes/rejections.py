@@ -22,7 +22,7 @@ from etcd_component.shared.diagnosis.rejections import (
     REVOKED,
     Rejection,
 )
-from etcd_component.shared.values.parsing import captured
+from etcd_component.shared.values.parsing import first_group
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -58,10 +58,10 @@ Other errors, such as EOF, a reset or plain HTTP, come from port scanners and he
 
 def observe(unit: str) -> tuple[Rejection, ...]:
     """Return what a unit's etcd has rejected recently, the newest first."""
-    return read(log(unit, RECENT_SECONDS))
+    return read(read_log(unit, RECENT_SECONDS))
 
 
-def log(unit: str, seconds: float) -> list[tuple[float, str]]:
+def read_log(unit: str, seconds: float) -> list[tuple[float, str]]:
     """Return a limited number of log lines from the last `seconds`, for `read`."""
     return systemd.recent_journal(unit, seconds, _LINES)
 
@@ -91,7 +91,7 @@ def _fields(line: str) -> dict[str, str]:
         fields = json.loads(brace + rest)
     except (ValueError, RecursionError):
         return {}
-    event = captured(r"\.go:\d+\s+(.*\S)", columns)
+    event = first_group(r"\.go:\d+\s+(.*\S)", columns)
     return {"msg": event, **{name: str(value) for name, value in fields.items()}}
 
 
@@ -101,7 +101,7 @@ def _rejection(fields: dict[str, str]) -> Rejection | None:
         return Rejection(LOGIN, fields.get("user", "")[:_LENGTH])
     if event == _WRITE and "permission denied" in error:
         user, key = (
-            captured(rf'\b{name}: ?"((?:[^"\\]|\\.)*)"', fields.get("request", ""))[:_LENGTH]
+            first_group(rf'\b{name}: ?"((?:[^"\\]|\\.)*)"', fields.get("request", ""))[:_LENGTH]
             for name in ("username", "key")
         )
         return Rejection(PERMISSION, user, key)

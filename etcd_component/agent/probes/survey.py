@@ -17,7 +17,7 @@ from etcd_component.agent.probes import (
     runner,
 )
 from etcd_component.agent.probes.target import ProbeTarget
-from etcd_component.shared.diagnosis.cause import before_symptom
+from etcd_component.shared.diagnosis.cause import explain_symptom
 from etcd_component.shared.diagnosis.causes import diagnose
 from etcd_component.shared.diagnosis.links import Network
 from etcd_component.shared.diagnosis.readings import Readings
@@ -36,7 +36,7 @@ SECONDS = 8.0
 PROBES: dict[str, Callable[[ProbeTarget], Any]] = {
     "clock": clock.observe,
     "network": network.observe,
-    "disks": data_disk.space,
+    "disks": data_disk.observe_space,
     "data_disk": data_disk.observe,
     "trial_write": data_disk.trial_write,
     "flushes": flushes.observe,
@@ -46,20 +46,20 @@ PROBES: dict[str, Callable[[ProbeTarget], Any]] = {
 """The probes, by the field of `Readings` that takes the result."""
 
 
-def aimed_at(target: ProbeTarget) -> dict[str, Callable[[], Any]]:
+def bind_probes(target: ProbeTarget) -> dict[str, Callable[[], Any]]:
     """Return all probes bound to `target`, for `runner.gather`."""
     return {name: partial(probe, target) for name, probe in PROBES.items()}
 
 
-def take(target: ProbeTarget) -> Readings:
+def take_readings(target: ProbeTarget) -> Readings:
     """Run all probes."""
-    results, unknown = runner.gather(aimed_at(target), SECONDS)
+    results, unknown = runner.gather(bind_probes(target), SECONDS)
     return Readings(unknown=unknown, **results)
 
 
 def causes(target: ProbeTarget, scope: CauseScope) -> list[Cause]:
     """Return the causes within `scope` that this node can diagnose on its own."""
-    seen = take(target)
+    seen = take_readings(target)
     if scope is CauseScope.NETWORK:
         seen = Readings(network=seen.network)
     elif scope is CauseScope.START and crash.Crash(seen.ending.last_words).is_local:
@@ -72,7 +72,7 @@ def explain(paths: Paths, peers: str, symptom: str, scope: CauseScope = CauseSco
     target = ProbeTarget.find(paths, peers)
     found = [cause for cause in causes(target, scope) if not cause.is_note] if target else []
     return (
-        before_symptom(found, symptom, is_certain=scope is not CauseScope.UNKNOWN) if found else ""
+        explain_symptom(found, symptom, is_certain=scope is not CauseScope.UNKNOWN) if found else ""
     )
 
 

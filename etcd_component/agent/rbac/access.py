@@ -17,7 +17,7 @@ from etcd_component.etcd_api.errors import (
     NoLogin,
     NotFound,
     Unreachable,
-    may_pass,
+    is_transient,
 )
 from etcd_component.shared.access.names import Names
 from etcd_component.shared.diagnosis.symptom import Symptom
@@ -27,7 +27,7 @@ from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members.peer import parse_peers
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.shared.protocol.sections import sections
+from etcd_component.shared.protocol.sections import split_sections
 
 if TYPE_CHECKING:
     from etcd_component.agent.rbac.options import AccessOptions
@@ -39,7 +39,7 @@ def run(run: Run[AccessOptions]) -> None:
 
     With --auth-off, authentication is left as it is.
     """
-    instance, session = Instance.load(run.paths), Session.of(run)
+    instance, session = Instance.load(run.paths), Session.from_run(run)
     doing(f"setting up access at {instance.client_url}")
     split_brain.require_one_running(instance, "root's login is not changed")
     _await_login(session, instance)
@@ -48,7 +48,7 @@ def run(run: Run[AccessOptions]) -> None:
         if state.was_adopted:
             # Recreate root: etcd never accepts a password for a user that another tool has created
             # without one. That would only show once authentication is on, when it is too late.
-            session.settle("auth/user/delete", {"name": "root"}, NotFound)
+            session.call_with_retries("auth/user/delete", {"name": "root"}, NotFound)
         _make_root(session, enable=not run.options.auth_off)
         if run.options.auth_off:
             say(Text("root created; authentication stays off until {etcd_auth} is true"))
@@ -67,16 +67,16 @@ def run(run: Run[AccessOptions]) -> None:
     _prove(session)
 
 
-def names_present(session: Session) -> Names:
+def list_users_and_roles(session: Session) -> Names:
     """Return the users and roles in etcd. Raises Refusal."""
-    users = session.settle("auth/user/list", {}) or {}
-    roles = session.settle("auth/role/list", {}) or {}
+    users = session.call_with_retries("auth/user/list", {}) or {}
+    roles = session.call_with_retries("auth/role/list", {}) or {}
     return Names(tuple(users.get("users") or ()), tuple(roles.get("roles") or ()))
 
 
 def names_of_last_update(paths: Paths) -> Names:
     """Return the users and roles that the last update declared."""
-    declared = sections(files.read_text(paths.desired_access))
+    declared = split_sections(files.read_text(paths.desired_access))
     users, roles = (tuple(declared.get(kind, "").split("\n")) for kind in ("users", "roles"))
     return Names(tuple(filter(None, users)), tuple(filter(None, roles)))
 
@@ -98,15 +98,15 @@ def _await_login(session: Session, instance: Instance) -> None:
 
 def _make_root(session: Session, *, enable: bool = True) -> None:
     root = session.credentials.desired
-    session.settle("auth/user/add", root, AlreadyExists)
-    session.settle("auth/role/add", {"name": "root"}, AlreadyExists)
-    session.settle("auth/user/grant", {"user": "root", "role": "root"})
+    session.call_with_retries("auth/user/add", root, AlreadyExists)
+    session.call_with_retries("auth/role/add", {"name": "root"}, AlreadyExists)
+    session.call_with_retries("auth/user/grant", {"user": "root", "role": "root"})
     # An interrupted run may have created root with an older password, so set it again. Do this only
     # after the grant: etcd 3.5 may return a second write of root even after it is outdated
     # (`bucketBuffer.Range`), and a member would then skip the next change of a user.
-    session.settle("auth/user/changepw", root)
+    session.call_with_retries("auth/user/changepw", root)
     if enable:
-        session.settle("auth/enable", {})
+        session.call_with_retries("auth/enable", {})
 
 
 # The earlier steps of an update log in with the previous password. If a run is interrupted here,
@@ -117,17 +117,17 @@ def _change_password(options: AccessOptions, instance: Instance, session: Sessio
     going = removed_by_update(
         members,
         declared,
-        names_present(session),
+        list_users_and_roles(session),
         Names(options.users, options.roles),
         names_of_last_update(instance.paths),
     )
     if any(member.name and member.name not in declared for member in members):
-        decision = table.in_one_update(Operation.PASSWORD_ROTATION, Operation.SHRINK)
+        decision = table.decide_in_one_update(Operation.PASSWORD_ROTATION, Operation.SHRINK)
     else:
-        decision = table.in_one_update(Operation.REMOVE_ACCESS, Operation.PASSWORD_ROTATION)
+        decision = table.decide_in_one_update(Operation.REMOVE_ACCESS, Operation.PASSWORD_ROTATION)
     if going and decision.is_refused:
         refuse(
-            decision.named(
+            decision.append_rule(
                 Text(
                     "root's password was not changed: this update would also remove {going}, which"
                     " needs the previous password. Restore the deleted {line}, and make the two"
@@ -136,7 +136,7 @@ def _change_password(options: AccessOptions, instance: Instance, session: Sessio
                 )
             )
         )
-    session.settle("auth/user/changepw", session.credentials.desired)
+    session.call_with_retries("auth/user/changepw", session.credentials.desired)
     _await_login(session, instance)
     if session.login != session.credentials.desired:
         refuse(
@@ -155,7 +155,7 @@ def _prove(session: Session) -> None:
         except NoLogin:
             return
         except ApiError as error:
-            if more and may_pass(error):
+            if more and is_transient(error):
                 continue
             if isinstance(error, Unreachable):
                 refuse(f"etcd does not answer: {error}")

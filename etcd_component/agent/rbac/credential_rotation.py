@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import access as decide
 from etcd_component.agent.etcd.session import Session
-from etcd_component.agent.rbac.access import names_present
+from etcd_component.agent.rbac.access import list_users_and_roles
 from etcd_component.agent.rbac.roles_and_users import (
     accepts_login,
-    declarable,
+    apply_steps,
     log_in,
     set_user,
-    take,
+    validate_name,
 )
 from etcd_component.etcd_api.errors import NotFound
 from etcd_component.shared.access.hold import interim_user, interim_users, lasting_user
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
 
 
-def outdated(run: Run[AccountOptions]) -> None:
+def print_outdated_users(run: Run[AccountOptions]) -> None:
     """Print the users whose new password is not verified to be set. Raises Refusal."""
     session = _session(run)
     # etcd checks no password while authentication is off.
@@ -48,7 +48,7 @@ def admit_interim(run: Run[AccountOptions]) -> None:
     Raises Refusal.
     """
     session = _session(run)
-    present, names = names_present(session).users, {}
+    present, names = list_users_and_roles(session).users, {}
     for login in session.credentials.others:
         user = login["name"]
         names[user] = _interim_name(session, login, present)
@@ -62,19 +62,19 @@ def retire(run: Run[RetireOptions]) -> None:
     Raises Refusal.
     """
     options = run.options
-    users = [declarable("user", name) for name in options.users]
-    roles = [declarable("role", name) for name in options.roles]
+    users = [validate_name("user", name) for name in options.users]
+    roles = [validate_name("role", name) for name in options.roles]
     session = _session(run)
     for login in session.credentials.others:
         set_user(session, login, _roles(session, login["name"]))
-    interim = interim_users(names_present(session).users)
+    interim = interim_users(list_users_and_roles(session).users)
     users += (name for name in interim if lasting_user(name) in options.interims)
-    take(session, [*map(decide.drop_user, users), *map(decide.drop_role, roles)])
+    apply_steps(session, [*map(decide.drop_user, users), *map(decide.drop_role, roles)])
     say("the former logins are retired")
 
 
 def _session(run: Run[AccountOptions]) -> Session:
-    session = Session.of(run)
+    session = Session.from_run(run)
     log_in(run, session)
     return session
 
@@ -95,7 +95,7 @@ def _interim_name(session: Session, login: Mapping[str, str], present: Sequence[
 
 
 def _roles(session: Session, user: str) -> Sequence[str]:
-    answer = session.settle("auth/user/get", {"name": user}, NotFound)
+    answer = session.call_with_retries("auth/user/get", {"name": user}, NotFound)
     if answer is None:
         refuse(f"etcd has no user {user}; `etcd-cluster status` says how to repair that")
     return answer.get("roles") or ()

@@ -35,7 +35,7 @@ def _grant(
     if scope not in {"key", "prefix", "range"}:
         refuse(f"a permission is for a key, a prefix or a range, not for a `{scope}`")
     span = auth.key_range(scope, *map(os.fsencode, keys))
-    return _role(role), permissions.RangePermission.of(access, *span)
+    return _role(role), permissions.RangePermission.from_bytes(access, *span)
 
 
 def _user_role(user: str, role: str) -> tuple[str, str]:

@@ -12,7 +12,7 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.decide import access as decide
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.member.checks import split_brain
-from etcd_component.agent.rbac.access import names_of_last_update, names_present
+from etcd_component.agent.rbac.access import list_users_and_roles, names_of_last_update
 from etcd_component.agent.rbac.options import AccountOptions, DeclareOptions, check_name
 from etcd_component.agent.runtime import hold_file, node_state
 from etcd_component.agent.runtime.instance import Instance
@@ -25,7 +25,7 @@ from etcd_component.etcd_api.errors import (
 )
 from etcd_component.shared.access.hold import Hold, interim_users, lasting_user
 from etcd_component.shared.access.names import Names
-from etcd_component.shared.access.permissions import desired, parse_permissions
+from etcd_component.shared.access.permissions import merge_grants, parse_permissions
 from etcd_component.shared.adoption import found
 from etcd_component.shared.io.files import atomic_write
 from etcd_component.shared.io.output import Refusal, doing, refuse, refusing, say, warn
@@ -47,12 +47,12 @@ def declare(run: Run[DeclareOptions]) -> None:
 
     One command for all of them needs only one SSH login.
     """
-    options, session = run.options, Session.of(run)
+    options, session = run.options, Session.from_run(run)
     _check_names(options)
     logins = [_login(session.credentials, name) for name in options.users]
     log_in(run, session)
     changed, hold = 0, hold_file.require(run.paths)
-    held = hold.among(names_present(session)).users if hold.users else ()
+    held = hold.select_held(list_users_and_roles(session)).users if hold.users else ()
     for name in options.roles:
         grants = [grant for role, grant in options.role_grants if role == name]
         changed += _update(f"role {name}", session, partial(_set_role, session, name, grants))
@@ -68,18 +68,18 @@ def declare(run: Run[DeclareOptions]) -> None:
             say(f"user {name} keeps its password {_UNTIL}")
     if not changed:
         say("roles and users are up to date")
-    _find_unmanaged(run, node_state.read(run.paths), session, hold)
+    _handle_unmanaged(run, node_state.read(run.paths), session, hold)
 
 
 def drop_role(run: Run[AccountOptions]) -> None:
     """Remove a role, unless a credential rotation holds it. Raises Refusal."""
-    session, name = Session.of(run), declarable("role", run.options.name)
+    session, name = Session.from_run(run), validate_name("role", run.options.name)
     if name in hold_file.require(run.paths).roles:
         say(f"role {name} stays {_UNTIL}")
         return
     log_in(run, session)
-    holders = _holders(session, name)
-    take(session, [decide.drop_role(name)])
+    holders = _users_with_role(session, name)
+    apply_steps(session, [decide.drop_role(name)])
     say(f"role {name} is removed")
     if holders:
         warn(f"role {name} was removed from: {', '.join(holders)}")
@@ -87,34 +87,36 @@ def drop_role(run: Run[AccountOptions]) -> None:
 
 def drop_user(run: Run[AccountOptions]) -> None:
     """Remove a user, unless a credential rotation holds it. Raises Refusal."""
-    session, name = Session.of(run), declarable("user", run.options.name)
+    session, name = Session.from_run(run), validate_name("user", run.options.name)
     if hold_file.require(run.paths).keeps_user(name):
         say(f"user {name} stays {_UNTIL}")
         return
     log_in(run, session)
-    take(session, [decide.drop_user(name)])
+    apply_steps(session, [decide.drop_user(name)])
     say(f"user {name} is removed")
 
 
-def _find_unmanaged(
+def _handle_unmanaged(
     run: Run[DeclareOptions], state: NodeState, session: Session, hold: Hold
 ) -> None:
     options, paths = run.options, run.paths
     declared = Names(options.users, options.roles)
-    present = names_present(session)
-    present = present.excluding(hold.among(present))
+    present = list_users_and_roles(session)
+    present = present.excluding(hold.select_held(present))
     # A restore brings back the user of a client that has changed to a password since the backup.
     former = sorted({name + CERT_SUFFIX for name in options.users} & {*present.users})
     for name in former:
-        take(session, [decide.drop_user(name)])
+        apply_steps(session, [decide.drop_user(name)])
         say(f"user {name} is removed, because its client has a password now")
     present = present.excluding(Names(tuple(former), ()))
-    more = decide.unmanaged(present, declared, names_of_last_update(paths), remove=options.remove)
+    more = decide.find_unmanaged(
+        present, declared, names_of_last_update(paths), remove=options.remove
+    )
     if not more:
         say("no unmanaged users or roles")
     elif options.remove:
         users = [decide.drop_user(name) for name in more.users]
-        take(session, [*users, *(decide.drop_role(name) for name in more.roles)])
+        apply_steps(session, [*users, *(decide.drop_role(name) for name in more.roles)])
         say(Text("unmanaged users lose their access, but {watches}", watches=OPEN_WATCHES))
         say(f"removed unmanaged {more}")
     else:
@@ -127,7 +129,7 @@ def _find_unmanaged(
     atomic_write(paths.desired_access, join_sections(parts))
 
 
-def declarable(kind: str, name: str) -> str:
+def validate_name(kind: str, name: str) -> str:
     """Return the name of a role or user. Raises Refusal if the stack cannot declare it."""
     if check_name(kind, name) == decide.ROOT:
         refuse(
@@ -180,7 +182,7 @@ def _login(credentials: Credentials, name: str) -> dict[str, str]:
 def _check_names(options: DeclareOptions) -> None:
     for kind, names in (("role", options.roles), ("user", options.users)):
         for name in names:
-            declarable(kind, name)
+            validate_name(kind, name)
     for name, _ in options.role_grants:
         if name not in options.roles:
             refuse(f"--role-grant {name} needs --role {name}")
@@ -191,41 +193,41 @@ def _check_names(options: DeclareOptions) -> None:
 
 def _set_role(session: Session, name: str, grants: Iterable[RangePermission]) -> list[str]:
     """Create or update a role. Returns the changes."""
-    answer = session.settle("auth/role/get", {"role": name}, NotFound)
+    answer = session.call_with_retries("auth/role/get", {"role": name}, NotFound)
     present = None if answer is None else parse_permissions(answer)
-    return take(session, decide.role_steps(name, desired(grants), present))
+    return apply_steps(session, decide.role_steps(name, merge_grants(grants), present))
 
 
 def set_user(session: Session, login: Mapping[str, str], roles: Sequence[str]) -> list[str]:
     """Create or update a user. Returns the changes."""
     name = login["name"]
-    user = session.settle("auth/user/get", {"name": name}, NotFound)
+    user = session.call_with_retries("auth/user/get", {"name": name}, NotFound)
     changes = []
     account: Mapping[str, object] = login
     if "password" not in login:
         account = {"name": name, "options": {"no_password": True}}
     elif user is not None and not session.token:
         # etcd checks no password while authentication is off.
-        session.settle("auth/user/changepw", login)
+        session.call_with_retries("auth/user/changepw", login)
     elif user is not None and not accepts_login(session, login):
-        session.settle("auth/user/changepw", login)
+        session.call_with_retries("auth/user/changepw", login)
         changes.append("password changed")
         if not accepts_login(session, login):
             # etcd never accepts a password for a user that was created without one.
-            take(session, [decide.drop_user(name)])
+            apply_steps(session, [decide.drop_user(name)])
             user = None
     if user is None:
-        session.settle("auth/user/add", account, AlreadyExists)
+        session.call_with_retries("auth/user/add", account, AlreadyExists)
         changes.append("created")
     present = (user or {}).get("roles") or ()
-    return changes + take(session, decide.user_steps(name, roles, present))
+    return changes + apply_steps(session, decide.user_steps(name, roles, present))
 
 
-def take(session: Session, steps: Iterable[AccessStep]) -> list[str]:
+def apply_steps(session: Session, steps: Iterable[AccessStep]) -> list[str]:
     """Apply the steps, and return descriptions of their changes. Raises Refusal."""
     changes = []
     for step in steps:
-        session.settle(step.method, step.body, step.done_before)
+        session.call_with_retries(step.method, step.body, step.done_before)
         changes.append(step.change)
     return changes
 
@@ -244,11 +246,11 @@ def accepts_login(session: Session, login: Mapping[str, str]) -> bool:
     return True
 
 
-def _holders(session: Session, name: str) -> list[str]:
+def _users_with_role(session: Session, name: str) -> list[str]:
     """Return the users that have the role `name`."""
     holders = []
-    for user_name in names_present(session).users:
-        answer = session.settle("auth/user/get", {"name": user_name}, NotFound) or {}
+    for user_name in list_users_and_roles(session).users:
+        answer = session.call_with_retries("auth/user/get", {"name": user_name}, NotFound) or {}
         if name in (answer.get("roles") or ()):
             holders.append(user_name)
     return holders

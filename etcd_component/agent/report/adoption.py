@@ -30,7 +30,7 @@ def harmful_changes(paths: Paths, state: NodeState) -> Iterator[str]:
     for unit in sorted(units):
         if not unit_pin.is_intact(paths, unit):
             yield (
-                f"{unit_pin.file_of(paths, unit)} is missing or modified, so another tool"
+                f"{unit_pin.drop_in(paths, unit)} is missing or modified, so another tool"
                 " could start another etcd on the data"
             )
     if (
@@ -39,7 +39,7 @@ def harmful_changes(paths: Paths, state: NodeState) -> Iterator[str]:
         and not files.is_ours(paths.unit_file)
     ):
         yield f"another tool has replaced {paths.unit_file}; a drop-in still starts this member"
-    if (units or unit_pin.installed(paths)) and former_files.is_etc_open():
+    if (units or unit_pin.list_drop_ins(paths)) and former_files.is_etc_open():
         user, _, mode = former_files.owner_of(CONFIGURATIONS)
         yield (
             f"another tool has made {CONFIGURATIONS} writable for others than root (owner"
@@ -63,7 +63,7 @@ def harmless_changes(paths: Paths, state: NodeState) -> Iterator[str]:
         yield f"{record.program} is etcd {version} now"
 
 
-def lines(paths: Paths, state: NodeState) -> Iterator[str]:
+def status_lines(paths: Paths, state: NodeState) -> Iterator[str]:
     """Yield the lines of `etcd-node status` about the adoption. Raises Refusal."""
     record = state.adoption
     if record and record.is_pending:

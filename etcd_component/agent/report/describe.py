@@ -14,7 +14,7 @@ from etcd_component.agent.system import mounts
 from etcd_component.shared.io import files
 from etcd_component.shared.members.lifecycle import JOINED, JOINING, LOST, NOT_JOINED, REMOVED
 from etcd_component.shared.pki import certificates
-from etcd_component.shared.values.times import utc
+from etcd_component.shared.values.times import format_utc
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
@@ -63,7 +63,7 @@ def certificate(paths: Paths, now: float) -> str:
     path = paths.pki / "server.crt"
     if not files.has_content(path):
         return "none"
-    end = dict(certificates.ends(path)).get(1)
+    end = dict(certificates.read_expiry_dates(path)).get(1)
     if end is None:
         return Text(
             "cannot be read; {fix}",
@@ -73,14 +73,14 @@ def certificate(paths: Paths, now: float) -> str:
                 up=UP,
             ),
         )
-    day = utc(end)
+    day = format_utc(end)
     return f"valid until {day}" if end > now else f"EXPIRED at {day}; `pulumi up` renews it"
 
 
 def stage(instance: Instance, current: str) -> str:
     """Describe the state of the membership, and what to do about it."""
     if current == LOST:
-        return _lost(instance)
+        return _describe_lost_data(instance)
     return {
         NOT_JOINED: "not joined; `pulumi up` joins it",
         JOINING: "joining",
@@ -89,8 +89,8 @@ def stage(instance: Instance, current: str) -> str:
     }[current]
 
 
-def _lost(instance: Instance) -> str:
-    if missing := mounts.missing_for_data(instance.data):
+def _describe_lost_data(instance: Instance) -> str:
+    if missing := mounts.find_missing_for_data(instance.data):
         return f"joined, but its data is away: {missing.point} is not mounted"
     whole = "" if data_directory.state(instance.data) == "none" else "whole "
     return (
@@ -99,7 +99,7 @@ def _lost(instance: Instance) -> str:
     )
 
 
-def to_do(instance: Instance, stage: str, state: UnitState, *, has_crashed: bool) -> str:
+def next_step(instance: Instance, stage: str, state: UnitState, *, has_crashed: bool) -> str:
     """Return the user's next step if no other line shows it; empty if there is none."""
     name = instance.paths.unit
     if stage == REMOVED:

@@ -14,8 +14,8 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, doing, refuse, say, warn
 from etcd_component.shared.machine.node_services import EXPORTER
 from etcd_component.shared.machine.paths import UNITS, Paths
-from etcd_component.shared.protocol.sections import sections
-from etcd_component.shared.values.parsing import as_number, captured
+from etcd_component.shared.protocol.sections import split_sections
+from etcd_component.shared.values.parsing import as_number, first_group
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 def install(run: Run[RemovableOptions]) -> None:
     """Install the units from standard input and start them. Raises Refusal."""
     paths, instance = run.paths, Instance.load(run.paths)
-    desired = sections(run.stdin)
+    desired = split_sections(run.stdin)
     if not desired.get(f"{EXPORTER.unit(paths)}.service"):
         refuse(f"standard input has no section `--- {EXPORTER.unit(paths)}.service`")
     _refuse_missing_directory(instance, desired)
@@ -45,7 +45,7 @@ def _start(instance: Instance, started: list[str]) -> None:
         refuse(f"{name}: the metrics cannot be written; see `journalctl -u {exporter}.service`")
     socket, listens = UNITS / f"{exporter}.socket", ""
     if socket.name in started:
-        address = captured(r"^ListenStream=(.*)$", files.read_text(socket))
+        address = first_group(r"^ListenStream=(.*)$", files.read_text(socket))
         listens = f" and served at {address}"
         # Check the firewall here too: the port is usually set when a monitor is added, long after
         # the node's preflight.
@@ -98,11 +98,11 @@ def _refuse_port_of_another(instance: Instance, desired: Mapping[str, str]) -> N
 
 
 def _port(socket: str) -> str:
-    return captured(r"^ListenStream=.*:(\d+)$", socket)
+    return first_group(r"^ListenStream=.*:(\d+)$", socket)
 
 
 def _textfile_directory(service: str) -> str:
-    return captured(r"^ExecStart=.* --textfile (.*)$", service)
+    return first_group(r"^ExecStart=.* --textfile (.*)$", service)
 
 
 # ---- removal
@@ -133,7 +133,7 @@ def _stop_exporting(paths: Paths) -> None:
     files.discard_abandoned_replacements(Path(former, name))
 
 
-def units_in_use(paths: Paths) -> str:
+def fingerprint_units(paths: Paths) -> str:
     """Return a checksum of the units; `stopped` if they are inactive, empty if there are none."""
     here = [path for name in EXPORTER.unit_names(paths) if (path := UNITS / name).exists()]
     here = [path for path in here if not systemd.is_foreign(path)]

@@ -42,7 +42,7 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import dependents, detached, host, mounts, systemd
 from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import Refusal, print_json, rendered
+from etcd_component.shared.io.output import Refusal, print_json, render_for_reader
 from etcd_component.shared.machine.paths import PROGRAM, Paths
 from etcd_component.shared.members.configuration import hides_client_url, with_client_url
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, SCHEMA, Facts, FormerMember
@@ -76,7 +76,7 @@ def collect(paths: Paths, data: str, *, is_brief: bool = False) -> dict[str, Any
     fields of a part that is late or fails keep their defaults, and `readings.unknown` names the
     part.
     """
-    held, program = claim_file.held(paths), install_program.installed_sha256()
+    held, program = claim_file.read_holder(paths), install_program.installed_sha256()
     facts = Facts(
         held.owner,
         program,
@@ -106,7 +106,7 @@ def collect(paths: Paths, data: str, *, is_brief: bool = False) -> dict[str, Any
             # late.
             data_disk.require_answer(target.name, target.data)
         state = early.get("state") or node_state.read(paths)
-        facts, probes = _with_files(facts, paths, state), survey.aimed_at(target)
+        facts, probes = _with_files(facts, paths, state), survey.bind_probes(target)
         parts.update(_parts(target, state))
     elif data:
         parts["data"] = lambda: _directory(Path(data))
@@ -154,9 +154,9 @@ def _parts(target: ProbeTarget, state: NodeState) -> _Parts:
     paths = target.paths
     units = sorted({paths.unit, state.adoption.unit if state.adoption else ""} - {""})
     # All parts must see the unit in the same state.
-    unit = runner.once(lambda: systemd.known(paths.unit))
+    unit = runner.once(lambda: systemd.show_or_refuse(paths.unit))
     instance = runner.once(lambda: Instance.load(paths))
-    log = runner.once(lambda: divergence.log_if_failing(instance(), state, unit()))
+    log = runner.once(lambda: divergence.read_log_if_failing(instance(), state, unit()))
     last = runner.once(lambda: crash.observe(instance(), unit()))
     return {
         "unit": lambda: {
@@ -166,32 +166,34 @@ def _parts(target: ProbeTarget, state: NodeState) -> _Parts:
             "drop_ins": leftovers.foreign_drop_ins(paths, unit().drop_ins),
         },
         "data": lambda: {**_directory(target.data), **_identity(instance(), state)},
-        "journal": lambda: {"crash": rendered(last().text), "crash_kind": last().kind},
+        "journal": lambda: {"crash": render_for_reader(last().text), "crash_kind": last().kind},
         "rejections": lambda: {"rejections": rejections.observe(paths.unit)},
         "log": lambda: {"committed": log().committed, "terms": log().terms},
         "divergence": lambda: {
             "writes_only_here": divergence.find_evidence(instance(), unit(), log())
         },
-        "start": lambda: {"start_obstacles": next_start.for_report(instance(), state)},
+        "start": lambda: {
+            "start_obstacles": next_start.find_obstacles_for_status(instance(), state)
+        },
         "members": lambda: _members(target),
         "binary": lambda: {"reported": software.reported_version(paths.current / "bin" / "etcd")},
         "files": lambda: {
             "has_boot_drop_in": boot_drop_in.is_intact(paths),
             "runs_the_files": start.is_up_to_date(paths, state),
             "is_composed": config_file.is_composed(paths, state),
-            "services": services.installed(paths),
-            "outdated_pigsty_paths": pigsty_paths.outdated(paths),
+            "services": services.list_installed(paths),
+            "outdated_pigsty_paths": pigsty_paths.find_outdated_files(paths),
         },
-        "exporter": lambda: {"exporter": exporter.units_in_use(paths)},
+        "exporter": lambda: {"exporter": exporter.fingerprint_units(paths)},
         "backups": lambda: {
             "backups": report.facts(paths),
             "has_unreadable_backup_settings": report.has_unreadable_settings(paths),
         },
         "defrag": lambda: {"defrag": defrag_report.facts(paths)},
-        "python": lambda: {"lost_python": launcher.lost_python(PROGRAM)},
+        "python": lambda: {"lost_python": launcher.find_broken_python(PROGRAM)},
         "fence": lambda: {"runs_the_fence": fence.is_running(paths)},
         "dependents": lambda: {
-            "dependents": tuple(each for name in units for each in dependents.of(name))
+            "dependents": tuple(each for name in units for each in dependents.find(name))
         },
         "adoption": lambda: {
             "harmful_changes": tuple(adoption.harmful_changes(paths, state)),
@@ -210,7 +212,7 @@ def _format_refusal(data: str) -> Refusal | None:
 
 
 def _missing_disk(paths: Paths, data: str) -> dict[str, Any]:
-    missing = required_disks.missing(paths, data, mounts.BRIEF)
+    missing = required_disks.find_missing(paths, data, mounts.BRIEF)
     return {"missing_mount": missing.point, "unmounted": (missing,)} if missing else {}
 
 
@@ -227,7 +229,7 @@ def _identity(instance: Instance, state: NodeState) -> dict[str, Any]:
     return {
         "stage": state.stage(holds_member=instance.holds_member),
         "cluster_id": wal.cluster_id(instance.data),
-        "is_fenced": record.fenced(instance, state) is not None,
+        "is_fenced": record.known_replacement(instance, state) is not None,
         "left_behind": tuple(FormerMember(old.name, old.client_url, old.id) for old in former),
     }
 

@@ -89,7 +89,7 @@ def collect(instance: Instance) -> str:
 
 
 def _add_backup_room(exposition: Exposition, instance: Instance) -> None:
-    local = [(disk, disk.backups) for disk in disks.of_instance(instance) if disk.backups]
+    local = [(disk, disk.backups) for disk in disks.observe_all(instance) if disk.backups]
     if not local:
         return
     exposition.head("backup_room_bytes")
@@ -103,7 +103,7 @@ def _add_backup_room(exposition: Exposition, instance: Instance) -> None:
 def _add_certificates(exposition: Exposition, paths: Paths) -> None:
     name = "certificate_not_after_timestamp_seconds"
     exposition.head(name)
-    for _, end in certificates.ends(paths.pki / "server.crt"):
+    for _, end in certificates.read_expiry_dates(paths.pki / "server.crt"):
         exposition.sample(name, end, certificate="server")
-    for number, end in certificates.ends(paths.pki / "ca.crt"):
+    for number, end in certificates.read_expiry_dates(paths.pki / "ca.crt"):
         exposition.sample(name, end, certificate="ca", number=str(number))

@@ -34,7 +34,7 @@ def serve(cluster: str) -> None:
     would lose the response.
     """
     os.read(_IN, _REQUEST)
-    content = response(_saved(cluster), time.time())
+    content = response(_read_saved_metrics(cluster), time.time())
     while content:
         content = content[os.write(_OUT, content) :]
     left = _REST
@@ -61,7 +61,7 @@ def response(saved: str, now: float) -> bytes:
     return head.encode() + content
 
 
-def _saved(cluster: str) -> str:
+def _read_saved_metrics(cluster: str) -> str:
     try:
         with open(saved_file(cluster), encoding="utf-8") as stream:  # noqa: PTH123 - pathlib is slow
             return stream.read()

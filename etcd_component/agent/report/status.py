@@ -35,7 +35,7 @@ from etcd_component.shared.machine.paths import Paths, clusters
 from etcd_component.shared.members import sides
 from etcd_component.shared.members.divergence import ONLY_COPY, PROBLEM
 from etcd_component.shared.members.lifecycle import JOINED
-from etcd_component.shared.members.next_start import described
+from etcd_component.shared.members.next_start import describe_obstacles
 from etcd_component.shared.observation.member import ObservedMember
 
 if TYPE_CHECKING:
@@ -87,7 +87,7 @@ def _describe(paths: Paths) -> bool:
     if target is None:
         refuse(f"the instance of cluster {paths.cluster} was removed just now")
     say(f"instance    {target.name} of cluster {paths.cluster}, data in {target.data}")
-    state, unit = node_state.read(paths), runner.once(lambda: systemd.known(paths.unit))
+    state, unit = node_state.read(paths), runner.once(lambda: systemd.show_or_refuse(paths.unit))
     instance = runner.once(lambda: Instance.load(paths))
     return _print_parts(
         {
@@ -116,7 +116,7 @@ def _print_parts(parts: Mapping[str, Callable[[_Put], bool]]) -> bool:
 
 
 def _describe_causes(put: _Put, target: ProbeTarget) -> bool:
-    readings = survey.take(target)
+    readings = survey.take_readings(target)
     causes = diagnose({target.name: readings})
     for cause in causes:
         label = "note" if cause.is_note else "cause"
@@ -143,9 +143,9 @@ def _describe_files(
 
 
 def _describe_disks(put: _Put, instance: Instance, unit: Callable[[], UnitState]) -> bool:
-    for disk in disks.of_instance(instance):
+    for disk in disks.observe_all(instance):
         put(f"disk        {disk}")
-    missing = required_disks.missing(instance.paths, seconds=mounts.BRIEF)
+    missing = required_disks.find_missing(instance.paths, seconds=mounts.BRIEF)
     # For a member that is down, the line about its crash names the disk.
     if missing and unit().is_active:
         put("disk        " + str(missing))
@@ -158,8 +158,11 @@ def _describe_disks(put: _Put, instance: Instance, unit: Callable[[], UnitState]
 
 
 def _describe_next_start(put: _Put, instance: Instance, state: NodeState) -> bool:
-    if obstacles := next_start.for_report(instance, state):
-        put(f"next start  {described(obstacles)}; " + next_start.advice(instance, obstacles))
+    if obstacles := next_start.find_obstacles_for_status(instance, state):
+        put(
+            f"next start  {describe_obstacles(obstacles)}; "
+            + next_start.advice(instance, obstacles)
+        )
     return not obstacles
 
 
@@ -168,7 +171,7 @@ def _describe_services(put: _Put, paths: Paths, state: NodeState) -> bool:
         put(f"backups     {line}")
     for line in defrag_report.lines(paths, time.time()):
         put(f"defrag      {line}")
-    for line in adoption.lines(paths, state):
+    for line in adoption.status_lines(paths, state):
         put(f"adoption    {line}")
     return True
 
@@ -185,7 +188,7 @@ def _describe_membership(put: _Put, instance: Instance, state: NodeState, unit: 
         rejoin=Edit("etcd_rejoin", EditKind.RAISE),
         up=UP,
     )
-    if replaced := record.fenced(instance, state):
+    if replaced := record.known_replacement(instance, state):
         put(f"fenced      {replaced}")
         put(
             Text(
@@ -200,7 +203,7 @@ def _describe_membership(put: _Put, instance: Instance, state: NodeState, unit: 
     elif evidence := divergence.find_evidence(instance, unit):
         put(f"data        {PROBLEM} ({evidence})")
         put(Text("to do       {rejoin}; {only_copy}", rejoin=rejoin, only_copy=ONLY_COPY))
-    elif fix := describe.to_do(instance, stage, unit, has_crashed=bool(last)):
+    elif fix := describe.next_step(instance, stage, unit, has_crashed=bool(last)):
         put(Text("to do       {fix}", fix=fix))
     return stage == JOINED
 
@@ -214,7 +217,7 @@ def _describe_sides(put: _Put, instance: Instance) -> bool:
     if found.silent:
         put(f"peers       {found.doubt}")
     if found.sides:
-        put(f"split brain {sides.in_a_clause(found.sides)}")
+        put(f"split brain {sides.describe_split(found.sides)}")
         put(f"to do       {split_brain.CHOOSE}")
     return not found.sides
 
@@ -231,25 +234,27 @@ def _describe_members(put: _Put, instance: Instance, client: EtcdClient) -> bool
         for line in readiness.describe_peers(client, record.peers(instance)):
             put(line)
         return False
-    seen = for_each(lambda member: _look(client, member), members)
+    seen = for_each(lambda member: _observe_member(client, member), members)
     put("members   ID               role    state")
     for member, state in zip(members, seen):
-        put(row(state, is_own=member.is_at(instance.peer_urls)))
+        put(format_row(state, is_own=member.is_at(instance.peer_urls)))
     follows = client.has_leader(instance.client_url)
-    put(f"quorum      {summary(seen, follows=follows)}")
+    put(f"quorum      {describe_quorum(seen, follows=follows)}")
     voters = [state for state in seen if state.is_voter]
     return follows and sum(not voter.error for voter in voters) >= quorum(len(voters))
 
 
-def _look(client: EtcdClient, member: Member) -> ObservedMember:
+def _observe_member(client: EtcdClient, member: Member) -> ObservedMember:
     leads = member.started and client.is_leader(member.client_url)
     state = client.probe(member.peer_url)
     # A member that reports a formed cluster on its peer port is running.
     error = "" if state.kind == FORMED else str(state)
-    return replace(ObservedMember.of(member), address=member.peer_url, error=error, is_leader=leads)
+    return replace(
+        ObservedMember.from_entry(member), address=member.peer_url, error=error, is_leader=leads
+    )
 
 
-def row(member: ObservedMember, *, is_own: bool) -> str:
+def format_row(member: ObservedMember, *, is_own: bool) -> str:
     """Return a line of the member table."""
     name = member.name if member.listed and member.listed.name else "-"
     role = "leader" if member.is_leader else "voter" if member.is_voter else "learner"
@@ -257,7 +262,7 @@ def row(member: ObservedMember, *, is_own: bool) -> str:
     return f"  {name:7} {member.id:016x} {role:7} {state}{own} at {member.address}"
 
 
-def summary(seen: Sequence[ObservedMember], *, follows: bool) -> str:
+def describe_quorum(seen: Sequence[ObservedMember], *, follows: bool) -> str:
     """Describe the health of the quorum. `follows` is whether this member has a leader."""
     voters = [state for state in seen if state.is_voter]
     up = sum(not voter.error for voter in voters)

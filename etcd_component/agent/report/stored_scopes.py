@@ -30,5 +30,5 @@ def run(run: Run[DataOptions]) -> None:
 
 
 def _read(file: Path) -> dict[str, Any]:
-    scopes = parser.scopes(patroni_keys.read(file))
+    scopes = parser.parse_scopes(patroni_keys.read(file))
     return {"revision": database_file.read(file).revision, "scopes": [*map(asdict, scopes)]}

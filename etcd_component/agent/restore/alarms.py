@@ -16,7 +16,7 @@ def disarm(session: Session, name: str) -> None:
     """Disarm all alarms. `name` is this instance's, for messages. Raises ApiError, Refusal."""
     for alarm in session.alarms():
         body = {"action": "DEACTIVATE", "memberID": str(alarm.member_id), "alarm": alarm.kind}
-        session.settle("maintenance/alarm", body)
+        session.call_with_retries("maintenance/alarm", body)
         if alarm.kind == NOSPACE:
             note_event(NOSPACE_ENDED)
         say(f"{name}: the alarm {alarm.kind} of the backup is disarmed")

@@ -39,18 +39,18 @@ def run(run: Run[CatalogOptions]) -> None:
     errors: dict[str, str] = {}
     if is_kept_name(options.source):
         mounts.require(Path(options.data))
-        entries += map(_of_kept, kept.directories(Path(options.data)))
+        entries += map(_describe_kept_data, kept.directories(Path(options.data)))
     else:
         with scratch.directory("etcd-restore-") as work:
             for target in source.targets(options.cluster, options.source, json.loads(run.stdin)):
                 try:
-                    entries += _of_target(target, options.source, Path(work))
+                    entries += _list_target(target, options.source, Path(work))
                 except StoreError as error:  # noqa: PERF203
                     errors[target.name] = str(error)
     print_json({"entries": [*map(asdict, entries)], "errors": errors, "now": time.time()})
 
 
-def _of_target(target: Target, wanted: str, work: Path) -> Iterator[Entry]:
+def _list_target(target: Target, wanted: str, work: Path) -> Iterator[Entry]:
     described: list[tuple[str, bool]] = []
     for backup in reversed(target.listing().backups):
         name = backup.name
@@ -78,7 +78,7 @@ def _with_manifest(
     `latest` skips such backups.
     """
     try:
-        manifest = target.manifest_of(backup, work)
+        manifest = target.fetch_manifest(backup, work)
     except StoreError as error:
         return replace(entry, fault=str(error))
     if manifest.before_restore and wanted == LATEST:
@@ -96,7 +96,7 @@ def _with_manifest(
     )
 
 
-def _of_kept(directory: Path) -> Entry:
+def _describe_kept_data(directory: Path) -> Entry:
     entry, file = Entry(directory.name, str(directory.parent)), kept.database(directory)
     try:
         database = database_file.read(file)

@@ -55,7 +55,7 @@ def receive(run: Run[RestoreOptions]) -> None:
             file.write(readings)
 
 
-def received(instance: Instance, number: int) -> list[MemberReading]:
+def load_received(instance: Instance, number: int) -> list[MemberReading]:
     """Return the other members' readings; none if their file is missing or incomplete."""
     text = files.read_text(restore_progress.scratch(instance, number) / _READINGS)
     try:
@@ -66,7 +66,7 @@ def received(instance: Instance, number: int) -> list[MemberReading]:
 
 def read(instance: Instance, state: NodeState, number: int) -> MemberReading:
     """Return the Patroni keys and logins that this member had when it stopped for a restore."""
-    if record.fenced(instance, state):
+    if record.known_replacement(instance, state):
         return MemberReading(instance.name)
     member = instance.real / "member"
     try:
@@ -74,16 +74,18 @@ def read(instance: Instance, state: NodeState, number: int) -> MemberReading:
             # An interrupted switch may have set the member's data aside.
             copies = restore_progress.former_data(instance, range(number, number + 1))
             member = max(copies, default=member)
-        return _of_data(instance, state, member)
+        return _read_member_directory(instance, state, member)
     except (database_file.Damaged, OSError, ApiError):
         return MemberReading(instance.name)
 
 
-def _of_data(instance: Instance, state: NodeState, member: Path) -> MemberReading:
+def _read_member_directory(instance: Instance, state: NodeState, member: Path) -> MemberReading:
     file = kept.database(member)
-    database, scopes = database_file.read(file), patroni_keys.scopes(patroni_keys.read(file))
-    listed = parse_members([*map(json_object, database_file.values(file, b"members"))])
-    own = (each.id for each in listed if each.name == instance.name or instance.own_among((each,)))
+    database, scopes = database_file.read(file), patroni_keys.find_scopes(patroni_keys.read(file))
+    listed = parse_members([*map(json_object, database_file.read_values(file, b"members"))])
+    own = (
+        each.id for each in listed if each.name == instance.name or instance.find_own_entry((each,))
+    )
     later = unapplied.written_keys(member, database.index)
     return MemberReading(
         instance.name,
@@ -93,7 +95,7 @@ def _of_data(instance: Instance, state: NodeState, member: Path) -> MemberReadin
         restored=state.restore_done,
         revision=database.revision,
         index=database.index,
-        unapplied={keys.text(key): index for key, index in later.items()},
+        unapplied={keys.decode(key): index for key, index in later.items()},
         scopes=scopes,
-        logins=[*map(asdict, logins.in_use(file, scopes, hold_file.read(instance.paths)))],
+        logins=[*map(asdict, logins.read_needed(file, scopes, hold_file.read(instance.paths)))],
     )

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 _COUNTERS = ("etcd_debugging_mvcc_current_revision", "etcd_server_proposals_committed_total")
 
 
-def running(instance: Instance, client: EtcdClient, peers: str) -> list[Member]:
+def find_running_members(instance: Instance, client: EtcdClient, peers: str) -> list[Member]:
     """Return the members that answer, this one first. `peers` is the option --peers."""
 
     def member_at(url: str) -> Member | None:
@@ -34,7 +34,7 @@ def running(instance: Instance, client: EtcdClient, peers: str) -> list[Member]:
 def highest_counter(instance: Instance, client: EtcdClient, peers: str) -> int:
     """Return the highest revision or Raft index of a running member or on this disk, or 0."""
     seen = [0]
-    for member in running(instance, client, peers):
+    for member in find_running_members(instance, client, peers):
         metrics = client.metrics(member.client_url, SHORT)
         seen += (int(metric_in(metrics, name) or 0) for name in _COUNTERS)
     for directory in (instance.real / "member", *kept.directories(instance.real)):

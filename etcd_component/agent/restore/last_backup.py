@@ -48,7 +48,7 @@ def run(run: Run[LastBackupOptions]) -> None:
     client = EtcdClient(instance.paths.pki)
     serving = [
         member
-        for member in former_cluster.running(instance, client, options.peers)
+        for member in former_cluster.find_running_members(instance, client, options.peers)
         if not member.is_learner and client.has_leader(member.client_url)
     ]
     if serving and not is_seed:
@@ -81,7 +81,7 @@ def _back_up(
     try:
         if settings.recipients:
             encryption.ensure_installed()
-        is_stored, errors = backup.BackupJob(run, instance, settings, save).do()
+        is_stored, errors = backup.BackupJob(run, instance, settings, save).execute()
     except (Refusal, OSError) as failure:
         is_stored, errors = False, [str(failure)]
     if is_stored:
@@ -114,7 +114,9 @@ def _save(
     for member in serving:
         try:
             session.log_in(member.client_url)
-            return backup.receive(session.waits, session.client, member, session.token, snapshot)
+            return backup.receive_snapshot(
+                session.waits, session.client, member, session.token, snapshot
+            )
         except (ApiError, Refusal) as error:  # noqa: PERF203
             faults.append(Text("{name} gives no snapshot: {error}", name=member.name, error=error))
     file = kept.database(instance.real / "member")

@@ -22,12 +22,14 @@ if TYPE_CHECKING:
     from etcd_component.shared.access.permissions import RangePermission
 
 
-def in_use(database: Path, prefixes: Collection[str], hold: Hold) -> list[EtcdLogin]:
-    """Return the users of a database that `needed` selects. Raises Damaged, OSError."""
-    return needed([*_read(database)] if prefixes or hold.users else [], prefixes, hold)
+def read_needed(database: Path, prefixes: Collection[str], hold: Hold) -> list[EtcdLogin]:
+    """Return the users of a database that `select_needed` selects. Raises Damaged, OSError."""
+    return select_needed([*_read(database)] if prefixes or hold.users else [], prefixes, hold)
 
 
-def needed(logins: Collection[EtcdLogin], prefixes: Collection[str], hold: Hold) -> list[EtcdLogin]:
+def select_needed(
+    logins: Collection[EtcdLogin], prefixes: Collection[str], hold: Hold
+) -> list[EtcdLogin]:
     """Return the users on hold, and all others, declared or not, that may write these scopes."""
     held = [login for login in logins if hold.keeps_user(login.name)]
     return [*held, *writers((login for login in logins if login not in held), prefixes)]
@@ -79,14 +81,14 @@ def admit(session: Session, logins: Iterable[EtcdLogin]) -> None:
     """
     for login in logins:
         user = {"name": login.name}
-        if session.settle("auth/user/get", user, NotFound) is None:
+        if session.call_with_retries("auth/user/get", user, NotFound) is None:
             # etcd accepts a password hash only for an existing user, so create the user with a
             # random password first.
             first = {**user, "password": secrets.token_urlsafe()}
-            session.settle("auth/user/add", first, AlreadyExists)
-        session.settle("auth/user/changepw", {**user, **login.secret})
+            session.call_with_retries("auth/user/add", first, AlreadyExists)
+        session.call_with_retries("auth/user/changepw", {**user, **login.secret})
         for role, permissions in login.roles.items():
-            session.settle("auth/role/add", {"name": role}, AlreadyExists)
+            session.call_with_retries("auth/role/add", {"name": role}, AlreadyExists)
             for permission in permissions:
-                session.settle("auth/role/grant", {"name": role, "perm": permission})
-            session.settle("auth/user/grant", {"user": login.name, "role": role})
+                session.call_with_retries("auth/role/grant", {"name": role, "perm": permission})
+            session.call_with_retries("auth/user/grant", {"user": login.name, "role": role})

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 _OLD_KEYS = "old-keys.json"
 
 
-def note_old_keys(scratch: Path) -> None:
+def save_old_keys(scratch: Path) -> None:
     """Save Patroni's keys in the restored data to a file, for the switch.
 
     The scan thus runs while the cluster still serves. Raises NotRestorable, OSError.
@@ -56,7 +56,7 @@ def _take_old_keys(scratch: Path) -> dict[str, str]:
     return json.loads(noted) if noted else patroni_keys.read(kept.database(scratch / "member"))
 
 
-def keep_current(
+def carry_over_keys(
     run: Run[SwitchOptions], instance: Instance, state: NodeState, prepared: Prepared
 ) -> None:
     """Write Patroni's current keys and logins into the restored data.
@@ -67,20 +67,22 @@ def keep_current(
     number = prepared.number
     scratch = restore_progress.scratch(instance, number)
     restored = _take_old_keys(scratch)
-    in_source = patroni_keys.proven(patroni_keys.scopes(restored))
-    editing = root.session(instance, scratch, Credentials(run.stdin), run.waits)
+    in_source = patroni_keys.select_proven(patroni_keys.find_scopes(restored))
+    editing = root.open_session(instance, scratch, Credentials(run.stdin), run.waits)
     with ThreadPoolExecutor(1) as thread, contextlib.ExitStack() as stack:
         own = thread.submit(current.read, instance, state, number)
         # If an edit is certain, the temporary etcd starts while the former data is read.
         session = stack.enter_context(editing) if in_source else None
         readings = [
-            replace(each, scopes=patroni_keys.proven(each.scopes, in_source))
-            for each in (own.result(), *current.received(instance, number))
+            replace(each, scopes=patroni_keys.select_proven(each.scopes, in_source))
+            for each in (own.result(), *current.load_received(instance, number))
         ]
         chosen = current_scopes.choose(readings, 1 + run.options.others, prepared.revision)
-        changes = patroni_keys.changes(restored, chosen.reading.scopes if chosen else {})
+        changes = patroni_keys.list_changes(restored, chosen.reading.scopes if chosen else {})
         users = [EtcdLogin(**each) for each in chosen.reading.logins] if chosen else []
-        users = logins.needed(users, [each.prefix for each in changes], hold_file.read(run.paths))
+        users = logins.select_needed(
+            users, [each.prefix for each in changes], hold_file.read(run.paths)
+        )
         if not (changes or users):
             return
         session = session or stack.enter_context(editing)
@@ -121,19 +123,19 @@ def write(session: Session, changes: Sequence[ScopeChange]) -> None:
 
 def _operations(change: ScopeChange, lease: int) -> list[dict[str, Any]]:
     def key(name: str) -> dict[str, str]:
-        return {"key": _encoded(change.prefix + name)}
+        return {"key": _to_base64(change.prefix + name)}
 
     return [
         *({"request_delete_range": key(name)} for name in change.deleted),
         *(
-            {"request_put": {**key(name), "value": _encoded(value), "lease": holder}}
+            {"request_put": {**key(name), "value": _to_base64(value), "lease": holder}}
             for values, holder in ((change.lasting, 0), (change.leased, lease))
             for name, value in values.items()
         ),
     ]
 
 
-def _encoded(text: str) -> str:
+def _to_base64(text: str) -> str:
     return base64.b64encode(text.encode(errors="surrogateescape")).decode()
 
 

@@ -42,8 +42,8 @@ from etcd_component.shared.members.version import restore_objection
 from etcd_component.shared.restore import database_file
 from etcd_component.shared.restore.kept_data import is_kept_name
 from etcd_component.shared.restore.login import EtcdLogin
-from etcd_component.shared.restore.restoring import first_revision, over_quota
-from etcd_component.shared.restore.sources import OWN, unreadable
+from etcd_component.shared.restore.restoring import find_quota_problem, first_revision
+from etcd_component.shared.restore.sources import OWN, explain_unreadable
 from etcd_component.shared.values.times import how_old
 
 if TYPE_CHECKING:
@@ -71,7 +71,7 @@ def run(run: Run[PrepareOptions]) -> None:
         if (scratch / "member").exists():
             # Replace the temporary certificate, because that of the former attempt may have
             # expired.
-            root.keep_certificate(scratch, _secrets(run)["root"])
+            root.save_certificate(scratch, _parse_stdin(run)["root"])
         say(f"{instance.name}: was switching to {prepared.source}")
         return
     # Prepare again from the start: what an earlier run prepared may be out of date, or from another
@@ -108,7 +108,7 @@ def _require_same_request(run: Run[PrepareOptions], instance: Instance, state: N
         )
 
 
-def _secrets(run: Run[PrepareOptions]) -> dict[str, Any]:
+def _parse_stdin(run: Run[PrepareOptions]) -> dict[str, Any]:
     try:
         return dict(json.loads(run.stdin))
     except ValueError:
@@ -116,13 +116,15 @@ def _secrets(run: Run[PrepareOptions]) -> dict[str, Any]:
 
 
 def _prepare(run: Run[PrepareOptions], instance: Instance, state: NodeState, work: Path) -> None:
-    options, paths, known = run.options, instance.paths, _secrets(run)
-    snapshot = _checked(_obtain(run, instance, known, work), options.quota)
+    options, paths, known = run.options, instance.paths, _parse_stdin(run)
+    snapshot = _checked(_obtain_snapshot(run, instance, known, work), options.quota)
     programs = paths.current / "bin"
     contents = snapshot_file.inspect(programs / "etcdutl", snapshot.file)
     if isinstance(contents, str):
-        raise _unusable(snapshot, contents)
-    if reason := unreadable(snapshot.name, contents.version, software.linked_version(paths)):
+        raise _unusable_error(snapshot, contents)
+    if reason := explain_unreadable(
+        snapshot.name, contents.version, software.linked_version(paths)
+    ):
         refuse(
             Text(
                 "{reason}; no changes were made. Set {etcd_version} to {version} or newer",
@@ -139,10 +141,10 @@ def _prepare(run: Run[PrepareOptions], instance: Instance, state: NodeState, wor
         _restore(instance, state, snapshot, options.number, first - contents.revision)
         scratch = restore_progress.scratch(instance, options.number)
         _raise_raft_index(instance, scratch, first)
-        root.keep_certificate(scratch, known["root"])
+        root.save_certificate(scratch, known["root"])
         chown_to_etcd(scratch)
         _set_logins(run, instance, scratch, known)
-        patroni.note_old_keys(scratch)
+        patroni.save_old_keys(scratch)
     # Sync the data before writing the marker. If a crash left the marker without the data, the
     # switch would take the former data for the restored data.
     files.synchronize_tree(scratch)
@@ -172,20 +174,20 @@ def _set_logins(
     if declared or interim:
         doing("setting the passwords of users in the restored data")
         credentials = Credentials(json.dumps({"name": "root", "password": password}))
-        with root.session(instance, scratch, credentials, run.waits) as session:
+        with root.open_session(instance, scratch, credentials, run.waits) as session:
             logins.admit(session, declared)
             for name in interim:
-                session.settle("auth/user/delete", {"name": name}, NotFound)
+                session.call_with_retries("auth/user/delete", {"name": name}, NotFound)
 
 
-def _obtain(
+def _obtain_snapshot(
     run: Run[PrepareOptions], instance: Instance, known: dict[str, Any], work: Path
 ) -> source.Snapshot:
     options = run.options
     if options.file:
         # The upload is in the login's home, which is the working directory. With sudo, $HOME would
         # be root's home.
-        return source.uploaded(Path.cwd() / options.file, known, work)
+        return source.load_upload(Path.cwd() / options.file, known, work)
     if options.source == OWN:
         return survivor.copy(instance, work, missed_restore=bool(known.get("missed_restore")))
     if is_kept_name(options.source):
@@ -201,14 +203,14 @@ def _checked(snapshot: source.Snapshot, quota: int) -> source.Snapshot:
     try:
         database = database_file.check(snapshot.file)
     except database_file.Damaged as error:
-        raise _unusable(snapshot, str(error)) from None
-    if excess := over_quota(snapshot.name, database.size, quota):
+        raise _unusable_error(snapshot, str(error)) from None
+    if excess := find_quota_problem(snapshot.name, database.size, quota):
         refuse(excess.problem + ". No changes were made; " + excess.fix)
     # A file of a data directory has no checksum at its end.
     return replace(snapshot, options=() if database.has_checksum else ("--skip-hash-check=true",))
 
 
-def _unusable(snapshot: source.Snapshot, reason: str) -> Refusal:
+def _unusable_error(snapshot: source.Snapshot, reason: str) -> Refusal:
     # Suggest a new upload, because a power cut may have truncated the uploaded file.
     again = (
         Text(". If your file is intact, {upload_again}", upload_again=source.UPLOAD_AGAIN)

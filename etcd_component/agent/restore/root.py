@@ -14,7 +14,7 @@ from etcd_component.agent.member.process.scratch_etcd import (
     NotRestorable,
     ScratchEtcd,
     chown_to_etcd,
-    serving,
+    serve,
 )
 from etcd_component.agent.system.process import run
 from etcd_component.agent.system.waits import attempts
@@ -46,10 +46,10 @@ _FOR_EDITS = (
 """Flags with which etcd elects itself at once, and refuses nothing that the member accepted."""
 
 
-def keep_certificate(data: Path, root: Mapping[str, str]) -> None:
+def save_certificate(data: Path, root: Mapping[str, str]) -> None:
     """Save the temporary etcd's `certificate` and `key` from `root` beside the restored data.
 
-    No other etcd trusts this certificate. `session` and `set_password` use it.
+    No other etcd trusts this certificate. `open_session` and `set_password` use it.
     """
     work = data / _WORK
     files.discard(work)
@@ -61,7 +61,7 @@ def keep_certificate(data: Path, root: Mapping[str, str]) -> None:
 
 
 @contextlib.contextmanager
-def session(
+def open_session(
     instance: Instance, data: Path, credentials: Credentials, waits: Waits
 ) -> Iterator[Session]:
     """Run a temporary etcd on the restored `data`, and yield a session of root.
@@ -73,7 +73,7 @@ def session(
         *("--cert-file", str(work / "server.crt"), "--key-file", str(work / "server.key")),
         *("--trusted-ca-file", str(work / "ca.crt")),
     )
-    with serving(program, data, instance.name, work, *tls, *_FOR_EDITS) as etcd:
+    with serve(program, data, instance.name, work, *tls, *_FOR_EDITS) as etcd:
         opened, url = (
             Session(EtcdClient(work), credentials, waits),
             f"https://{LOOPBACK}:{etcd.port}",
@@ -99,15 +99,17 @@ def set_password(programs: Path, data: Path, name: str, password: str, seconds: 
     # certificate as a login. So etcdctl sets a temporary password without blanks, which is then
     # used to set the real one through the gateway.
     first, end = secrets.token_urlsafe(), time.monotonic() + seconds
-    with serving(programs / "etcd", data, name, work, *tls, *trust) as etcd:
+    with serve(programs / "etcd", data, name, work, *tls, *trust) as etcd:
         url = f"https://{LOOPBACK}:{etcd.port}"
         etcdctl = programs / "etcdctl"
-        if not _retry(etcd, end, lambda: _has_root(etcdctl, url, certificate, key, first)):
+        if not _retry(
+            etcd, end, lambda: _set_password_with_etcdctl(etcdctl, url, certificate, key, first)
+        ):
             return
-    with serving(programs / "etcd", data, name, work, *tls) as etcd:
+    with serve(programs / "etcd", data, name, work, *tls) as etcd:
         context = client_context(certificate, certificate, key)
         connection = Connection(f"https://{LOOPBACK}:{etcd.port}", context)
-        _retry(etcd, end, lambda: _change(connection, first, password))
+        _retry(etcd, end, lambda: _change_password(connection, first, password))
 
 
 def _retry(
@@ -129,7 +131,9 @@ def _retry(
     raise NotRestorable(f"{problem}: {reason}")
 
 
-def _has_root(etcdctl: Path, url: str, certificate: Path, key: Path, password: str) -> bool:
+def _set_password_with_etcdctl(
+    etcdctl: Path, url: str, certificate: Path, key: Path, password: str
+) -> bool:
     """Set root's password with etcdctl. Return False if there is no root. Raises ApiError."""
     done = run(
         *(str(etcdctl), "--endpoints", url, "--cacert", str(certificate)),
@@ -142,6 +146,6 @@ def _has_root(etcdctl: Path, url: str, certificate: Path, key: Path, password: s
     return done.ok
 
 
-def _change(connection: Connection, present: str, wanted: str) -> None:
+def _change_password(connection: Connection, present: str, wanted: str) -> None:
     token = connection.log_in({"name": "root", "password": present})
     connection.call("auth/user/changepw", {"name": "root", "password": wanted}, token)

@@ -48,12 +48,12 @@ def require_space(directory: Path, size: int) -> None:
     disks.require_space("the restore", directory, size, "; no changes were made")
 
 
-def uploaded(file: Path, secrets: Mapping[str, Any], work: Path) -> Snapshot:
+def load_upload(file: Path, secrets: Mapping[str, Any], work: Path) -> Snapshot:
     """Return the snapshot that was uploaded to this machine, decrypted if necessary.
 
     Raises Refusal if it is gone or cannot be decrypted.
     """
-    files.keep_upload(file)
+    files.flush_upload(file)
     name = secrets.get("file") or file.name
     if not file.is_file():
         refuse(
@@ -66,7 +66,7 @@ def uploaded(file: Path, secrets: Mapping[str, Any], work: Path) -> Snapshot:
     if not is_encrypted(file):
         return Snapshot(file, name, is_uploaded=True)
     require_space(work, file.stat().st_size)
-    return Snapshot(_decrypted(file, secrets, work), name, is_uploaded=True)
+    return Snapshot(_decrypt(file, secrets, work), name, is_uploaded=True)
 
 
 def fetch(cluster: str, wanted: str, secrets: Mapping[str, Any], work: Path) -> Snapshot:
@@ -79,7 +79,7 @@ def fetch(cluster: str, wanted: str, secrets: Mapping[str, Any], work: Path) -> 
         try:
             for backup in target.listing().backups:
                 if str(backup.name) == wanted:
-                    return _fetched(target, backup, secrets, work)
+                    return _fetch_from_target(target, backup, secrets, work)
         except StoreError as error:  # noqa: PERF203
             faults.append(f"{target.name}: {error}")
     why = f" ({'; '.join(faults)})" if faults else ""
@@ -89,13 +89,13 @@ def fetch(cluster: str, wanted: str, secrets: Mapping[str, Any], work: Path) -> 
     )
 
 
-def _fetched(
+def _fetch_from_target(
     target: Target, backup: StoredBackup, secrets: Mapping[str, Any], work: Path
 ) -> Snapshot:
-    manifest = target.manifest_of(backup, work)
+    manifest = target.fetch_manifest(backup, work)
     require_space(work, manifest.stored_size + (manifest.size if backup.is_encrypted else 0))
     stored = target.fetch(backup, manifest, work)
-    snapshot = _decrypted(stored, secrets, work) if backup.is_encrypted else stored
+    snapshot = _decrypt(stored, secrets, work) if backup.is_encrypted else stored
     return Snapshot(snapshot, f"{backup.name} from {target.name}", manifest.taken)
 
 
@@ -108,7 +108,7 @@ def targets(cluster: str, wanted: str, secrets: Mapping[str, Any]) -> list[Targe
     ]
 
 
-def _decrypted(stored: Path, secrets: Mapping[str, Any], work: Path) -> Path:
+def _decrypt(stored: Path, secrets: Mapping[str, Any], work: Path) -> Path:
     if not secrets["identities"]:
         refuse(
             Coded(

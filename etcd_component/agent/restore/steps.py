@@ -115,7 +115,7 @@ def switch(run: Run[SwitchOptions]) -> None:
                 instead=instead,
             )
         )
-    session = Session.of(run)
+    session = Session.from_run(run)
     session.choose([instance.client_url])
     alarms.disarm(session, instance.name)
     if prepared.uploaded:
@@ -129,7 +129,7 @@ def _keep_patroni_current(
     run: Run[SwitchOptions], instance: Instance, state: NodeState, prepared: Prepared
 ) -> None:
     try:
-        patroni.keep_current(run, instance, state, prepared)
+        patroni.carry_over_keys(run, instance, state, prepared)
     except (ApiError, Damaged, NotRestorable, Refusal) as error:
         refuse(
             Coded(
@@ -206,8 +206,8 @@ def give_up(
                     )
                 )
             continue
-        serves = instance.own_among(members) is None
-        decision = table.during(Operation.RESTORE, Operation.REVERT, is_irreversible=serves)
+        serves = instance.find_own_entry(members) is None
+        decision = table.decide_during(Operation.RESTORE, Operation.REVERT, is_irreversible=serves)
         if decision.is_refused:
             message = Coded(
                 decision.rule,
@@ -218,7 +218,7 @@ def give_up(
                 instance_name=instance.name,
                 number=number,
             )
-            refuse(decision.named(message))
+            refuse(decision.append_rule(message))
     prepared = state.prepared_restore
     if state.is_switching_to_restore(number):
         # This member was interrupted when it began to serve the restored data.

@@ -40,12 +40,12 @@ def copy(instance: Instance, work: Path, *, missed_restore: bool = False) -> Sna
         refuse(f"{name} has no data ({database} is missing); no changes were made")
     _start(instance, client)
     state = node_state.read(instance.paths)  # The start may have fenced the member.
-    if not (missed_restore or record.fenced(instance, state)):
+    if not (missed_restore or record.known_replacement(instance, state)):
         _refuse_with_leader(instance, client)
-        _refuse_older(instance, client, record.peers(instance))
+        _refuse_if_peer_is_newer(instance, client, record.peers(instance))
     elif not client.has_leader(instance.client_url):
         own, answers = wal.cluster_id(instance.data), check.Poll(client).ask(record.peers(instance))
-        _refuse_older(
+        _refuse_if_peer_is_newer(
             instance, client, [peer for peer in answers if answers[peer].cluster_id == own]
         )
     require_space(work, database.stat().st_size)
@@ -69,7 +69,7 @@ def _start(instance: Instance, client: EtcdClient) -> None:
     readiness.start(instance)
     for _ in attempts(_START_SECONDS):
         answers = client.members_or_none(instance.peer_url) is not None
-        if answers or record.fenced(instance, node_state.read(instance.paths)):
+        if answers or record.known_replacement(instance, node_state.read(instance.paths)):
             return
 
 
@@ -91,7 +91,7 @@ def _refuse_with_leader(instance: Instance, client: EtcdClient) -> None:
         )
 
 
-def _refuse_older(instance: Instance, client: EtcdClient, peers: list[Peer]) -> None:
+def _refuse_if_peer_is_newer(instance: Instance, client: EtcdClient, peers: list[Peer]) -> None:
     """Raise Refusal if a peer has newer data, and warn of peers that do not answer.
 
     The peer ports are queried, because members without a quorum answer only there.

@@ -67,7 +67,7 @@ def terms(paths: Paths) -> str:
     return claimed.terms if claimed else ""
 
 
-def held(paths: Paths) -> Held:
+def read_holder(paths: Paths) -> Held:
     """Return which instance of the cluster is on this machine, and which stack owns it."""
     claimed = read(paths)
     name, owner = (claimed.name, claimed.owner) if claimed else ("", "")
@@ -79,7 +79,7 @@ def authorize(run: Run) -> Verdict:
     """Return the verdict on whether the claim lets the command run on this machine."""
     options = run.options
     return authorization(
-        held(run.paths),
+        read_holder(run.paths),
         options.meant,
         options.owner,
         removes=run.command.removes or (isinstance(options, RemovableOptions) and options.remove),

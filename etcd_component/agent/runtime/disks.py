@@ -36,7 +36,7 @@ def require_space(
     arguments.
     """
     members = members_on(directory)
-    spare = disk.floor(members) if stays else disk.spare(members)
+    spare = disk.floor_bytes(members) if stays else disk.spare_bytes(members)
     host.require_space(purpose, directory, size, outcome, spare)
 
 
@@ -60,7 +60,7 @@ def members_on(directory: Path, without: str = "") -> tuple[Footprint, ...]:
     )
 
 
-def of_instance(instance: Instance) -> tuple[Disk, ...]:
+def observe_all(instance: Instance) -> tuple[Disk, ...]:
     """Return the instance's data disk, followed by other local disks that hold its backups."""
     settings = BackupSettings.find(instance.paths)
     directories = {_device(instance.real): instance.real}
@@ -106,7 +106,7 @@ def _local_backups(instance: Instance, disk: Path, settings: BackupSettings) -> 
         file
         for directory in set(here.values())
         for file in _backups(directory)
-        if (name := backup_names.split(file.name)[0])
+        if (name := backup_names.split_file_name(file.name)[0])
         and (name.cluster, name.stack) == (instance.cluster, settings.stack)
     )
     return LocalBackups(
@@ -140,7 +140,7 @@ def _uses(disk: Path) -> Iterator[DiskUse]:
 
 def _backups(directory: Path) -> list[Path]:
     try:
-        return [file for file in directory.iterdir() if backup_names.split(file.name)[0]]
+        return [file for file in directory.iterdir() if backup_names.split_file_name(file.name)[0]]
     except OSError:
         return []
 
@@ -164,7 +164,9 @@ def _is_on(directory: Path, disk: Path) -> bool:
 def is_remote(directory: Path) -> bool:
     """Return whether the path crosses a remote file system, without contacting its server."""
     kinds = {mount.point: mount.kind for mount in host.mounts()}
-    return any(kinds.get(path, "").startswith(_REMOTE) for path in host.way_to(directory))
+    return any(
+        kinds.get(path, "").startswith(_REMOTE) for path in host.iter_visited_paths(directory)
+    )
 
 
 def _device(directory: Path) -> str:

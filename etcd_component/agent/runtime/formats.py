@@ -17,7 +17,7 @@ from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine import monitor_paths as monitor
 from etcd_component.shared.machine import paths
 from etcd_component.shared.machine.owner_file import OWNER_FILE
-from etcd_component.shared.values.parsing import captured
+from etcd_component.shared.values.parsing import first_group
 
 CURRENT = "0.3"
 """A format has the name of the first release that wrote it."""
@@ -33,8 +33,8 @@ def require_known_on_node(options: Options) -> None:
     """
     converts = _may_convert(options)
     for directory in sorted(paths.CONFIGURATIONS.glob("*")):
-        if not is_of_first(directory):
-            _require_known(directory, _recorded(directory / "claim"))
+        if not is_of_first_release(directory):
+            _require_known(directory, _read_format(directory / "claim"))
         elif not converts:
             _require_known(directory, _SHELL)
     if data := data_to_check(options):
@@ -54,8 +54,8 @@ def data_to_check(options: Options) -> Path | None:
 def require_known_data(data: Path) -> None:
     """Raise Refusal if a data directory has an unknown format."""
     # Reading below an automount without its disk would block.
-    if not mounts.missing(data, seconds=mounts.BRIEF):
-        _require_known(data, _recorded(data / OWNER_FILE))
+    if not mounts.find_missing(data, seconds=mounts.BRIEF):
+        _require_known(data, _read_format(data / OWNER_FILE))
 
 
 def require_known_on_monitor(options: Options) -> None:
@@ -64,20 +64,20 @@ def require_known_on_monitor(options: Options) -> None:
     is_shell = files.read_bytes(monitor.PROGRAM).startswith(b"#!/bin/sh\n")
     is_old = is_shell and monitor.OWNER.exists() and not monitor.FORMAT.exists()
     if not is_old:
-        _require_known(monitor.CONFIGURATION, _recorded(monitor.FORMAT))
-    elif options.owner != monitor.recorded(monitor.OWNER):
+        _require_known(monitor.CONFIGURATION, _read_format(monitor.FORMAT))
+    elif options.owner != monitor.read_value(monitor.OWNER):
         _require_known(monitor.CONFIGURATION, _SHELL)
 
 
-def is_of_first(directory: Path) -> bool:
+def is_of_first_release(directory: Path) -> bool:
     """Return whether an instance's directory has files of release 0.1, which `claim` converts."""
     # A claim does not rule out 0.1, because release 0.2 claimed such machines.
-    return bool(first_owner(directory)) or files.has_content(directory / "seat.yaml")
+    return bool(first_release_owner(directory)) or files.has_content(directory / "seat.yaml")
 
 
-def first_owner(directory: Path) -> str:
+def first_release_owner(directory: Path) -> str:
     """Return the stack that owns an instance of release 0.1; empty for any other instance."""
-    return captured(r"\A([0-9a-f]{16})\n\Z", files.read_text(directory / "owner"))
+    return first_group(r"\A([0-9a-f]{16})\n\Z", files.read_text(directory / "owner"))
 
 
 def _may_convert(options: Options) -> bool:
@@ -85,11 +85,11 @@ def _may_convert(options: Options) -> bool:
     if not (isinstance(options, PreflightOptions) and options.owner):
         return False
     own = paths.Paths(options.cluster)
-    claimed = captured(r"^owner=(.*)$", files.read_text(own.claim))
-    return options.owner == (first_owner(own.etc) or claimed)
+    claimed = first_group(r"^owner=(.*)$", files.read_text(own.claim))
+    return options.owner == (first_release_owner(own.etc) or claimed)
 
 
-def _recorded(file: Path) -> str:
+def _read_format(file: Path) -> str:
     """Return the format in a file's line `format=`, which all later formats must keep."""
     text = files.read_text(file) if files.has_content(file) else ""
     match = re.search(r"^format=(.{0,20})", text, re.MULTILINE)

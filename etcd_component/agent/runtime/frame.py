@@ -16,7 +16,7 @@ from etcd_component.agent.runtime.options import NodeOptions, Options
 from etcd_component.agent.runtime.parsing import parse
 from etcd_component.agent.system import locking, process
 from etcd_component.agent.system.waits import Waits
-from etcd_component.etcd_api.errors import ApiError, may_pass
+from etcd_component.etcd_api.errors import ApiError, is_transient
 from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
 from etcd_component.shared.io import output, write_errors
 from etcd_component.shared.io.output import Refusal, complain, refuse
@@ -164,27 +164,29 @@ def main(program: Program, argv: Sequence[str]) -> int:
         if not argv or argv[0] in {"help", "-h", "--help"}:
             print(usage(program))
             return 0
-        run = _read(program, argv)
+        run = _parse_command_line(program, argv)
         _execute(run)
     except Refusal as refusal:
         text = (
-            _with_cause(run, refusal.problem, refusal.scope) if isinstance(refusal, Symptom) else ""
+            _explain_failure(run, refusal.problem, refusal.scope)
+            if isinstance(refusal, Symptom)
+            else ""
         )
         _fail(program, text or str(refusal), refusal.details)
         return refusal.status
     except (Stopped, KeyboardInterrupt):
-        text = f"stopped while {output.being_done()}; it is safe to run this again"
+        text = f"stopped while {output.current_activity()}; it is safe to run this again"
         return _fail(program, text)
     except TimeLimit:
         assert run is not None
-        symptom = f"gave up after {run.limit} s while {output.being_done()}"
-        text = _with_cause(run, symptom, CauseScope.UNKNOWN)
-        _fail(program, text or _gave_up(run), program.last_words(run))
+        symptom = f"gave up after {run.limit} s while {output.current_activity()}"
+        text = _explain_failure(run, symptom, CauseScope.UNKNOWN)
+        _fail(program, text or _timeout_message(run), program.last_words(run))
         return _TIMED_OUT
     except ApiError as error:
-        text = f"failed while {output.being_done()}: " + str(error)
-        scope = CauseScope.ANY if may_pass(error) else CauseScope.UNKNOWN
-        return _fail(program, _with_cause(run, text, scope) or text + ". Run this again")
+        text = f"failed while {output.current_activity()}: " + str(error)
+        scope = CauseScope.ANY if is_transient(error) else CauseScope.UNKNOWN
+        return _fail(program, _explain_failure(run, text, scope) or text + ". Run this again")
     except BrokenPipeError:
         # The reader closed the pipe.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
@@ -193,12 +195,12 @@ def main(program: Program, argv: Sequence[str]) -> int:
         path = Path(str(error.filename)) if error.filename else None
         advice = write_errors.advice(path, error.errno)
         where = f" ({error.filename})" if error.filename else ""
-        text = f"failed while {output.being_done()}: {error.strerror or error}{where}"
+        text = f"failed while {output.current_activity()}: {error.strerror or error}{where}"
         return _fail(program, f"{text}. {advice} and run this again")
     return 0
 
 
-def _read(program: Program, argv: Sequence[str]) -> Run[Options]:
+def _parse_command_line(program: Program, argv: Sequence[str]) -> Run[Options]:
     command = program.commands.get(argv[0])
     if command is None:
         complain(usage(program))
@@ -209,7 +211,7 @@ def _read(program: Program, argv: Sequence[str]) -> Run[Options]:
     if command.needs_root and os.geteuid() != 0:
         refuse("only root can do this; run it with sudo")
     with output.refusing(ValueError):
-        waits = Waits.configured()
+        waits = Waits.from_environment()
     return Run(program, argv[0], command, options, waits)
 
 
@@ -271,7 +273,7 @@ def _load(reference: str) -> Any:
 
 def _set_limit(run: Run[Options]) -> None:
     def be_gone(_signal: int, _frame: Any) -> None:
-        os.write(2, f"{run.program.name}: {printable(_gave_up(run))}\n".encode())
+        os.write(2, f"{run.program.name}: {printable(_timeout_message(run))}\n".encode())
         os._exit(_TIMED_OUT)
 
     def give_up(_signal: int, _frame: Any) -> None:
@@ -284,12 +286,12 @@ def _set_limit(run: Run[Options]) -> None:
     signal.alarm(run.limit)
 
 
-def _gave_up(run: Run[Options]) -> str:
-    doing = output.being_done()
+def _timeout_message(run: Run[Options]) -> str:
+    doing = output.current_activity()
     return f"gave up after {run.limit} s while {doing}; it is safe to run this again"
 
 
-def _with_cause(run: Run[Options] | None, symptom: str, scope: CauseScope) -> str:
+def _explain_failure(run: Run[Options] | None, symptom: str, scope: CauseScope) -> str:
     """Return the message of a failed step with the cause that the probes find, or ""."""
     if run is None or not (run.program.explain and run.command.limit):
         return ""

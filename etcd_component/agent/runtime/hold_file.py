@@ -26,12 +26,12 @@ _FORMAT = 1
 
 def read(paths: Paths) -> Hold:
     """Return the hold; an empty one if it is missing or cannot be read."""
-    return _decoded(paths) or Hold()
+    return _read_or_none(paths) or Hold()
 
 
 def require(paths: Paths) -> Hold:
     """Return the hold, for a command that takes access away. Raises Refusal if it is unreadable."""
-    hold = _decoded(paths)
+    hold = _read_or_none(paths)
     if hold is None:
         refuse(
             Text(
@@ -50,7 +50,7 @@ def require(paths: Paths) -> Hold:
 
 def write(paths: Paths, hold: Hold, options: NodeOptions) -> None:
     """Replace the hold. Raises Refusal."""
-    owner = claim_file.held(paths).owner
+    owner = claim_file.read_holder(paths).owner
     _store(paths, hold, {"format": _FORMAT, "owner": owner, "counters": _counters(options)})
 
 
@@ -77,7 +77,7 @@ def _document(paths: Paths) -> dict[str, Any]:
     return json_object(files.read_text(paths.hold))
 
 
-def _decoded(paths: Paths) -> Hold | None:
+def _read_or_none(paths: Paths) -> Hold | None:
     if not paths.hold.exists():
         return Hold()
     document = _document(paths)
@@ -89,7 +89,7 @@ def _decoded(paths: Paths) -> Hold | None:
         return None
     # Ignore the hold of a former stack, because the stack that has adopted the member would never
     # lift it.
-    return hold if document.get("owner") == claim_file.held(paths).owner else Hold()
+    return hold if document.get("owner") == claim_file.read_holder(paths).owner else Hold()
 
 
 def _store(paths: Paths, hold: Hold, heading: dict[str, Any]) -> None:

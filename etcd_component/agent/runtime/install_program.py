@@ -39,17 +39,17 @@ def install(path: Path) -> None:
     sent, there = files.read_bytes(running), files.read_bytes(path)
     desired = (_checksum(sent), _MAGIC)
     has_launcher = there.startswith(launcher.script(sys.executable))
-    if has_launcher and _noted(there) == desired and _is_ours(path):
+    if has_launcher and _read_comment(there) == desired and _is_ours(path):
         return
     try:
-        content = installed(sent, sys.executable)
+        content = build_content(sent, sys.executable)
     except zipfile.BadZipFile:
         refuse(f"{running} is not the program as it was packed; run `pulumi up` to upload it")
     files.make_directory(path.parent)
     files.atomic_write(path, content, _MODE)
 
 
-def installed(sent: bytes, interpreter: str) -> bytes:
+def build_content(sent: bytes, interpreter: str) -> bytes:
     """Return the content to install, built from an uploaded or an installed program.
 
     Raises BadZipFile.
@@ -57,7 +57,7 @@ def installed(sent: bytes, interpreter: str) -> bytes:
     with zipfile.ZipFile(io.BytesIO(sent)) as archive:
         names = [name for name in archive.namelist() if name.endswith(".py")]
         sources = {name: archive.read(name) for name in names}
-    body = _compiled(launcher.script(interpreter), sources)
+    body = _pack_with_byte_code(launcher.script(interpreter), sources)
     comment = f"{_checksum(sent)} {_MAGIC} {hashlib.sha256(body).hexdigest()}"
     return body[:-2] + struct.pack("<H", _COMMENT) + comment.encode()
 
@@ -72,10 +72,10 @@ def installed_sha256(path: Path = PROGRAM) -> str:
 
 
 def _checksum(content: bytes) -> str:
-    return _noted(content)[0] or hashlib.sha256(content).hexdigest()
+    return _read_comment(content)[0] or hashlib.sha256(content).hexdigest()
 
 
-def _noted(content: bytes) -> tuple[str, str]:
+def _read_comment(content: bytes) -> tuple[str, str]:
     """Return the upload's checksum and the byte code version from an installed archive.
 
     Both are empty if the comment is missing or does not match the body.
@@ -94,12 +94,12 @@ def _is_ours(path: Path) -> bool:
     return (status.st_mode, status.st_uid) == (stat.S_IFREG | _MODE, os.geteuid())
 
 
-def _compiled(start: bytes, sources: dict[str, bytes]) -> bytes:
+def _pack_with_byte_code(start: bytes, sources: dict[str, bytes]) -> bytes:
     packed = io.BytesIO(start)
     packed.seek(0, io.SEEK_END)
     with zipfile.ZipFile(packed, "w", zipfile.ZIP_STORED) as archive:
         for name, source in sources.items():
-            code = importer.compiled(name, source)
+            code = importer.compile_module(name, source)
             # The flag says that Python does not check the hash of the source. That hash stays zero,
             # because some Pythons of RHEL cannot compute it in FIPS mode.
             head = importlib.util.MAGIC_NUMBER + struct.pack("<IQ", 1, 0)

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.runtime import node_state
-from etcd_component.etcd_api.members import at_peer_url
+from etcd_component.etcd_api.members import find_by_peer_url
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.members.configuration import client_url_in
@@ -86,6 +86,6 @@ class Instance:
             by_url.setdefault(peer.url, peer)
         return [peer for peer in by_url.values() if peer.url not in self.peer_urls]
 
-    def own_among(self, members: tuple[Member, ...]) -> Member | None:
+    def find_own_entry(self, members: tuple[Member, ...]) -> Member | None:
         """Return this instance's entry in a member list, even while its peer URL is changing."""
-        return at_peer_url(members, self.peer_urls)
+        return find_by_peer_url(members, self.peer_urls)

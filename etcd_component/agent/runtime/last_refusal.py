@@ -13,7 +13,7 @@ from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.runtime.options import RemovableOptions
 from etcd_component.shared.diagnosis.symptom import Symptom
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import Refusal, rendered
+from etcd_component.shared.io.output import Refusal, render_for_reader
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -37,7 +37,7 @@ def recording(run: Run) -> Iterator[None]:
     removes = isinstance(run.options, RemovableOptions) and run.options.remove
     is_step = run.has_result and run.command.limit and not removes
     # A machine that this stack has not claimed must stay as it was.
-    if not (is_step and claim_file.held(run.paths).owner == run.options.owner):
+    if not (is_step and claim_file.read_holder(run.paths).owner == run.options.owner):
         yield
         return
     file = run.paths.last_refusal
@@ -50,7 +50,7 @@ def recording(run: Run) -> Iterator[None]:
     except Symptom:
         raise  # Not recorded: the status checks the cluster's health itself.
     except Refusal as refusal:
-        text = " ".join(rendered(str(refusal)).split())[:_MAX_LENGTH]
+        text = " ".join(render_for_reader(str(refusal)).split())[:_MAX_LENGTH]
         with contextlib.suppress(Refusal):
             files.atomic_write(file, f"{run.word}\n{text}", 0o600)
         raise

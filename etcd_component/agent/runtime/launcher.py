@@ -50,7 +50,7 @@ def script(preferred: str) -> bytes:
     ).encode()
 
 
-def lost_python(program: Path) -> str:
+def find_broken_python(program: Path) -> str:
     """Return the Python that a program of release 0.2 to 0.6 is tied to, if it is broken."""
     named = re.match(rb"#!(/\S+) -ISXutf8\n", files.read_bytes(program))
     python = named[1].decode(errors="replace") if named else ""

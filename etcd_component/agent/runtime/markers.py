@@ -322,7 +322,7 @@ def require_peer_names(paths: Paths) -> None:
     files.remove(paths.any_peer_name)
 
 
-def _of_stack(paths: Paths) -> tuple[Path, ...]:
+def _files_of_stack(paths: Paths) -> tuple[Path, ...]:
     """Return the files that only matter to the stack that wrote them. The claim comes last."""
     counters = (paths.rejoined, paths.rejoin_begun, paths.repaired)
     return (*counters, paths.desired_access, paths.left_behind, paths.guard, paths.claim)
@@ -330,7 +330,7 @@ def _of_stack(paths: Paths) -> tuple[Path, ...]:
 
 def begin_takeover(paths: Paths) -> None:
     """Keep a copy of the files of the stack that the member is taken from."""
-    kept = {path.name: files.read_text(path) for path in _of_stack(paths) if path.exists()}
+    kept = {path.name: files.read_text(path) for path in _files_of_stack(paths) if path.exists()}
     files.atomic_write(paths.former_stack, f"{json.dumps(kept, indent=1)}\n")
 
 
@@ -341,12 +341,12 @@ def note_superseded(paths: Paths, owners: Iterable[str]) -> None:
 
 def forget_files_of_stack(paths: Paths) -> None:
     """Delete what `begin_takeover` has copied, except the claim."""
-    files.remove(*_of_stack(paths)[:-1])
+    files.remove(*_files_of_stack(paths)[:-1])
 
 
 def put_back_files_of_stack(paths: Paths, kept: Mapping[str, str]) -> None:
     """Restore the files to their state at `begin_takeover`."""
-    for path in _of_stack(paths):
+    for path in _files_of_stack(paths):
         if path.name in kept:
             files.atomic_write(path, kept[path.name])
         else:

@@ -39,16 +39,16 @@ _Value = TypeVar("_Value")
 def read(paths: Paths) -> NodeState:
     """Return an instance's current state. A damaged marker does not block reading the others."""
     membership, is_in_use = files.read_text(paths.membership), paths.guard.exists()
-    former_version, former_configuration = _before_version_change(paths)
+    former_version, former_configuration = _read_former_version(paths)
     rejoin_begun = _rejoin_begun(paths)
-    prepared = _decoded(paths.restore_prepared, lambda values: Prepared(**values))
+    prepared = _read_json(paths.restore_prepared, lambda values: Prepared(**values))
     is_stopped = paths.restore_stopped.exists()
     restore_done = _number(paths.restored)
     has_prepared = prepared.number > restore_done if prepared else paths.restore_prepared.exists()
     if is_stopped and restore_done and not has_prepared:
         is_stopped = not _has_outlived_restore(paths, membership)
-    former_stack = _decoded(paths.former_stack, dict)
-    is_adopted, adoption = paths.adoption.exists(), _decoded(paths.adoption, _adoption)
+    former_stack = _read_json(paths.former_stack, dict)
+    is_adopted, adoption = paths.adoption.exists(), _read_json(paths.adoption, _adoption)
     has_hiding_marker = paths.hidden.exists()
     return NodeState(
         has_membership=files.has_content(paths.membership),
@@ -57,7 +57,7 @@ def read(paths: Paths) -> NodeState:
         initial_cluster=value_in(membership, "initial-cluster"),
         has_written_data=paths.identity.exists(),
         data_ids=files.read_text(paths.identity).strip(),
-        joined_at=files.modified(paths.identity),
+        joined_at=files.mtime_of(paths.identity),
         knows_peers=paths.known_peers.exists(),
         known_peers=known_peers(paths),
         has_left=has_left(paths),
@@ -70,7 +70,7 @@ def read(paths: Paths) -> NodeState:
         has_safeguard=is_in_use and files.read_text(paths.guard) != SAFEGUARD_OFF,
         repair_done=_number(paths.repaired),
         started_with=started_with(paths),
-        started_at=files.modified(paths.started),
+        started_at=files.mtime_of(paths.started),
         version=Path(files.link_target(paths.current)).name,
         former_version=former_version,
         former_configuration=former_configuration,
@@ -79,7 +79,7 @@ def read(paths: Paths) -> NodeState:
         moved_from=files.read_text(paths.moved_from).strip(),
         moved_peers=_peers(paths.moved_peers),
         former_peer_url=former_peer_url(paths),
-        endpoint_changed_at=files.modified(paths.new_endpoint),
+        endpoint_changed_at=files.mtime_of(paths.new_endpoint),
         is_changing_endpoint=paths.new_endpoint.exists()
         and not files.has_content(paths.new_endpoint),
         rejoin_done=_number(paths.rejoined),
@@ -90,7 +90,7 @@ def read(paths: Paths) -> NodeState:
         prepared_restore=prepared if has_prepared else None,
         restore_request=_restore_request(paths),
         is_stopped_for_restore=is_stopped,
-        replaced=_decoded(paths.fenced, lambda values: _replaced(values, restore_done)),
+        replaced=_read_json(paths.fenced, lambda values: _decode_replaced(values, restore_done)),
         members_seen=members_seen(paths),
         left_behind=_peers(paths.left_behind),
         adoption_record=adoption,
@@ -114,7 +114,7 @@ def known_peers(paths: Paths) -> tuple[Peer, ...]:
 
 def members_seen(paths: Paths) -> tuple[Seen, ...]:
     """Return the member list that the fence keeps up to date."""
-    return _decoded(paths.members_seen, _members) or ()
+    return _read_json(paths.members_seen, _members) or ()
 
 
 def started_with(paths: Paths) -> str:
@@ -177,7 +177,7 @@ def _peers(path: Path) -> tuple[Peer, ...]:
     return tuple(parse_peers(files.read_text(path)))
 
 
-def _decoded(path: Path, decode: Callable[[Any], _Value]) -> _Value | None:
+def _read_json(path: Path, decode: Callable[[Any], _Value]) -> _Value | None:
     """Return the value in a JSON file; None if the file is missing or damaged."""
     try:
         return decode(json.loads(files.read_bytes(path)))
@@ -196,7 +196,7 @@ def _adoption_fault(paths: Paths) -> str:
     )
 
 
-def _replaced(values: Any, restore_done: int) -> Replaced | None:
+def _decode_replaced(values: Any, restore_done: int) -> Replaced | None:
     replaced = Replaced(**values)
     return replaced if replaced.number > restore_done else None
 
@@ -205,7 +205,7 @@ def _members(entries: Any) -> tuple[Seen, ...]:
     return tuple(Seen(**entry) for entry in entries)
 
 
-def _before_version_change(paths: Paths) -> tuple[str, str]:
+def _read_former_version(paths: Paths) -> tuple[str, str]:
     """Return the former version, and etcd's configuration for it."""
     heading, _, configuration = files.read_text(paths.former_configuration).partition("\n")
     if not heading.startswith(VERSION_HEADING):
@@ -226,4 +226,4 @@ def _restore_request(paths: Paths) -> RestoreRequest | None:
 
 def _bootstrap_permit(paths: Paths) -> BootstrapPermit | None:
     pid = _number(paths.bootstrapping)
-    return BootstrapPermit(pid, files.modified(paths.bootstrapping)) if pid else None
+    return BootstrapPermit(pid, files.mtime_of(paths.bootstrapping)) if pid else None

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 def directories(paths: Paths, data: Path) -> list[Path]:
     """Return the agent's directories that exist in `data`, sorted. Raises OSError."""
     if not paths.own_data.exists():
-        return _unlisted(paths, data)
+        return _infer_directories(paths, data)
     names = paths.own_data.read_text(encoding="utf-8", errors="replace").split()
     return sorted(path for path in data.glob("*") if path.name in names)
 
@@ -35,7 +35,7 @@ def record(paths: Paths, data: Path, *new: Path) -> None:
     files.atomic_write(paths.own_data, "".join(f"{name}\n" for name in names))
 
 
-def _unlisted(paths: Paths, data: Path) -> list[Path]:
+def _infer_directories(paths: Paths, data: Path) -> list[Path]:
     """Recognise the agent's directories by their names and contents, if the list is missing.
 
     Releases up to 0.7 kept no list, and a reinstalled system has lost it.
@@ -45,7 +45,7 @@ def _unlisted(paths: Paths, data: Path) -> list[Path]:
     unfinished = {f"restore-{number}" for number in noted if not state.is_past_restore(number)}
     found = [
         path
-        for path in files.matching(data, r"restore-\d+")
+        for path in files.list_matching(data, r"restore-\d+")
         # Only the agent's restores put a key at `root/server.key`.
         if path.name in unfinished or (path / "root/server.key").exists()
     ]

@@ -52,11 +52,11 @@ def parse(kind: type[_T], program: str, argv: Sequence[str], about: str = "") ->
             help=text
             + (" (repeatable)" if repeats else f" (default: {default})" if default else ""),
         )
-    values = vars(parser.parse_args([*_attached(argv, counts)]))
+    values = vars(parser.parse_args([*_attach_values(argv, counts)]))
     return kind(**{name: tuple(v) if isinstance(v, list) else v for name, v in values.items()})
 
 
-def _attached(argv: Sequence[str], counts: Mapping[str, int]) -> Iterator[str]:
+def _attach_values(argv: Sequence[str], counts: Mapping[str, int]) -> Iterator[str]:
     """Yield each option joined with its values into one word.
 
     A value may be any text, but argparse would take `-x` for an option and drop `--`.

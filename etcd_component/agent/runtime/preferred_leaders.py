@@ -15,11 +15,11 @@ if TYPE_CHECKING:
 
 def write(paths: Paths, names: Sequence[str]) -> None:
     """Record the names for the stack that has claimed the machine."""
-    lines = (claim_file.held(paths).owner, *names)
+    lines = (claim_file.read_holder(paths).owner, *names)
     files.atomic_write(paths.preferred_leaders, "".join(f"{line}\n" for line in lines))
 
 
 def read(paths: Paths) -> tuple[str, ...]:
     """Return the names; none if another stack has adopted the member since they were written."""
     owner, _, names = files.read_text(paths.preferred_leaders).partition("\n")
-    return tuple(names.split()) if names and owner == claim_file.held(paths).owner else ()
+    return tuple(names.split()) if names and owner == claim_file.read_holder(paths).owner else ()

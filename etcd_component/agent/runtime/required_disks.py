@@ -35,14 +35,14 @@ _WITH_SNAPSHOTS = {"backup", "backup-first", "backup-replaced", "backup-verify",
 """The commands that prepare a snapshot in `Paths.backup_work`."""
 
 
-def missing(paths: Paths, data: str = "", seconds: float = mounts.PATIENT) -> Missing | None:
+def find_missing(paths: Paths, data: str = "", seconds: float = mounts.PATIENT) -> Missing | None:
     """Return a missing disk of the instance's data, configuration or programs, or None.
 
     `data` is the data directory; by default the one that the machine has recorded.
     """
     data = data or recorded_data(paths)
-    found = mounts.missing_for_data(Path(data), seconds) if data else None
-    return found or mounts.missing(paths.etc, paths.current, seconds=seconds)
+    found = mounts.find_missing_for_data(Path(data), seconds) if data else None
+    return found or mounts.find_missing(paths.etc, paths.current, seconds=seconds)
 
 
 def recorded_data(paths: Paths) -> str:
@@ -54,14 +54,14 @@ def recorded_data(paths: Paths) -> str:
 
 def require(run: Run) -> None:
     """Raise Refusal if the command would write, delete or start on a disk that is missing."""
-    found = missing(run.paths) if uses_data(run) else None
+    found = find_missing(run.paths) if uses_data(run) else None
     # Skip `backup-first --local`, the extra backup of a second voter. It checks this disk itself,
     # because it must not fail the update.
     is_optional = isinstance(run.options, BackupFirstOptions) and run.options.local
     if found is None and run.word in _WITH_SNAPSHOTS and not is_optional:
-        found = mounts.missing(run.paths.backup_work)
+        found = mounts.find_missing(run.paths.backup_work)
     if found:
-        name = claim_file.held(run.paths).name or run.paths.cluster
+        name = claim_file.read_holder(run.paths).name or run.paths.cluster
         refuse(Text("{name}: {found}. Then run this again", name=name, found=str(found)))
 
 

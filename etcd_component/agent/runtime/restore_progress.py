@@ -11,7 +11,7 @@ from etcd_component.agent.runtime import markers, own_data
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.shared.restore.kept_data import replaced_by_restore
+from etcd_component.shared.restore.kept_data import restore_number_of
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -77,5 +77,5 @@ def label(number: int) -> str:
 def former_data(instance: Instance, numbers: range) -> list[Path]:
     """Return the directories of the data that the restores with these numbers have replaced."""
     own = own_data.directories(instance.paths, instance.real)
-    found = ((replaced_by_restore(path.name), path) for path in own)
+    found = ((restore_number_of(path.name), path) for path in own)
     return sorted(path for number, path in found if number is not None and number in numbers)

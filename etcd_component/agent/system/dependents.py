@@ -20,7 +20,7 @@ from etcd_component.shared.machine.dependent_units import (
     STOP_PROPAGATED,
     UPHOLDS,
     Dependent,
-    running_with,
+    select_running,
 )
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ _PACKAGED = re.compile(r"^(/usr)?/lib/systemd/")
 _Shown = dict[str, list[str]]
 
 
-def of(unit: str) -> tuple[Dependent, ...]:
+def find(unit: str) -> tuple[Dependent, ...]:
     """Return the dependents of a unit, under any of its names. The unit need not exist."""
     own, found = _show(unit), []
     for listing, setting in _SETTINGS.items():
@@ -65,7 +65,7 @@ def of(unit: str) -> tuple[Dependent, ...]:
 
 def announce(unit: str, setting: str) -> None:
     """Warn of the running units that the next job stops through the dependency `setting`."""
-    for each in running_with(of(unit), setting):
+    for each in select_running(find(unit), setting):
         units = " ".join(each.affected)
         start = f"; then run `systemctl start {units}`"
         warn(f"this stops {units}, because {each.cause}. Fix: " + each.fix + start, is_urgent=True)
@@ -73,7 +73,7 @@ def announce(unit: str, setting: str) -> None:
 
 def require_none(unit: str, denial: str, *settings: str) -> None:
     """Raise Refusal if a running unit depends on `unit` through one of these settings."""
-    if found := running_with(of(unit), *settings):
+    if found := select_running(find(unit), *settings):
         refuse(f"{denial}: {'. '.join(map(str, found))}. Then run this again")
 
 

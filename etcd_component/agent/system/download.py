@@ -135,7 +135,7 @@ class _Transfer(threading.Thread):
                     self._copy(stream.read, os.fstat(stream.fileno()).st_size)
             else:
                 connect = min(_CONNECT_SECONDS, self._stall)
-                with mirror.opened(self._address, connect, 2 * self._stall) as response:
+                with mirror.open_url(self._address, connect, 2 * self._stall) as response:
                     self._copy(response.read1, response.length or 0)
         except (OSError, http.client.HTTPException, ValueError, ProxyError) as error:
             passes = mirror.may_pass(error) and not is_file

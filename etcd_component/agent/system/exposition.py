@@ -36,8 +36,8 @@ class Exposition:
 
 def labels(**pairs: str) -> str:
     """Format labels in the text format."""
-    return ",".join(f'{name}="{_escaped(text)}"' for name, text in pairs.items())
+    return ",".join(f'{name}="{_escape(text)}"' for name, text in pairs.items())
 
 
-def _escaped(text: str) -> str:
+def _escape(text: str) -> str:
     return text.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")

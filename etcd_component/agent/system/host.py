@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.system import systemd
 from etcd_component.shared.io import files, write_errors
 from etcd_component.shared.io.output import refuse
-from etcd_component.shared.values.parsing import as_number, captured
+from etcd_component.shared.values.parsing import as_number, first_group
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -81,7 +81,7 @@ def has_inodes(path: Path) -> bool:
 
 def available_memory_mib() -> int:
     """Return the available memory in MiB; 0 if unknown."""
-    kib = captured(r"^MemAvailable: +(\d+) kB$", files.read_text(PROC / "meminfo"))
+    kib = first_group(r"^MemAvailable: +(\d+) kB$", files.read_text(PROC / "meminfo"))
     return as_number(kib) >> 10
 
 
@@ -140,14 +140,14 @@ def holder_of_port(port: int, unit: str) -> str | None:
 
 def listening_ports() -> set[int]:
     """Return the TCP ports that a program listens on, at any address."""
-    return {port for port, _ in _listening()}
+    return {port for port, _ in _listening_sockets()}
 
 
 def _listeners(port: int) -> Iterator[str]:
-    return (link for each, link in _listening() if each == port)
+    return (link for each, link in _listening_sockets() if each == port)
 
 
-def _listening() -> Iterator[tuple[int, str]]:
+def _listening_sockets() -> Iterator[tuple[int, str]]:
     """Yield each listening port with its socket, written like a link in /proc/PID/fd."""
     for name in ("net/tcp", "net/tcp6"):
         for line in files.read_text(PROC / name).splitlines()[1:]:
@@ -174,7 +174,7 @@ def _mount(line: str) -> Mount:
     """Parse a line of mountinfo. It is cached, because a command reads each line many times."""
     before, after = (part.split() for part in line.split(" - ", 1))
     options = frozenset(f"{before[5]},{after[-1]}".split(","))
-    return Mount(unescaped(before[4]), after[0], options, before[2], unescaped(before[3]))
+    return Mount(unescape(before[4]), after[0], options, before[2], unescape(before[3]))
 
 
 def mount_of(path: Path, process: str = "") -> Mount | None:
@@ -188,7 +188,7 @@ def mount_of(path: Path, process: str = "") -> Mount | None:
     return max(reversed(covering), key=lambda mount: len(mount.point), default=None)
 
 
-def mounts_below(path: Path) -> str:
+def first_mount_below(path: Path) -> str:
     """Return the first mount point below a directory; empty if there is none."""
     prefix = f"{str(path).rstrip('/')}/"
     return next((mount.point for mount in mounts() if mount.point.startswith(prefix)), "")
@@ -225,12 +225,12 @@ def file_system_type(path: Path) -> str:
     return mount.kind if mount else ""
 
 
-def visited(path: Path) -> list[str]:
+def visited_paths(path: Path) -> list[str]:
     """Return all paths that the kernel visits to resolve an absolute path, including links."""
-    return list(way_to(path))
+    return list(iter_visited_paths(path))
 
 
-def way_to(path: Path) -> Iterator[str]:
+def iter_visited_paths(path: Path) -> Iterator[str]:
     """Yield the paths that the kernel visits to resolve an absolute path, including links.
 
     Each path is yielded before it is accessed, so a caller can stop before a dead disk.
@@ -257,6 +257,6 @@ def is_below(path: str, point: str) -> bool:
     return f"{path}/".startswith(f"{point.rstrip('/')}/")
 
 
-def unescaped(word: str) -> str:
+def unescape(word: str) -> str:
     """Decode a path from mountinfo or fstab, where spaces are octal escapes."""
     return re.sub(r"\\([0-7]{3})", lambda match: chr(int(match[1], 8)), word)

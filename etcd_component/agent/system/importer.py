@@ -57,7 +57,7 @@ class Importer:
         if stored and stored[: len(MAGIC_NUMBER)] == MAGIC_NUMBER:
             code: CodeType = marshal.loads(stored[_BYTE_CODE_HEAD:])  # noqa: S302
             return code
-        return compiled(entry, bytes(self._entries[entry]))
+        return compile_module(entry, bytes(self._entries[entry]))
 
     def get_source(self, name: str) -> str:
         """Return the text of a module, for tracebacks."""
@@ -79,7 +79,7 @@ def install(path: str) -> None:
     )
 
 
-def compiled(entry: str, source: bytes) -> CodeType:
+def compile_module(entry: str, source: bytes) -> CodeType:
     """Return the byte code of a module.
 
     It is cached, because `claim` both runs the modules and installs their byte code.

@@ -36,7 +36,7 @@ def hold(directory: Path, name: str, program: str, seconds: float) -> None:
     while True:
         path = _lock_directory(directory) / f"{name}.lock"
         descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
-        while not _taken(descriptor):
+        while not _lock_if_free(descriptor):
             waited = time.monotonic() - begun
             if waited > _PATIENCE and not announced:
                 progress(f"waiting for another {program} that runs on this machine")
@@ -75,7 +75,7 @@ def forget_if_free(directory: Path, name: str) -> None:
         descriptor = os.open(path, os.O_RDWR | os.O_NOFOLLOW)
     except OSError:
         return
-    if _taken(descriptor):
+    if _lock_if_free(descriptor):
         path.unlink()
     os.close(descriptor)
 
@@ -85,7 +85,7 @@ def descriptors() -> tuple[int, ...]:
     return tuple(_held.values())
 
 
-def _taken(descriptor: int) -> bool:
+def _lock_if_free(descriptor: int) -> bool:
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:

@@ -16,7 +16,7 @@ from etcd_component.agent.system import host, process
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine.missing_disk import Missing
-from etcd_component.shared.values.parsing import captured
+from etcd_component.shared.values.parsing import first_group
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -46,27 +46,27 @@ class _Declared(NamedTuple):
 
 def require(*paths: Path) -> None:
     """Raise Refusal if a disk is missing along one of these paths."""
-    if found := missing(*paths):
+    if found := find_missing(*paths):
         refuse(str(found))
 
 
-def missing(*paths: Path, seconds: float = PATIENT) -> Missing | None:
+def find_missing(*paths: Path, seconds: float = PATIENT) -> Missing | None:
     """Return the first disk that is missing along these paths, which need not exist.
 
     The search follows links, and the sources of bind mounts.
     """
     search = _Search(seconds)
-    return next((found for path in paths for found in search.along(path)), None)
+    return next((found for path in paths for found in search.find_along(path)), None)
 
 
-def missing_for_data(data: Path, seconds: float = PATIENT) -> Missing | None:
+def find_missing_for_data(data: Path, seconds: float = PATIENT) -> Missing | None:
     """Return a missing disk of a data directory, whose WAL or database may have its own disk."""
     parts = (data / "member/wal", data / "member/snap")
     for part, content in zip(parts, ("*.wal", "db")):
-        if found := missing(part, seconds=seconds):
+        if found := find_missing(part, seconds=seconds):
             if found.is_automount or not any(part.glob(content)):
                 return found
-            covers_all = missing(part.parent, seconds=seconds)
+            covers_all = find_missing(part.parent, seconds=seconds)
             return replace(found, would_hide=str(part.parent if covers_all else part / "*"))
     return None
 
@@ -77,7 +77,7 @@ class _Search:
     def __init__(self, seconds: float) -> None:
         self._seconds = seconds
         self._seen = {"/"}
-        self._mounted = _mounted()
+        self._mounted = _mount_types()
         self._units = _unit_names()
         # Do not resolve a mounted point: it has no links, and its server may hang on access.
         self._fstab = {
@@ -85,35 +85,35 @@ class _Search:
             for point, declared in _fstab()
         }
 
-    def along(self, path: Path) -> Iterator[Missing]:
-        for point in host.way_to(path):
+    def find_along(self, path: Path) -> Iterator[Missing]:
+        for point in host.iter_visited_paths(path):
             if point not in self._seen:
                 self._seen.add(point)
-                if declared := self._declared(point):
+                if declared := self._find_declaration(point):
                     yield from self._compare(point, declared)
 
-    def _declared(self, point: str) -> _Declared | None:
+    def _find_declaration(self, point: str) -> _Declared | None:
         if point in self._fstab:
             return self._fstab[point]
-        return _loaded(self._units[point]) if point in self._units else None
+        return _read_mount_unit(self._units[point]) if point in self._units else None
 
     def _compare(self, point: str, declared: _Declared) -> Iterator[Missing]:
         if declared.is_bind:
-            yield from self.along(Path(declared.source))
+            yield from self.find_along(Path(declared.source))
         if self._mounted.get(point) == "autofs":
             # An automount is mounted by its first use, which blocks while its disk is missing.
             process.run("stat", f"{point}/.", seconds=self._seconds)
-            self._mounted = _mounted()
+            self._mounted = _mount_types()
         kind = self._mounted.get(point)
         if kind is None:
             yield Missing(point, declared.file, has_directory=os.path.lexists(point))
         elif kind == "autofs":
             yield Missing(point, declared.file, is_automount=True)
-        elif declared.is_bind and _differ(declared.source, point):
+        elif declared.is_bind and _is_stale_bind(declared.source, point):
             yield Missing(point, declared.file, is_stale_bind=True)
 
 
-def _differ(source: str, point: str) -> bool:
+def _is_stale_bind(source: str, point: str) -> bool:
     """Return whether a bind mount shows another directory than its source; False if unknown.
 
     The answer is unknown if a sandbox may hide the source, or if the bind mount itself covers it.
@@ -126,7 +126,7 @@ def _differ(source: str, point: str) -> bool:
         return False
 
 
-def _mounted() -> dict[str, str]:
+def _mount_types() -> dict[str, str]:
     """Return the file system type of each mount point, as systemd sees it.
 
     This process's own view misleads: in a service's sandbox, each of its `ReadWritePaths` looks
@@ -137,7 +137,7 @@ def _mounted() -> dict[str, str]:
 
 def _fstab() -> Iterator[tuple[str, _Declared]]:
     for line in files.read_text(FSTAB).splitlines():
-        source, point, kind, options, *_ = (*map(host.unescaped, line.split()), "", "", "", "")
+        source, point, kind, options, *_ = (*map(host.unescape, line.split()), "", "", "", "")
         if point.startswith("/") and not source.startswith("#") and kind != "swap":
             yield point.rstrip("/") or "/", _Declared(str(FSTAB), source, options)
 
@@ -153,11 +153,11 @@ def _point_of(unit: str) -> str:
     return os.fsdecode(re.sub(rb"\\x([0-9a-f]{2})", lambda code: bytes([int(code[1], 16)]), path))
 
 
-def _loaded(unit: str) -> _Declared | None:
+def _read_mount_unit(unit: str) -> _Declared | None:
     """Read a mount unit with its drop-ins; None if it is masked or was generated from fstab."""
     # `systemctl show` has the device of a mounted unit, and not the source of its bind mount.
     text = process.run("systemctl", "cat", "--", unit).out
     values = dict(re.findall(r"(?m)^[ \t]*(\w+)[ \t]*=[ \t]*(.*?)[ \t]*$", text))
     if "What" not in values or values.get("SourcePath") == str(FSTAB):
         return None
-    return _Declared(captured(r"^# (/.*)$", text), values["What"], values.get("Options", ""))
+    return _Declared(first_group(r"^# (/.*)$", text), values["What"], values.get("Options", ""))

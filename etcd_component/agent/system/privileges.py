@@ -43,7 +43,7 @@ def run_as(user: UnixUser, do: Callable[[], str]) -> str:
     child = os.fork()
     if child == 0:
         os.close(reading)
-        _be(user, do, writing)
+        _run_in_child(user, do, writing)
     os.close(writing)
     with os.fdopen(reading, "rb") as stream:
         kind, _, text = stream.read(_LIMIT).decode(errors="replace").partition(":")
@@ -54,7 +54,7 @@ def run_as(user: UnixUser, do: Callable[[], str]) -> str:
     raise OSError(int(number or 0), os.strerror(int(number or 0)), name)
 
 
-def _be(user: UnixUser, do: Callable[[], str], writing: int) -> NoReturn:
+def _run_in_child(user: UnixUser, do: Callable[[], str], writing: int) -> NoReturn:
     answer = "failed::"
     try:
         os.setgroups(user.groups)

@@ -31,7 +31,7 @@ class Socket(NamedTuple):
     """The kernel's ID of the socket, which it never reuses for a later connection."""
 
 
-def established(*, local_port: int = 0, remote_port: int = 0) -> list[Socket]:
+def list_established(*, local_port: int = 0, remote_port: int = 0) -> list[Socket]:
     """Return the established sockets with these ports; 0 matches any port. Raises OSError."""
     ports = struct.pack(">HH44x", local_port, remote_port)
     families = (socket.AF_INET, socket.AF_INET6)

@@ -109,10 +109,10 @@ def is_foreign(file: Path) -> bool:
 
 def is_active(unit: str) -> bool:
     """Return whether the unit is ready. Raises Refusal if systemd does not answer."""
-    return known(unit).is_active
+    return show_or_refuse(unit).is_active
 
 
-def known(unit: str) -> UnitState:
+def show_or_refuse(unit: str) -> UnitState:
     """Return the state of a unit. Raises Refusal if systemd does not answer.
 
     Without an answer the unit may be running, so it must not be taken for stopped.
@@ -148,7 +148,7 @@ def require(*arguments: str) -> None:
 
 def stop(unit: str) -> None:
     """Stop a unit before its data is changed. Raises Refusal if it keeps running."""
-    if not _stop(unit) and known(unit).main_pid:
+    if not _stop(unit) and show_or_refuse(unit).main_pid:
         refuse(
             f"{unit} could not be stopped; check `systemctl status {unit}` and run this again. Its"
             " data was not changed"

@@ -130,7 +130,7 @@ def source_for(address: str) -> str:
     try:
         with socket.socket(family_of(address), socket.SOCK_DGRAM) as unused:
             unused.connect((address, 9))
-            return plain(unused.getsockname()[0])
+            return normalize_address(unused.getsockname()[0])
     except OSError:
         return ""
 
@@ -145,21 +145,21 @@ def addresses_of(name: str) -> list[str]:
 
 def addresses_without_dns(name: str) -> list[str]:
     """Return the address itself, or the addresses that /etc/hosts has for a name."""
-    if plain(name):
-        return [plain(name)]
+    if normalize_address(name):
+        return [normalize_address(name)]
     lines = [line.split("#")[0].split() for line in files.read_text(HOSTS).splitlines()]
     named = (fields[0] for fields in lines if name.lower() in map(str.lower, fields[1:]))
     # All resolvers ignore unusual notations such as 010.0.0.1.
-    return [address for address in map(plain, named) if address]
+    return [address for address in map(normalize_address, named) if address]
 
 
 def addresses_in_dns(name: str) -> list[str]:
     """Ask the system's resolver. Raises OSError, or UnicodeError for an empty or too long label."""
     infos = socket.getaddrinfo(name, None, type=socket.SOCK_STREAM)
-    return sorted({plain(str(info[4][0])) for info in infos})
+    return sorted({normalize_address(str(info[4][0])) for info in infos})
 
 
-def plain(text: str) -> str:
+def normalize_address(text: str) -> str:
     """Return an IP address in its usual notation; empty for other text."""
     try:
         return str(ipaddress.ip_address(text.partition("%")[0]))

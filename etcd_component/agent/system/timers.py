@@ -34,7 +34,7 @@ SystemCallArchitectures=native
 """
 
 
-def with_timer(unit: str, service: str, tick: int, question: str) -> dict[str, str]:
+def render_units(unit: str, service: str, tick: int, question: str) -> dict[str, str]:
     """Return the texts of a service and of a timer that starts it every `tick` seconds.
 
     The result is keyed by unit name.
@@ -55,7 +55,7 @@ WantedBy=timers.target
     return {f"{unit}.service": service, f"{unit}.timer": timer}
 
 
-def runs_with(texts: dict[str, str]) -> bool:
+def is_running_with(texts: dict[str, str]) -> bool:
     """Return whether systemd has loaded these unit texts, and the timer is active and enabled.
 
     The timer must be the last entry of `texts`.

@@ -88,7 +88,7 @@ class Waits(NamedTuple):
     """Until another run on this machine has finished."""
 
     @classmethod
-    def configured(cls) -> Waits:
+    def from_environment(cls) -> Waits:
         """Return the defaults, overridden by `VARIABLE`. Raises ValueError if that is invalid."""
         changes = json.loads(os.environ.get(VARIABLE) or "{}")
         known = set(cls._fields)

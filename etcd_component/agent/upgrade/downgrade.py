@@ -81,7 +81,7 @@ def begin(
         await_cluster_minor(run, instance, client, change.begin, subject)
     is_on_its_way = is_enabled(instance, client) and _target(session) == desired
     if cluster_minor(instance, client) != desired and not is_on_its_way:
-        call_off(instance, session)
+        cancel(instance, session)
         try:
             for action in ("VALIDATE", "ENABLE"):
                 session.call("maintenance/downgrade", {"action": action, "version": desired})
@@ -94,7 +94,7 @@ def begin(
         if not fault:
             break
         if not more:
-            call_off(instance, session)
+            cancel(instance, session)
             change.refuse(
                 codes.Coded(
                     "downgrade-blocked-by-feature",
@@ -109,7 +109,7 @@ def begin(
     return waited
 
 
-def call_off(instance: Instance, session: Session) -> None:
+def cancel(instance: Instance, session: Session) -> None:
     """Cancel a downgrade in progress. Raises Refusal if that fails."""
     enabled = is_enabled(instance, session.client)
     if enabled is None:
@@ -124,7 +124,7 @@ def call_off(instance: Instance, session: Session) -> None:
         say(f"{instance.name}: the downgrade was cancelled")
 
 
-def end_unwanted(
+def cancel_unwanted(
     run: Run[VersionOptions], instance: Instance, state: NodeState, client: EtcdClient
 ) -> None:
     """Cancel a downgrade to a version other than the requested one. Raises Refusal.
@@ -138,7 +138,7 @@ def end_unwanted(
     session = Session(client, Credentials(run.stdin), run.waits)
     session.choose_near(instance)
     if _target(session) not in {"", desired}:
-        call_off(instance, session)
+        cancel(instance, session)
 
 
 def _target(session: Session) -> str:

@@ -36,7 +36,7 @@ _CHUNK = 1 << 20
 _PAUSE = 0.05
 
 
-def must_be_left_behind(instance: Instance, mine: str, version: str) -> bool:
+def needs_raft_snapshot(instance: Instance, mine: str, version: str) -> bool:
     """Return whether the upgrade from `mine` to `version` would replay such entries.
 
     Raises OSError.
@@ -50,7 +50,7 @@ def must_be_left_behind(instance: Instance, mine: str, version: str) -> bool:
     )
 
 
-def leave_behind(
+def snapshot_to_leave_behind(
     run: Run[VersionOptions], instance: Instance, state: NodeState, client: EtcdClient, mine: str
 ) -> None:
     """Restart the member with its current version, and make it write a raft snapshot.
@@ -91,7 +91,9 @@ def newest_raft_snapshot(member: Path) -> int:
 def log_has_old_entries(member: Path) -> bool:
     """Return whether the WAL files that etcd still reads have entries of 3.5. Raises OSError."""
     pieces = wal.numbered_files(member / "wal", "wal")
-    first_read = wal.read_from([first for first, _ in pieces], newest_raft_snapshot(member))
+    first_read = wal.first_replayed_file(
+        [first for first, _ in pieces], newest_raft_snapshot(member)
+    )
     return any(_has_old_entries(piece) for _, piece in pieces[first_read:])
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.snapshot import LeaderSeen, is_due, outdated
+from etcd_component.agent.decide.snapshot import LeaderSeen, is_due, list_outdated
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member.installation import own_files, software
@@ -31,14 +31,14 @@ if TYPE_CHECKING:
     from etcd_component.shared.members.version import VersionChange
 
 
-def before_upgrade(run: Run, instance: Instance, change: VersionChange) -> None:
+def take_if_leader(run: Run, instance: Instance, change: VersionChange) -> None:
     """Record the leader, and take the snapshot if this member is the leader. Raises Refusal.
 
     Does nothing for a downgrade, or if a member already runs the new version.
     """
     if not change.is_upgrade or change.has_begun:
         return
-    session = Session.of(run)
+    session = Session.from_run(run)
     session.choose([instance.client_url])
     status = session.require_status()
     if status.leader == status.member_id:
@@ -90,12 +90,12 @@ def save(session: Session, paths: Paths, name: str, event: str, file_name: str, 
     try:
         _receive(session, name, event, part, size)
         # A rollback needs the snapshot, so it is verified before anything changes.
-        contents = _contents(paths, event, part)
+        contents = _describe_contents(paths, event, part)
         files.move(part, file)
     finally:
         files.remove(part)
     taken = [(path.stat().st_mtime, path.name) for path in own_files.snapshots(paths)]
-    files.remove(*(paths.snapshots / old for old in outdated(taken)))
+    files.remove(*(paths.snapshots / old for old in list_outdated(taken)))
     say(f"{name}: snapshot before the {event} in {file} ({contents})")
 
 
@@ -108,7 +108,7 @@ def _receive(session: Session, name: str, event: str, part: Path, size: int) -> 
             raise UnexpectedAnswer("its checksum does not match its contents")
 
 
-def _contents(paths: Paths, event: str, part: Path) -> str:
+def _describe_contents(paths: Paths, event: str, part: Path) -> str:
     """Return a description of the snapshot. Raises Refusal if etcdutl cannot read it."""
     utility = paths.current / "bin" / "etcdutl"
     if not software.is_program(utility):

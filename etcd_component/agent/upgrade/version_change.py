@@ -13,16 +13,16 @@ from etcd_component.agent.member.installation import software
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.system import systemd
 from etcd_component.agent.upgrade import downgrade
-from etcd_component.etcd_api.versions import minor_of, older
+from etcd_component.etcd_api.versions import is_older, minor_of
 from etcd_component.shared.io.output import doing, refuse, say, warn
-from etcd_component.shared.machine.finding import in_sentences
+from etcd_component.shared.machine.finding import format_sentences
 from etcd_component.shared.members.version import (
     VersionChange,
     follows,
     is_change,
     join_objection,
+    list_silent,
     objection,
-    silent,
     skip_objection,
 )
 
@@ -66,7 +66,7 @@ def check(
     doing(f"checking whether the members can change to etcd {version}")
     skipped = skip_objection(change.begin, change.desired)
     if skipped:
-        change.refuse(in_sentences(skipped))
+        change.refuse(format_sentences(skipped))
     seen, fault = survey.await_survey(
         instance, client, run.waits.survey, run.options.peers, version
     )
@@ -83,7 +83,7 @@ def check(
             )
         )
     change = replace(change, survey=seen)
-    reason = in_sentences(objection(change))
+    reason = format_sentences(objection(change))
     if reason:
         change.refuse(reason)
     if seen.broken_learners:
@@ -125,14 +125,15 @@ def refuse_to_join_another_minor(
     version = run.options.version
     if not version:
         return
-    voters = survey.ask_voters(client, members, instance.peer_urls)
-    own = instance.own_among(tuple(members))
+    voters = survey.query_voter_versions(client, members, instance.peer_urls)
+    own = instance.find_own_entry(tuple(members))
     reason = join_objection(instance.name, version, voters, rejoins=bool(own and own.started))
     if reason:
         refuse(reason)
-    if silent(voters):
+    if list_silent(voters):
         warn(
-            f"{instance.name}: these voters do not report their version: {' '.join(silent(voters))}"
+            f"{instance.name}: these voters do not report their version:"
+            f" {' '.join(list_silent(voters))}"
         )
 
 
@@ -163,8 +164,8 @@ def confirm(
     if seen.minors != [desired]:
         return
     doing(f"waiting until the cluster is at etcd {desired}")
-    if older(reached, desired) and downgrade.is_enabled(instance, client):
-        downgrade.call_off(instance, open_session())
+    if is_older(reached, desired) and downgrade.is_enabled(instance, client):
+        downgrade.cancel(instance, open_session())
     downgrade.await_cluster_minor(run, instance, client, desired, "all members")
     run.result.all_run_version = True
     say(f"{instance.name}: all members run {version}, the cluster is at {desired}")

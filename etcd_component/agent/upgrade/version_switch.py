@@ -11,9 +11,9 @@ from etcd_component.agent.member.process import readiness
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.upgrade import version_change
 from etcd_component.etcd_api.errors import ApiError
-from etcd_component.etcd_api.versions import minor_of, older
+from etcd_component.etcd_api.versions import is_older, minor_of
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import Refusal, doing, explained, refuse
+from etcd_component.shared.io.output import Refusal, describe_error, doing, refuse
 from etcd_component.shared.machine.paths import VERSIONS
 
 if TYPE_CHECKING:
@@ -50,7 +50,7 @@ def switch(
         refuse(
             f"{instance.name} does not become ready with etcd {version}; the other members were not"
             f" changed. etcd {mine} {outcome}",
-            "\n".join([explained(error), *details]),
+            "\n".join([describe_error(error), *details]),
         )
 
 
@@ -64,7 +64,7 @@ def _put_back(
     known = (client.versions_or_none(peer.url) for peer in instance.known_peers(run.options.peers))
     reached = [minor_of(versions.cluster) for versions in known if versions]
     for minor in reached:
-        if minor and older(minor_of(mine), minor):
+        if minor and is_older(minor_of(mine), minor):
             return f"cannot be restored, because the cluster is already at {minor}. {_MEND}", []
     if software.reported_version(VERSIONS / mine / "bin" / "etcd") != mine:
         return f"cannot be restored, because it is no longer on this machine. {_MEND}", []
@@ -73,7 +73,7 @@ def _put_back(
     try:
         readiness.restart_member(run, instance, client)
     except (Refusal, ApiError) as error:
-        return f"was restored and does not become ready either. {_MEND}", [explained(error)]
+        return f"was restored and does not become ready either. {_MEND}", [describe_error(error)]
     markers.end_version_change(paths)
     fix = Text(
         "Fix what the lines above show, or set {etcd_version} back, and run `pulumi up` again"

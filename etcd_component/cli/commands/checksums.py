@@ -6,7 +6,7 @@ from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
 from etcd_component.cli import terminal
-from etcd_component.cli.stack import checked
+from etcd_component.cli.stack import check_flag
 from etcd_component.inventory.stack_config import MAX_CHECKSUMS_BYTES
 from etcd_component.inventory.values import archives
 from etcd_component.inventory.values import proxy as proxy_values
@@ -25,10 +25,10 @@ def run(*, version: str, origin: str | None, proxy: str | None, typed: bool) -> 
 
     Raises ReportedError.
     """
-    version = checked("VERSION", archives.version, version)
+    version = check_flag("VERSION", archives.version, version)
     if proxy and "@" in proxy:
         raise ReportedError("--proxy takes no login, which others could read; use https_proxy")
-    proxy = proxy and checked("--proxy", proxy_values.url, proxy)
+    proxy = proxy and check_flag("--proxy", proxy_values.url, proxy)
     official = releases.checksums_url(version)
     try:
         listed = read(origin or official, proxy).get(version, {})
@@ -37,7 +37,7 @@ def run(*, version: str, origin: str | None, proxy: str | None, typed: bool) -> 
     sums = {arch: listed[arch] for arch in releases.ARCHITECTURES if arch in listed}
     if not sums:
         raise ReportedError(f"the file has no checksum of etcd {version}; use a copy of {official}")
-    known = releases.published().get(version, {})
+    known = releases.published_checksums().get(version, {})
     for arch in releases.ARCHITECTURES:
         if arch not in sums:
             terminal.say(f"warning: the file has no checksum for {arch}, so no node can be {arch}.")
@@ -82,7 +82,7 @@ def _download(url: str, proxy: str | None) -> bytes:
     try:
         shown = mirror.Address.parse(url).shown
         address = mirror.Address.parse(url, Proxy(proxy) if proxy else _proxy_of_environment(url))
-        return mirror.first_bytes(address, MAX_CHECKSUMS_BYTES + 1, _SECONDS)
+        return mirror.fetch_first_bytes(address, MAX_CHECKSUMS_BYTES + 1, _SECONDS)
     except mirror.DownloadFailed as error:
         raise InvalidValue(
             f"could not fetch {shown}: {error}",

@@ -50,7 +50,7 @@ def find_client(stack: str, name: str, cluster: str | None) -> ClientBundle:
     """Return the named client from the output `clients`. Raises ReportedError."""
     clients = [
         from_json(ClientBundle, client)
-        for by_name in outputs.of_stack(stack)["clients"].values()
+        for by_name in outputs.read_revealed(stack)["clients"].values()
         for client in by_name.values()
     ]
     if not clients:

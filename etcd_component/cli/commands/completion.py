@@ -23,12 +23,14 @@ def answer() -> None:
     parser = arguments.main_parser()
     commands = parser.add_subparsers()
     for name, (_, _, purpose) in command_table.COMMANDS.items():
-        commands.add_parser(name, help=purpose, parents=[arguments.parser_of(name)], add_help=False)
-    completer: Any = _values
+        commands.add_parser(
+            name, help=purpose, parents=[arguments.command_parser(name)], add_help=False
+        )
+    completer: Any = _complete_value
     CompletionFinder()(parser, always_complete_options=False, default_completer=completer)
 
 
-def _values(action: argparse.Action, **context: Any) -> Iterable[str]:
+def _complete_value(action: argparse.Action, **context: Any) -> Iterable[str]:
     completers: dict[object, Callable[..., Any]] = {
         "STACK": lambda **_: project.stacks(),
         "TOPIC": lambda **_: topics.names(),

@@ -31,7 +31,7 @@ from etcd_component.shared.patroni.search import KUBERNETES
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.shared.protocol.space import decode_member
 from etcd_component.shared.space import defrag as decide
-from etcd_component.shared.values.sizes import described_size
+from etcd_component.shared.values.sizes import format_size
 from etcd_component.state import results
 from etcd_component.status.collect import desired, nodes
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
@@ -53,7 +53,7 @@ def run(stack: str, cluster: str | None, *, compact: bool, **flags: Any) -> None
     for chosen in (each for each in clusters if cluster in {None, each.name}):
         sweep = _Sweep(source, chosen)
         try:
-            sweep.do(compact=compact)
+            sweep.run(compact=compact)
         except ReportedError as error:
             sweep.errors.append(f"{chosen.name}: " + str(error))
         errors += sweep.errors
@@ -83,7 +83,7 @@ class _Sweep:
         self._shown_risks: list[str] = []
         self.errors: list[str] = []
 
-    def do(self, *, compact: bool) -> None:
+    def run(self, *, compact: bool) -> None:
         """Defragment each member in turn, then disarm NOSPACE. Raises ReportedError.
 
         A member that fails does not stop the others, unless the quorum needs that member. The
@@ -109,7 +109,7 @@ class _Sweep:
         before = {each.id: each.size for each in first.members}
         after = [each for each in survey.members if not each.error]
         reclaimed = sum(max(before.get(each.id, 0) - each.size, 0) for each in after)
-        terminal.show(f"{self._cluster.name}: {described_size(reclaimed)} reclaimed in all")
+        terminal.show(f"{self._cluster.name}: {format_size(reclaimed)} reclaimed in all")
         if self._has_seen_alarm or any(decide.is_full(each) for each in after):
             self._disarm(survey)
         # Otherwise the node that disarmed the alarm has reported that.
@@ -142,7 +142,9 @@ class _Sweep:
         self._has_seen_alarm |= found["has_alarm"]
         if reason := decide.objection(members):
             self._try_to_disarm(member)
-            raise ReportedError("no member is defragmented while " + reason + self._hint())
+            raise ReportedError(
+                "no member is defragmented while " + reason + self._unfinished_update_advice()
+            )
         declared = {
             listed.id: each
             for listed, url in zip(members, found["peer_urls"], strict=True)
@@ -151,7 +153,7 @@ class _Sweep:
         }
         return _Survey(members, declared, member)
 
-    def _hint(self) -> str:
+    def _unfinished_update_advice(self) -> str:
         """Return the advice to finish the update first, if one is unfinished.
 
         A member that moves or rejoins is down until its update continues.
@@ -181,8 +183,8 @@ class _Sweep:
                 )
             )
             return None
-        usage = decide.described_usage(member)
-        terminal.show(f"{progress} {usage}; {described_size(member.free)} of its file are free")
+        usage = decide.describe_usage(member)
+        terminal.show(f"{progress} {usage}; {format_size(member.free)} of its file are free")
         if member.is_voter and sum(each.is_voter for each in survey.members) == 1:
             terminal.show(
                 f"{member.name} is the only voter: all requests wait until it is defragmented"
@@ -268,7 +270,7 @@ class _Sweep:
         facts = nodes.inspect(self._cluster.name, member.files.data_dir, login)
         if not isinstance(facts, Facts) or facts.owner or facts.program:
             return
-        decision = table.during(Operation.HAND_BACK, Operation.DEFRAG, is_irreversible=True)
+        decision = table.decide_during(Operation.HAND_BACK, Operation.DEFRAG, is_irreversible=True)
         if decision.is_refused:
             message = Text(
                 "{name} is not defragmented while {reason}; {etcd-cluster:status} shows how to go"
@@ -276,7 +278,7 @@ class _Sweep:
                 name=member.name,
                 reason=decision.reason,
             )
-            raise ReportedError(decision.named(message))
+            raise ReportedError(decision.append_rule(message))
 
     def _disarm(self, survey: _Survey) -> None:
         """Disarm NOSPACE from the member that can best explain a failure.
@@ -287,7 +289,7 @@ class _Sweep:
         """
         known = [each for each in survey.members if each.id in survey.declared and not each.error]
         highest = max(each.quota for each in survey.members)
-        behind = [each for each in known if decide.missed_quota(each, highest)]
+        behind = [each for each in known if decide.explain_missed_quota(each, highest)]
         best = min(behind or known, key=lambda each: each.size, default=None)
         member = survey.source
         if best and (behind or decide.is_full(best)):
@@ -314,4 +316,4 @@ class _Sweep:
     @staticmethod
     def _show(answer: CallAnswer) -> None:
         for line in results.messages(answer.output):
-            terminal.show(node_output.with_commands(line))
+            terminal.show(node_output.mark_commands(line))

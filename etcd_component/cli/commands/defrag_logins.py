@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 
 from etcd_component.cli.stack import Stack
 from etcd_component.model.words import join_words
-from etcd_component.plan.delivery.login_verdicts import Verdict, judged, members_below
+from etcd_component.plan.delivery.login_verdicts import Verdict, judge_patronis, members_below
 from etcd_component.plan.observations import LoginsView
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.status.collect import scopes, servers
@@ -31,7 +31,7 @@ def read_etcd(stack: Stack, cluster: DesiredCluster) -> tuple[ScopesReading, boo
     """Return Patroni's scopes, and whether etcd is seen to take writes."""
     logins = {each.name: stack.login(each.login) for each in cluster.members if each.login}
     with scopes.ScopeReader(cluster, logins) as reader:
-        reading = reader.read(scopes.hints(cluster), leases=False)
+        reading = reader.read(scopes.declared_prefixes(cluster), leases=False)
         return reading, not (reading.error or reading.is_stale) and reader.alarms() == set()
 
 
@@ -42,7 +42,7 @@ def try_logins(stack: Stack, cluster: DesiredCluster, reading: ScopesReading) ->
     members = members_below(reading, "/")
     reports = servers.observe(_requests(stack, cluster, members), tries_login=False)
     result, untried = TriedLogins(), []
-    for each in judged(LoginsView(reading, reports=reports), "/"):
+    for each in judge_patronis(LoginsView(reading, reports=reports), "/"):
         if each.verdict is Verdict.SAFE:
             continue
         role = "primary" if each.member.name == each.scope.leader else "replica"

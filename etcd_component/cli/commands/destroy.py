@@ -26,7 +26,7 @@ from etcd_component.observe.nodes import dependent_units, installed_instances
 from etcd_component.plan.destroy import erased_members
 from etcd_component.plan.engine import from_0_1
 from etcd_component.preview.dependent_units import warnings
-from etcd_component.preview.removals import leaving, replaced
+from etcd_component.preview.removals import describe_leaving, describe_replaced
 from etcd_component.shared.adoption.found import OURS
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.operations import table
@@ -51,11 +51,15 @@ def removal(stack: str) -> None:
     """Print what a destroy removes. Raises ReportedError."""
     exported = backend.export_state(stack, secrets=False)
     previous = from_export(exported)
-    for line in (*_erased(previous), *leaving(previous), *_others(exported)):
+    for line in (
+        *_erased_member_warnings(previous),
+        *describe_leaving(previous),
+        *_describe_foreign_resources(exported),
+    ):
         terminal.paragraphs(line)
 
 
-def _erased(previous: StackRecord) -> Iterator[str]:
+def _erased_member_warnings(previous: StackRecord) -> Iterator[str]:
     """Yield a warning for each cluster whose members an earlier destroy has erased.
 
     The warning names the recovery, which may have to begin before this destroy.
@@ -65,7 +69,7 @@ def _erased(previous: StackRecord) -> Iterator[str]:
             yield render(text, record.terms)
 
 
-def _others(exported: Mapping[str, Any]) -> list[str]:
+def _describe_foreign_resources(exported: Mapping[str, Any]) -> list[str]:
     resources = filter(resource_types.is_foreign, exported["deployment"].get("resources") or ())
     lines = [f"  {each['type']} {resource_names.of_urn(each['urn'])}" for each in resources]
     loss = "A machine or disk among them loses its final snapshot and its local backups."
@@ -76,7 +80,7 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     """Destroy a stack; return Pulumi's exit status. Raises ReportedError."""
     recover(stack)
     exported = backend.export_state(stack)
-    previous, others = from_export(exported), _others(exported)
+    previous, others = from_export(exported), _describe_foreign_resources(exported)
     if protected := [name for name, each in previous.clusters.items() if each.protected]:
         raise ReportedError(
             Text(
@@ -87,16 +91,18 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
                 commands=_up_and_destroy(stack),
             )
         )
-    if from_0_1.pending(previous):
+    if from_0_1.migrating_clusters(previous):
         _refuse_during_migration(stack)
     uninstalls = _read_uninstalls(exported)
     handed_back = hand_backs.observe(previous)
-    readings = _patroni_keys(previous, handed_back)
-    losses = _postgresql_warnings(primaries.destroyed, readings)
+    readings = _read_patroni_scopes(previous, handed_back)
+    losses = _postgresql_warnings(primaries.describe_planned_destroy, readings)
     live = primaries.live_names([scope for each in readings.values() for scope in each.scopes])
     question = f"Destroy the stack {stack}{live and f', and with it the etcd of {live}'}?"
-    removed = leaving(previous, handed_back=handed_back)
-    terminal.paragraphs(*_erased(previous), *removed, *losses, *others, stream=sys.stderr)
+    removed = describe_leaving(previous, handed_back=handed_back)
+    terminal.paragraphs(
+        *_erased_member_warnings(previous), *removed, *losses, *others, stream=sys.stderr
+    )
     if others and not everything:
         terminal.say(
             Text("To keep them, delete the cluster from the program and run {pulumi:up} instead.")
@@ -104,12 +110,12 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         _confirm("Destroy them, too?", "--all")
     if flags.get("skip_preview") and not flags.get("yes"):  # Pulumi would not ask.
         _confirm(question, "--yes")
-    failed = unreachable(uninstalls, partial(_relogin, stack))
+    failed = find_unreachable(uninstalls, partial(_relogin, stack))
     if failed:
         terminal.say("Login failed on these machines, so nothing can be uninstalled there now:")
         terminal.say(*(f"  {name} on {host}: " + reason for name, (host, reason) in failed.items()))
         _say_how_to_log_in(stack, [each.login for each in uninstalls if each.owner in failed])
-        _say_what_runs(previous, uninstalls, failed)
+        _report_running_machines(previous, uninstalls, failed)
         if not skip_unreachable:
             _confirm("Skip them and destroy everything else?", "--skip-unreachable")
     reachable = {each.owner for each in uninstalls} - failed.keys()
@@ -121,7 +127,7 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     if status == 0:
         _say_what_is_left(previous, failed)
     # A destroy that has failed may have stopped the members, too.
-    gone = _postgresql_warnings(primaries.after_destroy, readings)
+    gone = _postgresql_warnings(primaries.describe_finished_destroy, readings)
     if closing := losses if status else gone:
         terminal.paragraphs("", *closing, stream=sys.stderr)
     return status
@@ -129,7 +135,7 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
 
 def _read_uninstalls(exported: Mapping[str, Any]) -> list[Uninstall]:
     """Return the uninstalls. Raises WorkstationError if the launcher could not run them."""
-    uninstalls = editing.uninstalls(exported["deployment"])
+    uninstalls = editing.list_uninstalls(exported["deployment"])
     if any(each.login.uses_openssh for each in uninstalls):
         launcher.require_own_directory()
     return uninstalls
@@ -159,15 +165,17 @@ def _say_what_is_left(previous: StackRecord, failed: Mapping[str, tuple[str, str
         terminal.say(
             "", "Everything else was destroyed. When these machines are back, run there as root:"
         )
-        terminal.say(*(by_hand(previous, name, host) for name, (host, _) in failed.items()))
-    if lines := [*_unrecorded_claims(previous)]:
+        terminal.say(
+            *(describe_manual_uninstall(previous, name, host) for name, (host, _) in failed.items())
+        )
+    if lines := [*_describe_unrecorded_claims(previous)]:
         terminal.say(
             "", "An interrupted update may have left `etcd-node` here. If so, run there as root:"
         )
         terminal.say(*lines)
 
 
-def _patroni_keys(
+def _read_patroni_scopes(
     previous: StackRecord, handed_back: Mapping[str, bool]
 ) -> dict[str, ScopesReading]:
     """Read the scopes of each cluster that the destroy stops."""
@@ -208,28 +216,28 @@ def _destroy(
         tried = [each for each in uninstalls if each.owner not in skipped]
         # The steps have reported a local failure, and the warnings about PostgreSQL must follow.
         with ignoring(WorkstationError):
-            _say_what_went_away(stack, previous, tried, began)
+            _report_lost_machines(stack, previous, tried, began)
     return status
 
 
-def _say_what_runs(
+def _report_running_machines(
     previous: StackRecord, uninstalls: Sequence[Uninstall], failed: Mapping[str, tuple[str, str]]
 ) -> None:
     """Name the machines that run although SSH fails, before the user agrees to skip them."""
     kinds = {name: failures.kind_of(reason) for name, (_, reason) in failed.items()}
     silent = {name for name, kind in kinds.items() if kind in {None, Kind.UNCLEAR}}
     tried = {each.login for each in uninstalls if each.owner in silent}
-    ports = dict(sorted((login.host, route.effective(login).port) for login in tried))
-    signs = for_each(partial(signs_of_life.of_machine, previous), [*ports])
+    ports = dict(sorted((login.host, route.effective_login(login).port) for login in tried))
+    signs = for_each(partial(signs_of_life.find_for_machine, previous), [*ports])
     for (host, port), sign in zip(ports.items(), signs, strict=True):
         if sign:
             terminal.say(
                 f"The machine {host} runs ({sign}), and would keep its etcd and its data if it were"
-                f" skipped. Fix: {failures.open_port(port)}."
+                f" skipped. Fix: {failures.closed_port_advice(port)}."
             )
 
 
-def _say_what_went_away(
+def _report_lost_machines(
     stack: str, previous: StackRecord, uninstalls: Sequence[Uninstall], since: float
 ) -> None:
     """Name the machines that became unreachable during the destroy.
@@ -237,14 +245,14 @@ def _say_what_went_away(
     A destroy does not run the program, so nothing else explains the command plugin's error.
     """
     machines = {(each.login.host, each.login.port): each.login for each in uninstalls}
-    gone = for_each(lambda login: logins.went_away(login, since), machines.values())
+    gone = for_each(lambda login: logins.has_gone_away(login, since), machines.values())
     for login, is_gone in zip(machines.values(), gone, strict=True):
         if not is_gone:
             continue
-        port = route.effective(login).port
+        port = route.effective_login(login).port
         again = advised_commands.line("destroy", stack)
-        mend = f"{failures.open_port(port)}. Then run `{again}` again"
-        if sign := signs_of_life.of_machine(previous, login.host):
+        mend = f"{failures.closed_port_advice(port)}. Then run `{again}` again"
+        if sign := signs_of_life.find_for_machine(previous, login.host):
             terminal.say(
                 f"The machine {login.host} runs ({sign}), but SSH failed during the destroy."
                 f" Fix: {mend}."
@@ -262,12 +270,12 @@ def _warnings(previous: StackRecord, reachable: Collection[str]) -> list[str]:
 
     Only an inspection of the machines can find either.
     """
-    facts = dict(dependent_units.harmed(previous, reachable))
-    seen = installed_instances.among(previous, facts)
-    return [*replaced(previous.instances.values(), seen), *warnings(facts.items())]
+    facts = dict(dependent_units.observe(previous, reachable))
+    seen = installed_instances.from_facts(previous, facts)
+    return [*describe_replaced(previous.instances.values(), seen), *warnings(facts.items())]
 
 
-def _unrecorded_claims(previous: StackRecord) -> Iterator[str]:
+def _describe_unrecorded_claims(previous: StackRecord) -> Iterator[str]:
     """Yield an uninstall command for each machine that got the agent but has no recorded claim.
 
     Pulumi may have missed the claim. The claim may also have been refused because of another
@@ -285,7 +293,7 @@ def _confirm(question: str, flag: str) -> None:
         raise ReportedError(f"No changes were made. Confirm it in a terminal, or with {flag}")
 
 
-def unreachable(
+def find_unreachable(
     uninstalls: Sequence[Uninstall], mend: Callable[[list[Login]], Collection[Login]] = lambda _: ()
 ) -> dict[str, tuple[str, str]]:
     """Return the host and the reason for each instance or monitor whose login fails.
@@ -298,9 +306,9 @@ def unreachable(
     counts as unreachable.
     """
     pairs = [(each.owner, each.login) for each in uninstalls]
-    tried = sudo_password.distinct(login for _, login in pairs)
+    tried = sudo_password.distinct_logins(login for _, login in pairs)
     reasons = dict(zip(tried, for_each(logins.problem, tried), strict=True))
-    if reason := sudoers.first_of_password(reasons.values()):
+    if reason := sudoers.first_password_failure(reasons.values()):
         raise ReportedError(reason + ". No changes were made")
     if failed := [login for login in tried if reasons[login]]:
         reasons |= dict.fromkeys(mend(failed), "")
@@ -324,7 +332,7 @@ def _relogin(stack: str, failed: Collection[Login]) -> set[Login]:
     return replaced
 
 
-def by_hand(previous: StackRecord, name: str, host: str) -> str:
+def describe_manual_uninstall(previous: StackRecord, name: str, host: str) -> str:
     """Describe what is left on a machine, with the command that removes it like a destroy."""
     node, words = previous.machine(name), ["etcd-monitor uninstall"]
     if node.claim is None:
@@ -344,8 +352,8 @@ def by_hand(previous: StackRecord, name: str, host: str) -> str:
 
 
 def _refuse_during_migration(stack: str) -> None:
-    decision = table.during(Operation.MIGRATION, Operation.DESTROY)
+    decision = table.decide_during(Operation.MIGRATION, Operation.DESTROY)
     if decision.is_refused:
         # The name comes before the commands, which are there to be copied.
-        problem = decision.named(f"{decision.reason}, no changes were made")
+        problem = decision.append_rule(f"{decision.reason}, no changes were made")
         raise ReportedError(problem + f". Run: {_up_and_destroy(stack)}")

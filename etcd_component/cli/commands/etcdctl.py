@@ -21,7 +21,7 @@ PASSWORD = "ETCDCTL_PASSWORD"  # noqa: S105 - the variable's name
 
 def run(stack: str, cluster: str | None) -> None:
     """Print the lines for a shell to evaluate. Raises ReportedError."""
-    variables = variables_of(outputs.of_stack(stack), stack, cluster)
+    variables = prepare_variables(outputs.read_revealed(stack), stack, cluster)
     if sys.stdout.isatty():
         del variables[PASSWORD]
         which = f" --cluster {cluster}" if cluster else ""
@@ -33,7 +33,7 @@ def run(stack: str, cluster: str | None) -> None:
     terminal.verbatim(shell_lines(variables), end="")
 
 
-def variables_of(values: Mapping[str, Any], stack: str, cluster: str | None) -> dict[str, str]:
+def prepare_variables(values: Mapping[str, Any], stack: str, cluster: str | None) -> dict[str, str]:
     """Write the certificate files of a cluster, from the outputs; return etcdctl's variables.
 
     The files are in a directory that only the caller can enter, so no key is ever printed.

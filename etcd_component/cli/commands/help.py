@@ -27,22 +27,22 @@ def run(topic: list[str]) -> None:
     typed = " ".join(topic).strip()
     width = max(_NARROWEST, min(shutil.get_terminal_size().columns, _WIDEST))
     if not typed:
-        _display(_contents(width))
+        _display(_render_contents(width))
     elif typed in command_table.COMMANDS and typed not in topics.names():
         with contextlib.suppress(SystemExit):
             arguments.parse([typed, "--help"])
         verbatim("\nAll commands: `etcd-cluster help command-line`")
-    elif path := topics.attachment(typed):
+    elif path := topics.find_attachment(typed):
         _display((pages.ROOT / path).read_text("utf-8").removesuffix("\n"))
     elif place := topics.find(typed):
-        _display(_page(place, typed, width))
+        _display(_render_page(place, typed, width))
     else:
-        _display(_results(typed, width))
+        _display(_render_search_results(typed, width))
 
 
-def _contents(width: int) -> str:
+def _render_contents(width: int) -> str:
     column = max(map(len, topics.names())) + 4
-    groups = {part.title: part.pages for part in index.parts()} | {"General": pages.general()}
+    groups = {part.title: part.pages for part in index.parts()} | {"General": pages.general_pages()}
     blocks = [_USAGE]
     for title, listed in groups.items():
         lines = (
@@ -54,7 +54,7 @@ def _contents(width: int) -> str:
     return "\n\n".join([*blocks, fill(f"{files} {pages.ROOT}", width)])
 
 
-def _page(place: topics.ManualPlace, typed: str, width: int) -> str:
+def _render_page(place: topics.ManualPlace, typed: str, width: int) -> str:
     page = place.page
     if not place.text:
         say(fill(f"{page.topic} has no section {place.anchor}; this is the whole page.", width))
@@ -71,7 +71,7 @@ def _page(place: topics.ManualPlace, typed: str, width: int) -> str:
     return "\n".join([text, "", *(fill(note, width) for note in notes)]).rstrip()
 
 
-def _results(typed: str, width: int) -> str:
+def _render_search_results(typed: str, width: int) -> str:
     if not (hits := search(typed, entries.read())):
         similar = difflib.get_close_matches(typed.lower(), topics.names(), 1)
         advice = (
@@ -85,11 +85,11 @@ def _results(typed: str, width: int) -> str:
     anchor = pages.anchor_of(typed)
     if not rows and [hit for hit in hits if hit.place.anchor == anchor] == hits[:1]:
         # The reader has typed the heading of the best section.
-        return _page(hits[0].place, typed, width)
-    return "\n\n".join([*rows, *(_hit(hit, typed, width) for hit in hits)])
+        return _render_page(hits[0].place, typed, width)
+    return "\n\n".join([*rows, *(_render_hit(hit, typed, width) for hit in hits)])
 
 
-def _hit(hit: Hit, typed: str, width: int) -> str:
+def _render_hit(hit: Hit, typed: str, width: int) -> str:
     # Skip the excerpt if it repeats the table row that is already printed above the hits.
     is_new = hit.passage and not (hit.passage.startswith(f"`{typed}`:") and definitions(typed))
     excerpt = [fill(hit.passage, width, "  ", "  ")] if is_new else []

@@ -22,9 +22,9 @@ def run(stack: str, *, new_outputs: bool) -> None:
     with ignoring(formats.UnknownFormat):
         recover(stack)
     encrypted = backend.export_state(stack, secrets=False, any_format=True)
-    if any(map(formats.is_of_first, encrypted["deployment"].get("resources") or ())):
+    if any(map(formats.is_from_release_0_1, encrypted["deployment"].get("resources") or ())):
         state = backend.export_state(stack, any_format=True)
-        state["deployment"] = release_0_1.converted(state["deployment"])
+        state["deployment"] = release_0_1.convert(state["deployment"])
         formats.require_known(state["deployment"])
         file = save(stack, encrypted, "migration")
         terminal.show(f"saved the former state, with its secrets encrypted, in {file}")

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from etcd_component.cli import atomic_write, project, terminal
 from etcd_component.cli.commands import outputs
-from etcd_component.cli.stack import checked
+from etcd_component.cli.stack import check_flag
 from etcd_component.inventory.stack_config import KEYS
 from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError
@@ -25,8 +25,8 @@ def run(stack: str, directory: Path, at: str | None, runbook_url: str | None) ->
     `at` is their directory on the machine that reads them, by default the same. `runbook_url` is
     by default the stack's. Raises ReportedError.
     """
-    url = checked("--runbook-url", KEYS["etcd_runbook_url"], runbook_url) if runbook_url else ""
-    values = outputs.of_stack(stack)
+    url = check_flag("--runbook-url", KEYS["etcd_runbook_url"], runbook_url) if runbook_url else ""
+    values = outputs.read_revealed(stack)
     files = bundle.files(
         [from_json(MonitoredCluster, each) for _, each in sorted(values["monitoring"].items())],
         at or str(directory.absolute()),
@@ -56,7 +56,7 @@ def _previous_files(directory: Path, stack: str) -> list[str]:
     if not file.exists():
         return []
     manifest = json.loads(file.read_text(encoding="utf-8"))
-    own = project.parts_of(stack)
+    own = project.parse_stack_name(stack)
     # Up to release 0.6, a manifest has no project.
     writer = StackName.parse(manifest["stack"], manifest.get("project", own.project))
     if writer != own:
@@ -69,7 +69,7 @@ def _previous_files(directory: Path, stack: str) -> list[str]:
 
 
 def _write_manifest(directory: Path, stack: str, files: Sequence[str]) -> None:
-    manifest = {"stack": stack, "project": project.parts_of(stack).project, "files": files}
+    manifest = {"stack": stack, "project": project.parse_stack_name(stack).project, "files": files}
     atomic_write.write_files(directory, {_MANIFEST: json.dumps(manifest) + "\n"})
 
 

@@ -16,7 +16,7 @@ from etcd_component.state import backend
 from etcd_component.state.clusters import clusters, exports, monitor
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.records.cluster import ClusterRecord
-from etcd_component.state.values import as_secret, replace_secrets, revealed
+from etcd_component.state.values import as_secret, replace_secrets, reveal
 from etcd_component.status.collect import passwords
 
 
@@ -24,23 +24,23 @@ def run(stack: str, *, show_secrets: bool) -> None:
     """Print the program's own outputs, and the documented ones that it does not have."""
     try:
         exported = backend.export_state(stack)
-        values = of_state(exported)
+        values = from_state(exported)
     except ReportedError as error:
         if show_secrets:
             raise
         exported, values = backend.export_state(stack, secrets=False), {}
         terminal.say(Text("outputs: only those that the program exports; {error}", error=error))
     values |= exports(exported)
-    shown = revealed(values) if show_secrets else replace_secrets(values, lambda _: "[secret]")
+    shown = reveal(values) if show_secrets else replace_secrets(values, lambda _: "[secret]")
     terminal.verbatim(json.dumps(shown, indent=2, sort_keys=True))
 
 
-def of_stack(stack: str) -> dict[str, Any]:
+def read_revealed(stack: str) -> dict[str, Any]:
     """Return a stack's documented outputs, with secrets in plain text.
 
     Raises ReportedError if the stack has no cluster.
     """
-    values: dict[str, Any] = revealed(of_state(backend.export_state(stack)))
+    values: dict[str, Any] = reveal(from_state(backend.export_state(stack)))
     if "endpoints" not in values:
         raise ReportedError(
             Text("the stack {stack} has no cluster yet; run {pulumi:up}", stack=stack)
@@ -48,12 +48,12 @@ def of_stack(stack: str) -> dict[str, Any]:
     return values
 
 
-def of_state(exported: Mapping[str, Any]) -> dict[str, Any]:
+def from_state(exported: Mapping[str, Any]) -> dict[str, Any]:
     """Return what `run_stack` would export, for the clusters that clients can log in to."""
     previous = from_export(exported, resource_types.CLUSTER)
     values = {name: value for name, value in exports(exported).items() if name == "runbook_url"}
     for cluster in clusters(previous, exports(exported)):
-        for name, value in _of_cluster(previous.cluster(cluster.name), cluster).items():
+        for name, value in _cluster_outputs(previous.cluster(cluster.name), cluster).items():
             values.setdefault(name, {})[cluster.name] = value
     if found := monitor(exported):
         values |= {
@@ -65,15 +65,17 @@ def of_state(exported: Mapping[str, Any]) -> dict[str, Any]:
     return values
 
 
-def _of_cluster(previous: ClusterRecord, cluster: Cluster) -> dict[str, Any]:
+def _cluster_outputs(previous: ClusterRecord, cluster: Cluster) -> dict[str, Any]:
     root, pki = previous.access.applied_root_password, previous.pki
     certificate, key = pki.certificate(resource_names.admin_certificate(cluster.name)).identity
     scraper = pki.certificate(resource_names.monitoring_certificate(cluster.name)).identity
     if not (root and key and all(scraper)):
         return {}
     # Join the CA bundles of all members, because they differ during a rotation.
-    ca = "".join(dict.fromkeys(previous.of(each.name).pki["ca.crt"] for each in cluster.instances))
-    accepted = passwords.accepted(previous)
+    ca = "".join(
+        dict.fromkeys(previous.instance(each.name).pki["ca.crt"] for each in cluster.instances)
+    )
+    accepted = passwords.find_accepted(previous)
     clients = {
         client.name: ClientBundle.for_client(
             client, cluster, accepted.get(client.name, ""), ca, *pair

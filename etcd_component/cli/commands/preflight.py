@@ -19,7 +19,7 @@ from etcd_component.model import Instance, InvalidInventory, Login, releases
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.observe import edit
 from etcd_component.observe.connections import logins, uploads
-from etcd_component.observe.existing_etcd.adoption import inspected
+from etcd_component.observe.existing_etcd.adoption import inspect_cluster
 from etcd_component.plan import checks
 from etcd_component.plan.build import plan_cluster, plan_stack
 from etcd_component.plan.machines import connections
@@ -30,7 +30,7 @@ from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.render.services import preflight_flags
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import DEFAULT_USER, client
-from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merged, quoted
+from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures, quoted
 from etcd_component.ssh.diagnosis.failures import Failure
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.settings import route
@@ -56,7 +56,9 @@ def run(stack: str, **flags: Any) -> int:
     # Machines given with --node are not the stack's own, so there is no update to review.
     if configuration and not flags.get("nodes"):
         _review(update)
-    members = [(plan, each) for plan in map(_inspected, update.clusters) for each in plan.present]
+    members = [
+        (plan, each) for plan in map(_inspect_if_adopting, update.clusters) for each in plan.present
+    ]
     monitor = declared.monitor.node.address if declared.monitor else ""
     results = for_each(lambda each: _check_with_uploads(source, *each, monitor), members)
     machines = [
@@ -69,7 +71,7 @@ def run(stack: str, **flags: Any) -> int:
     ]
     _show(machines, results)
     for plan in update.clusters:
-        for record in _replaced(plan):
+        for record in _find_replaced_members(plan):
             if warnings := _firewall_warnings(source, plan, record):
                 title = f"{record.name} ({record.address}): leaves after the others have joined"
                 terminal.show("\n  ".join([title, *warnings]))
@@ -84,7 +86,7 @@ def _show(machines: Iterable[tuple[str, Login, Terms]], results: list[tuple[bool
     failed = (
         MachineFailure(title, at.host, text) for (title, at, _), (ok, text) in checked if not ok
     )
-    by_first = {each.names[0]: each for each in merged(failed)}
+    by_first = {each.names[0]: each for each in merge_failures(failed)}
     for (title, _, terms), (has_passed, text) in checked:
         words = render(text, terms)
         if has_passed:
@@ -109,7 +111,7 @@ def _check_monitor(stack: Stack, configuration: Configuration | None) -> None:
 
 def _sudo_warnings(login: Login) -> list[str]:
     """Return the warnings about a login's settings in sudoers; none if it cannot list them."""
-    own = route.effective(login)
+    own = route.effective_login(login)
     if login.sudo and own.user != DEFAULT_USER:
         line, script = "sh -s", sudo_listing.SCRIPT
         if sudo_password.is_usable(login):
@@ -136,7 +138,7 @@ def _check_servers(stack: Stack, configuration: Configuration | None) -> None:
 
 
 def _server_result(login: Login) -> tuple[bool, str]:
-    login = sudo_password.on_server(login)
+    login = sudo_password.for_server(login)
     # The server is trusted on first use; this check sends it none of the stack's secrets.
     if login.lacks_host_key:
         login = replace(login, obstacle=())
@@ -149,7 +151,7 @@ def _server_problem(login: Login) -> str:
     try:
         if problem := nodes.login_failure(login):
             return problem
-        calls.guest(login)
+        calls.run_guest(login)
     except InspectionError as error:
         return str(error)
     return ""
@@ -160,27 +162,27 @@ def _review(plan: StackPlan) -> None:
     for warning in plan.configuration.warnings:
         terminal.say("warning: " + warning)
     if plan.previous.available:
-        plan = checks.checked(edit.observe(plan), *checks.PREFLIGHT)
+        plan = checks.run_stages(edit.observe(plan), *checks.PREFLIGHT)
     elif any(each.adopting for each in plan.clusters):
-        plan = checks.checked(plan, checks.CheckStage.PRECONDITION)
+        plan = checks.run_stages(plan, checks.CheckStage.PRECONDITION)
     if plan.refusals:
         raise InvalidInventory(each.as_error() for each in plan.refusals)
 
 
-def _inspected(plan: ClusterPlan) -> ClusterPlan:
+def _inspect_if_adopting(plan: ClusterPlan) -> ClusterPlan:
     """Return the plan, completed by an inspection if the cluster is to be adopted.
 
     Raises InvalidInventory as an update would.
     """
     if not (plan.adopting and plan.cluster.settings.adopt):
         return plan
-    found = inspected(plan, releases.published())
+    found = inspect_cluster(plan, releases.published_checksums())
     return plan_cluster(plan.previous, found.cluster, plan.now)
 
 
-def _replaced(plan: ClusterPlan) -> list[InstanceRecord]:
+def _find_replaced_members(plan: ClusterPlan) -> list[InstanceRecord]:
     """Return the leaving members if others join, since the new members must connect to them."""
-    return [plan.previous.of(each.name) for each in plan.leaving] if plan.joining else []
+    return [plan.previous.instance(each.name) for each in plan.leaving] if plan.joining else []
 
 
 def _firewall_warnings(stack: Stack, plan: ClusterPlan, record: InstanceRecord) -> list[str]:
@@ -203,7 +205,7 @@ def _check_with_uploads(
 ) -> tuple[bool, str]:
     """Return whether the node has passed, and one or several lines about it."""
     upload = uploads.predict(plan, member)
-    problems = connections.of_upload(uploads.trial(upload))
+    problems = connections.upload_problems(uploads.try_upload(upload))
     faults = [str(each) + "." for each in problems]
     if faults and upload.size:
         return False, join("\n  - ", ["preflight failed:", *faults])
@@ -213,7 +215,7 @@ def _check_with_uploads(
 
 def _check(stack: Stack, plan: ClusterPlan, member: MemberPlan, monitor: str) -> tuple[bool, str]:
     cluster, previous, instance = plan.cluster, plan.previous, member.instance
-    agent = Agent.of(instance, stack.owner(cluster.name) or _NO_OWNER)
+    agent = Agent.from_instance(instance, stack.owner(cluster.name) or _NO_OWNER)
     arguments = [*_options(plan, instance)]
     if member.node.needs_age:
         arguments.append("--needs-age")
@@ -227,7 +229,7 @@ def _check(stack: Stack, plan: ClusterPlan, member: MemberPlan, monitor: str) ->
     try:
         result = agent.call("preflight", *arguments, "--json").document
     except CallError as error:
-        return False, _without_result(error, advice)
+        return False, _describe_call_error(error, advice)
     lines = *result["warnings"], *_sudo_warnings(agent.login)
     warnings = join("\n  ", ["", *lines])
     if result["passed"]:
@@ -235,11 +237,11 @@ def _check(stack: Stack, plan: ClusterPlan, member: MemberPlan, monitor: str) ->
     return False, "preflight failed:" + quoted(result["details"], agent.login.host) + warnings
 
 
-def _without_result(error: CallError, if_unreachable: str) -> str:
+def _describe_call_error(error: CallError, if_unreachable: str) -> str:
     """Return what to print about a node on which the checks have not run."""
     login, reason = error.agent.login, error.reason
     is_explained = isinstance(reason, Failure) and reason.remedy
-    if error.status == 1 and not is_explained and route.effective(login).user != DEFAULT_USER:
+    if error.status == 1 and not is_explained and route.effective_login(login).user != DEFAULT_USER:
         reason = logins.problem(login) or reason
     if error.status and isinstance(reason, Failure) and reason.remedy:
         return "preflight failed:\n  - " + reason.problem + ". Fix: " + reason.remedy + "."
@@ -250,7 +252,11 @@ def _without_result(error: CallError, if_unreachable: str) -> str:
 def _options(plan: ClusterPlan, instance: Instance) -> Iterator[str]:
     cluster, settings = plan.cluster, plan.cluster.settings
     is_joining = any(each.name == instance.name for each in plan.joining)
-    former = [f"{each.name}={each.declared_peer_url}" for each in _replaced(plan) if is_joining]
+    former = [
+        f"{each.name}={each.declared_peer_url}"
+        for each in _find_replaced_members(plan)
+        if is_joining
+    ]
     for option, value in {
         "address": instance.node.address,
         "listen-address": instance.listen_address or "",

@@ -28,7 +28,7 @@ def run(stack: str) -> None:
             " see `etcd-cluster help state/locks`\nIf Pulumi reports a snapshot"
             f" integrity failure, repair the state: pulumi state repair --stack {stack}"
         )
-    parts = project.parts_of(stack)
+    parts = project.parse_stack_name(stack)
     if parts.organization or not parts.project:
         problem = (
             "this backend has no organizations" if parts.project else "there is no project here"
@@ -45,7 +45,7 @@ def recover(stack: str) -> dict[str, Any] | None:
     Return the state if it was read and not changed. Raises ReportedError if a run may be active, or
     if the state is damaged.
     """
-    directory, parts = _backend_directory(), project.parts_of(stack)
+    directory, parts = _backend_directory(), project.parse_stack_name(stack)
     owner, name = parts.project, parts.name
     if directory is None or parts.organization or not owner:
         return None
@@ -91,14 +91,14 @@ def _remove_stale_lock(file: Path, stack: str) -> None:
     if host != socket.gethostname():
         fix = f"If that run has ended, unlock it: pulumi cancel --stack {stack}"
         raise ReportedError(f"{locked} on {host} since {since}. {fix}")
-    if _runs_since(pid, taken.timestamp()):
+    if _is_running_since(pid, taken.timestamp()):
         fix = f"Wait until that run has finished, or interrupt it: kill -INT {pid}"
         raise ReportedError(f"{locked}, process {pid}, since {since}. {fix}")
     file.unlink()
     say(f"A run of {user} on {stack} was killed (process {pid}, {since}); removed its lock.")
 
 
-def _runs_since(pid: int, moment: float) -> bool:
+def _is_running_since(pid: int, moment: float) -> bool:
     """Return whether the process runs and started no later than `moment`.
 
     A process that started later has only reused the ID.

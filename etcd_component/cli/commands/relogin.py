@@ -28,7 +28,7 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import Login, LoginError
 from etcd_component.ssh.credentials import trial
 from etcd_component.ssh.credentials.key_format import fingerprint
-from etcd_component.ssh.diagnosis.failures import Failure, of_other_machine
+from etcd_component.ssh.diagnosis.failures import Failure, detect_other_machine
 from etcd_component.ssh.trust.host_keys import replace_keys
 from etcd_component.state import backend, editing
 from etcd_component.state.decoding.stack import from_export
@@ -43,7 +43,7 @@ def run(stack: str, host_keys: Collection[str] | None = None, **flags: Any) -> N
     """
     recover(stack)
     if host_keys:
-        _trust(Stack(stack, **flags), host_keys)
+        _trust_host_keys(Stack(stack, **flags), host_keys)
     source = Stack(stack, **flags)
     transports = {*chain.from_iterable(source.previous.transports.values())}
     if Transport.OPENSSH in transports:
@@ -66,7 +66,7 @@ def run(stack: str, host_keys: Collection[str] | None = None, **flags: Any) -> N
 
 
 def _write_launcher(source: Stack) -> None:
-    if count := editing.rewrite_launchers(_editable(source)):
+    if count := editing.rewrite_launchers(_editable_deployment(source)):
         backend.import_state(source.name, source.exported)
         terminal.show(f"wrote this release's script for `ssh` into {count} steps; none of them ran")
     else:
@@ -76,18 +76,18 @@ def _write_launcher(source: Stack) -> None:
 def _write_logins(source: Stack, configuration: Configuration | None) -> None:
     stack = source.name
     for cluster in configuration.clusters if configuration else ():
-        if problem := transport_switch.of_component(source.previous, cluster, stack):
+        if problem := transport_switch.check_component(source.previous, cluster, stack):
             raise ReportedError(str(problem))
-    deployment = _editable(source)
-    today = _with_former_hosts(configuration, source) if configuration else source.login
+    deployment = _editable_deployment(source)
+    today = _node_login_lookup(configuration, source) if configuration else source.login
 
     def current(recorded: Login) -> Login | None:
         return recorded if recorded.uses_openssh else today(recorded)
 
-    for recorded in _recorded(source):
+    for recorded in _recorded_logins(source):
         _require_own_key(recorded, (current(recorded) or recorded).host_key)
     commands, unknown = editing.rewrite_logins(deployment, current)
-    servers = editing.rewrite_servers(deployment, _on_servers(configuration, source))
+    servers = editing.rewrite_servers(deployment, _server_login_lookup(configuration, source))
     if commands or servers:
         backend.import_state(stack, source.exported)
     terminal.show(f"updated the login of {commands} commands in the state")
@@ -100,52 +100,56 @@ def _write_logins(source: Stack, configuration: Configuration | None) -> None:
         )
 
 
-def _on_servers(configuration: Configuration | None, source: Stack) -> Callable[[Login], Login]:
+def _server_login_lookup(
+    configuration: Configuration | None, source: Stack
+) -> Callable[[Login], Login]:
     """Return a function that maps a server's recorded login to its current login.
 
     The function returns the recorded login if there is no current one.
     """
     if configuration is None:
         return lambda old: old if old.obstacle or old.uses_openssh else source.login(old)
-    today = for_each(trial.settled, _usable(configuration.servers))
+    today = for_each(trial.narrow_keys, _usable_logins(configuration.servers))
     by_place = {(each.host, each.port): each for each in today if not each.has_alternatives}
     return lambda recorded: by_place.get((recorded.host, recorded.port), recorded)
 
 
-def _usable(servers: Iterable[Node]) -> list[Login]:
+def _usable_logins(servers: Iterable[Node]) -> list[Login]:
     return [each.login for each in servers if not each.login.obstacle]
 
 
 def _require_own_key(login: Login, key: str | None) -> None:
     """Refuse a new host key with which the commands of one machine would run on another."""
-    if failed := _mix_up(login, key):
+    if failed := _detect_other_machine(login, key):
         raise ReportedError(failed.problem + ", so no changes were made. Fix: " + failed.remedy)
 
 
-def _mix_up(login: Login, key: str | None) -> Failure | None:
-    return of_other_machine(login, fingerprint(key)) if key and key != login.host_key else None
+def _detect_other_machine(login: Login, key: str | None) -> Failure | None:
+    return detect_other_machine(login, fingerprint(key)) if key and key != login.host_key else None
 
 
-def _editable(source: Stack) -> Mapping[str, Any]:
+def _editable_deployment(source: Stack) -> Mapping[str, Any]:
     backend.require_at_rest(source.name, source.exported)
     deployment: Mapping[str, Any] = source.exported["deployment"]
     return deployment
 
 
-def _trust(source: Stack, fingerprints: Collection[str]) -> None:
+def _trust_host_keys(source: Stack, fingerprints: Collection[str]) -> None:
     """Write the host keys with these fingerprints into known_hosts and into the state."""
-    deployment, configuration = _editable(source), source.configuration()
+    deployment, configuration = _editable_deployment(source), source.configuration()
     today = [node.login for node in configuration.nodes.values()] if configuration else []
-    today += _usable(configuration.servers) if configuration else []
+    today += _usable_logins(configuration.servers) if configuration else []
     # Ignore the obstacle that the last update has recorded: it may be this very change of host key.
     servers = [replace(each.login, obstacle=()) for each in source.previous.servers]
-    keys = trusted_keys([*today, *map(source.login, (*_recorded(source), *servers))], fingerprints)
+    keys = trusted_keys(
+        [*today, *map(source.login, (*_recorded_logins(source), *servers))], fingerprints
+    )
     if missing := {*fingerprints} - {*map(fingerprint, keys.values())}:
         raise ReportedError(
             f"--host-key: no machine or bastion of the stack {source.name} answers with the key"
             f" {min(missing)}, so no changes were made; check the stack and the fingerprint"
         )
-    for login in (*_recorded(source), *today):
+    for login in (*_recorded_logins(source), *today):
         _require_own_key(login, keys.get((login.host, login.port)))
     outdated = {
         (hop.known_as, file): key
@@ -167,14 +171,14 @@ def _trust(source: Stack, fingerprints: Collection[str]) -> None:
         terminal.show(f"the stack expects the host key {fingerprint(key)} of {place}")
 
 
-def _with_former_hosts(
+def _node_login_lookup(
     configuration: Configuration, source: Stack
 ) -> Callable[[Login], Login | None]:
-    """Return a lookup like `logins_in` that also covers hosts that are no longer declared.
+    """Return a lookup like `declared_login_lookup` that also covers undeclared hosts.
 
     On such a host or port, the lookup tries the logins of the declared machines.
     """
-    declared, state = logins_in(configuration), _recorded(source)
+    declared, state = declared_login_lookup(configuration), _recorded_logins(source)
     today = [node.login for node in configuration.nodes.values()]
 
     @cache
@@ -182,7 +186,7 @@ def _with_former_hosts(
         if login := declared(recorded):
             return login
         is_current = recorded in logins.candidates(recorded, today, state)
-        return logins.successor(recorded, today, state) or (recorded if is_current else None)
+        return logins.find_successor(recorded, today, state) or (recorded if is_current else None)
 
     return current
 
@@ -199,17 +203,17 @@ def replace_failed(stack: str, failed: Collection[Login]) -> set[Login]:
         log_ignored()
         return set()  # A destroy needs no valid inventory.
     today = [node.login for node in configuration.nodes.values()] if configuration else []
-    state = _recorded(source)
+    state = _recorded_logins(source)
 
     def successor(login: Login) -> Login | None:
         alike = [each for each in today if each.transport is login.transport]
-        return logins.successor(login, alike, state)
+        return logins.find_successor(login, alike, state)
 
     successors = for_each(successor, [*failed])
     found = {
         old: new
         for old, new in zip(failed, successors, strict=True)
-        if new and not _mix_up(old, new.host_key)
+        if new and not _detect_other_machine(old, new.host_key)
     }
     if found:
         editing.rewrite_logins(source.exported["deployment"], found.get)
@@ -217,11 +221,11 @@ def replace_failed(stack: str, failed: Collection[Login]) -> set[Login]:
     return {*found}
 
 
-def _recorded(source: Stack) -> frozenset[Login]:
+def _recorded_logins(source: Stack) -> frozenset[Login]:
     return from_export(source.exported, resource_types.PACKAGE).logins
 
 
-def logins_in(configuration: Configuration) -> Callable[[Login], Login | None]:
+def declared_login_lookup(configuration: Configuration) -> Callable[[Login], Login | None]:
     """Return a function that finds the configured login for a recorded login's machine."""
     by_place = {
         (node.login.host, node.login.port): node.login for node in configuration.nodes.values()

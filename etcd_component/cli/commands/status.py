@@ -28,7 +28,7 @@ def run(
 ) -> int:
     """Print a report for each cluster; return the worst exit status. Raises ReportedError."""
     try:
-        with progress.shown(f"Checking the members of the stack {stack}"):
+        with progress.show(f"Checking the members of the stack {stack}"):
             reports = status(stack, over_ssh=not no_ssh)
     except backend.NoStackError:
         raise
@@ -48,7 +48,7 @@ def run(
             colour=terminal.has_colours(),
             is_terminal=sys.stdout.isatty(),
             all_scopes=all_scopes,
-            spell=advised_commands.typed().spell,
+            spell=advised_commands.typed_arguments().spell,
         )
         terminal.verbatim(text, end="")
     return max(report.exit_status(**counted) for report in reports)

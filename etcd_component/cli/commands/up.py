@@ -33,25 +33,25 @@ def preview(stack: str, options: Sequence[str] = (), *, diff: bool = False) -> i
 def up(stack: str, options: Sequence[str] = (), **flags: bool) -> int:
     """Update the stack; return Pulumi's exit status. Raises ReportedError."""
     virtualenv.require_working(stack)
-    before = recover(stack) or _exported(stack)
+    before = recover(stack) or _export_or_none(stack)
     _check_stack_file(stack, options, before)
 
     def say_what_is_new() -> None:
-        if after := _record(_exported(stack)):
-            _say_how_to_connect(stack, _record(before), after)
+        if after := _decode_or_none(_export_or_none(stack)):
+            _say_how_to_connect(stack, _decode_or_none(before), after)
 
     return pulumi(
         "up", stack, *options, state=before, question="", on_success=say_what_is_new, **flags
     )
 
 
-def _exported(stack: str) -> Mapping[str, Any] | None:
+def _export_or_none(stack: str) -> Mapping[str, Any] | None:
     with ignoring(ReportedError):
         return backend.export_state(stack, secrets=False)
     return None
 
 
-def _record(state: Mapping[str, Any] | None) -> StackRecord | None:
+def _decode_or_none(state: Mapping[str, Any] | None) -> StackRecord | None:
     with ignoring(ReportedError):
         return from_export(state) if state else None
     return None
@@ -62,7 +62,7 @@ def _check_stack_file(stack: str, options: Sequence[str], state: Mapping[str, An
         file = PulumiCommandLine.parse(["pulumi", *options], os.environ).value("config-file")
         secrets_provider.require_current(stack, state["deployment"], Path(file) if file else None)
     try:
-        size = length(backend.configuration(stack))
+        size = config_size(backend.configuration(stack))
     except ReportedError:
         log_ignored()
         return  # Pulumi reports it, or asks for the passphrase.
@@ -74,7 +74,7 @@ def _check_stack_file(stack: str, options: Sequence[str], state: Mapping[str, An
         )
 
 
-def length(values: Mapping[str, str]) -> int:
+def config_size(values: Mapping[str, str]) -> int:
     """Return the size of PULUMI_CONFIG with these values, in bytes, with its final NUL."""
     text = json.dumps(values, ensure_ascii=False, separators=(",", ":"))
     # Go writes these as `\u003c`.

@@ -44,7 +44,7 @@ class ResourceChange:
     """The inputs that differ, also secret ones."""
 
     @classmethod
-    def of(cls, step: Mapping[str, Any]) -> Self | None:
+    def from_metadata(cls, step: Mapping[str, Any]) -> Self | None:
         """Return the change in an event's metadata; None for operations that are not listed."""
         if step["op"] in _UNLISTED:
             return None
@@ -69,7 +69,7 @@ def without_repeats(changes: Sequence[ResourceChange]) -> list[ResourceChange]:
     return [each for each in changes if (each.operation, each.urn) not in replaced]
 
 
-def counted(counts: Mapping[str, int], *, is_preview: bool) -> str:
+def describe_counts(counts: Mapping[str, int], *, is_preview: bool) -> str:
     """Return Pulumi's counts of resources by operation, as a sentence."""
     ordered = sorted(counts, key=lambda operation: operation == "same")
     parts = [f"{counts[each]} {_verb(each, is_preview=is_preview)}" for each in ordered]
@@ -107,10 +107,10 @@ def diffs(changes: Sequence[ResourceChange]) -> Iterator[str]:
 
 def _passages(change: ResourceChange) -> Iterator[str]:
     if not is_ours(change.urn):
-        old, new = [*_lines(change.old)], [*_lines(change.new)]
+        old, new = [*_flatten(change.old)], [*_flatten(change.new)]
     elif change.old and change.new:
         # Standard input has the files for the node. The other inputs only steer the step.
-        old, new = ([*_lines(each.get("stdin", ""))] for each in (change.old, change.new))
+        old, new = ([*_flatten(each.get("stdin", ""))] for each in (change.old, change.new))
     else:
         return
     for kind, start, end, new_start, new_end in difflib.SequenceMatcher(a=old, b=new).get_opcodes():
@@ -119,14 +119,14 @@ def _passages(change: ResourceChange) -> Iterator[str]:
             yield "\n".join(removed + [f"  + {line}" for line in new[new_start:new_end]])
 
 
-def _lines(value: object, path: str = "") -> Iterator[str]:
+def _flatten(value: object, path: str = "") -> Iterator[str]:
     """Yield a nested value as lines, each prefixed with the path to its part."""
     if is_secret(value):
         value = "[secret]"
     if isinstance(value, dict | list):
         for key, item in value.items() if isinstance(value, dict) else enumerate(value):
             if not str(key).startswith("__"):
-                yield from _lines(item, f"{path}.{key}" if path else str(key))
+                yield from _flatten(item, f"{path}.{key}" if path else str(key))
         return
     text = value if isinstance(value, str) else json.dumps(value)
     for line in text.replace(_UNKNOWN, "[unknown]").splitlines():

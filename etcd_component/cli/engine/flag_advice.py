@@ -15,7 +15,7 @@ _OURS: Final = {
 }
 
 
-def reworded(error: str, stack: str) -> str:
+def reword(error: str, stack: str) -> str:
     """Return an error of Pulumi with advice that works for a user of `etcd-cluster`."""
     for theirs, ours in _OURS.items():
         error = error.replace(theirs, ours.format(stack=stack))

@@ -8,7 +8,7 @@ from etcd_component.model import resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.remote_agent import transcript
 from etcd_component.ssh import DEFAULT_PORT
-from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merged
+from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
 from etcd_component.ssh.diagnosis.plugin_errors import explanation
 from etcd_component.state import backend
 from etcd_component.state.decoding.stack import from_export
@@ -16,7 +16,7 @@ from etcd_component.state.records.stack import UNAVAILABLE, StackRecord
 from etcd_component.status.collect import signs_of_life
 
 
-def explained(errors: Mapping[str, str], stack: str) -> list[str]:
+def explain(errors: Mapping[str, str], stack: str) -> list[str]:
     """Return explanations of the connection errors among `errors`, which are keyed by step.
 
     Errors with the same cause get one explanation, which names the first step.
@@ -24,16 +24,16 @@ def explained(errors: Mapping[str, str], stack: str) -> list[str]:
     # Read the state only if there is a connection error.
     if not any(explanation("", "", DEFAULT_PORT, each, lambda _: "") for each in errors.values()):
         return []
-    previous, failures = _record(stack), []
-    sign_of_life = cache(partial(signs_of_life.of_machine, previous))
+    previous, failures = _read_record(stack), []
+    sign_of_life = cache(partial(signs_of_life.find_for_machine, previous))
     for step, error in errors.items():
         subject = f"The step for {transcript.subject(step)}"
         text = explanation(subject, *_machine(previous, step), error, sign_of_life)
         failures.append(MachineFailure(subject, "", text))
-    return [each.words for each in merged(failures)]
+    return [each.words for each in merge_failures(failures)]
 
 
-def _record(stack: str) -> StackRecord:
+def _read_record(stack: str) -> StackRecord:
     if stack:
         with ignoring(ReportedError):
             return from_export(backend.export_state(stack), resource_types.PACKAGE)

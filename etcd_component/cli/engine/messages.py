@@ -48,7 +48,7 @@ class Messages:
     def _print_if_new(self, new: Message) -> None:
         # What a program prints itself, such as a traceback, may have a line twice.
         if new not in self._shown or new in self._printed_notes:
-            terminal.paragraphs(_labelled(new))
+            terminal.paragraphs(_format(new))
             self._shown.add(new)
             if new.rank is Rank.NOTE:
                 self._printed_notes.add(new)
@@ -56,18 +56,20 @@ class Messages:
     def summary(self, *, has_succeeded: bool) -> str:
         """Return what the update will do, or has done."""
         return "\n".join(
-            _labelled(_after_success(each) if has_succeeded else each) for each in self._summaries
+            _format(_after_success(each) if has_succeeded else each) for each in self._summaries
         )
 
-    def closing(self, *, has_succeeded: bool) -> str:
+    def closing_lines(self, *, has_succeeded: bool) -> str:
         """Return the lines between the summary and the errors; empty if there are none."""
-        found = self._messages if self._is_preview else self._open(has_succeeded=has_succeeded)
-        ordered = sorted(_distinct(found), key=lambda each: (each.rank, bool(each.afterwards)))
+        found = (
+            self._messages if self._is_preview else self._still_open(has_succeeded=has_succeeded)
+        )
+        ordered = sorted(_deduplicate(found), key=lambda each: (each.rank, bool(each.afterwards)))
         for each in ordered:
             self._shown.add(each)
-        return "\n".join(map(_labelled, ordered))
+        return "\n".join(map(_format, ordered))
 
-    def _open(self, *, has_succeeded: bool) -> Iterator[Message]:
+    def _still_open(self, *, has_succeeded: bool) -> Iterator[Message]:
         """Yield the warnings and tasks that still apply after the update.
 
         If it failed or ended with a warning, include the warnings that a success would have
@@ -92,7 +94,7 @@ def _after_success(value: Message) -> Message:
     return replace(value, headline=value.afterwards, details=(), remedy="")
 
 
-def _distinct(found: Iterable[Message]) -> list[Message]:
+def _deduplicate(found: Iterable[Message]) -> list[Message]:
     """Keep all notes and one warning for each cause.
 
     Prefer the most urgent warning, then one with details, then one with a remedy, then the first.
@@ -110,5 +112,5 @@ def _preference(value: Message) -> tuple[Rank, bool, bool]:
     return value.rank, bool(value.details), bool(value.remedy)
 
 
-def _labelled(value: Message) -> str:
+def _format(value: Message) -> str:
     return str(value) if value.rank is Rank.NOTE else "warning: " + str(value)

@@ -65,7 +65,7 @@ class Phases:
                 heading = [phase.heading]
             self._headings.add(phase.heading)
         self._notices.remember(step, [*lines, *notices])
-        return [*heading, *step.named([*lines, *notices])]
+        return [*heading, *step.with_subject([*lines, *notices])]
 
     def _is_routine(self, step: RunningStep, phase: _Phase, lines: Sequence[str]) -> bool:
         is_brief, result = len(lines) <= phase.usual_lines, step.result

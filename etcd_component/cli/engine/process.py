@@ -33,7 +33,7 @@ class PulumiExit:
     was_interrupted: bool = False
 
 
-def in_terminal(words: Sequence[str], read_error: Reader | None = None) -> PulumiExit:
+def run_in_terminal(words: Sequence[str], read_error: Reader | None = None) -> PulumiExit:
     """Run `pulumi` with its own display and questions. Raises ReportedError."""
     # Pulumi dies at once if it writes to a pipe whose reader has left, even within an update. So
     # it writes to pipes that this process reads to their end, and never to the caller's.
@@ -59,7 +59,7 @@ def _relay(stream: TextIO, pipe: IO[str]) -> None:
             terminal.pass_on(output, stream)
 
 
-def with_events(
+def run_with_events(
     words: Sequence[str], read_event: Reader, read_error: Reader, request: Request
 ) -> PulumiExit:
     """Run `pulumi`, and pass on each line of its events and errors. Raises ReportedError.

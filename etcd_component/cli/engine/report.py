@@ -65,7 +65,7 @@ class ProgressReport:
             event = None
         match event:
             case {"diagnosticEvent": diagnostic}:
-                self._diagnostic(diagnostic)
+                self._handle_diagnostic(diagnostic)
             case {"resourcePreEvent": {"metadata": step}}:
                 self._begin(step)
             case {"resOutputsEvent": {"metadata": step}}:
@@ -73,27 +73,27 @@ class ProgressReport:
             case {"summaryEvent": summary}:
                 self._counts = summary.get("resourceChanges") or {}
             case {"stdoutEvent": {"message": text}}:
-                self._engine_message(text.rstrip())
+                self._handle_engine_message(text.rstrip())
             case {"progressEvent": {"message": text}}:
-                self._progress.tell(text)
+                self._progress.update(text)
             case {"errorEvent": {"error": text}}:
                 self._errors.add(text)
             case {"policyEvent": policy} | {"policyRemediationEvent": policy}:
-                self._policy(policy)
+                self._handle_policy(policy)
             case dict():
                 pass
             case _:
                 terminal.show(line)
 
-    def _engine_message(self, text: str) -> None:
+    def _handle_engine_message(self, text: str) -> None:
         terminal.paragraphs(text)
         if _CANCELLING in text:
             self._steps.cancel()
 
-    def _policy(self, policy: Mapping[str, Any]) -> None:
+    def _handle_policy(self, policy: Mapping[str, Any]) -> None:
         text = policy.get("message", "it has changed the inputs").rstrip()
         is_error = policy.get("enforcementLevel") == "mandatory"
-        self._diagnostic(
+        self._handle_diagnostic(
             {
                 "urn": policy.get("resourceUrn", ""),
                 "severity": "error" if is_error else "warning",
@@ -102,7 +102,7 @@ class ProgressReport:
         )
 
     def _begin(self, step: Mapping[str, Any]) -> None:
-        if change := ResourceChange.of(step):
+        if change := ResourceChange.from_metadata(step):
             self._changes.append(change)
         is_custom = (step.get("new") or step.get("old") or {}).get("custom")
         if is_custom and step["op"] != "same" and not self._is_preview:
@@ -115,7 +115,7 @@ class ProgressReport:
             return
         self._note_removal(step)
         self._warn(self._steps.succeed(step))
-        if (change := ResourceChange.of(step)) and not changes.is_ours(change.urn):
+        if (change := ResourceChange.from_metadata(step)) and not changes.is_ours(change.urn):
             terminal.paragraphs(change.line(is_preview=False))
 
     def _note_removal(self, step: Mapping[str, Any]) -> None:
@@ -126,7 +126,7 @@ class ProgressReport:
             elif resource_types.of_urn(urn) == resource_types.MONITOR:
                 self._removed.append("the monitor")
 
-    def _diagnostic(self, event: Mapping[str, Any]) -> None:
+    def _handle_diagnostic(self, event: Mapping[str, Any]) -> None:
         urn, severity, text = event.get("urn", ""), event["severity"], event["message"].rstrip()
         if severity == "debug" or not text or (severity == "info#err" and _UNSENT in text):
             return
@@ -135,7 +135,7 @@ class ProgressReport:
             return
         # A destroy explains lost connections itself.
         if severity == "error" and is_our_step(urn) and not self._is_destroy:
-            self._errors.explain_connection(urn, text)
+            self._errors.add_step_error(urn, text)
         if is_our_step(urn) and (failure := _FAILED_COMMAND.fullmatch(text)):
             self._warn(self._steps.fail(urn, failure[2]))
             self._errors.add_failed_command(urn, failure[1], failure[2])
@@ -147,7 +147,7 @@ class ProgressReport:
             self._errors.add(text)
         elif event.get("ephemeral") and severity != "warning":
             self._messages.before_step()
-            self._progress.tell(text)
+            self._progress.update(text)
         else:
             rank = Rank.WARNING if severity == "warning" else Rank.NOTE
             self._messages.add(message_protocol.decode(text, rank))
@@ -156,7 +156,7 @@ class ProgressReport:
         for each in of_nodes:
             # Render the commands as the program does when it repeats these warnings, so that the
             # repeats are recognised and each warning is shown once.
-            self._messages.add(each.rendered(advised_commands.typed().render))
+            self._messages.add(each.map_texts(advised_commands.typed_arguments().render))
 
     def conclude(
         self, status: int, *, with_diff: bool, on_success: Callable[[], None] | None = None
@@ -184,13 +184,16 @@ class ProgressReport:
             terminal.paragraphs(("" if self._is_preview else "\n") + outcome)
         if on_success and not (status or self._is_preview):
             on_success()
-        closing = [self._messages.closing(has_succeeded=not status), *self._errors.lines(status)]
+        closing = [
+            self._messages.closing_lines(has_succeeded=not status),
+            *self._errors.lines(status),
+        ]
         if text := join("\n\n", filter(None, closing)):
             terminal.paragraphs(("\n" if outcome or not self._is_preview else "") + text)
 
     def _outcome(self, status: int) -> Iterator[str]:
         if not status:
-            yield changes.counted(self._counts, is_preview=self._is_preview)
+            yield changes.describe_counts(self._counts, is_preview=self._is_preview)
         if status and self._steps.restarted:
             yield f"Before the update stopped, {join_words(self._steps.restarted)} restarted."
         if self._removed:

@@ -75,21 +75,25 @@ def pulumi(
             and names <= _NEUTRAL[command]
             and _answer_in_advance(stack, before, context)
         ):
-            return _reported(command, stack, options, before, question, on_success, **flags)
-    status = _with_pulumis_display(command, stack, options, **flags)
+            return _run_with_report(command, stack, options, before, question, on_success, **flags)
+    status = _run_with_pulumi_display(command, stack, options, **flags)
     if on_success and not status:
         on_success()
     return status
 
 
-def _with_pulumis_display(command: str, stack: str, options: Sequence[str], **flags: bool) -> int:
+def _run_with_pulumi_display(
+    command: str, stack: str, options: Sequence[str], **flags: bool
+) -> int:
     flags["diff"] = flags.get("diff") or command == "preview"
     chosen = [f"--{name.replace('_', '-')}" for name, is_set in flags.items() if is_set]
     words = [command, "--stack", stack, *chosen, *options]
     if command == "preview" or _is_interactive() or {"--yes", "-y", "--skip-preview"} & {*words}:
-        return process.in_terminal(words).status
+        return process.run_in_terminal(words).status
     # Pulumi is likely to refuse this, and to advise its own flags.
-    ended = process.in_terminal(words, lambda line: terminal.say(flag_advice.reworded(line, stack)))
+    ended = process.run_in_terminal(
+        words, lambda line: terminal.say(flag_advice.reword(line, stack))
+    )
     return ended.status
 
 
@@ -114,7 +118,7 @@ def _answer_in_advance(stack: str, before: _ReadState, context: contextlib.ExitS
     provider = (deployment.get("secrets_providers") or {}).get("type")
     if provider == "passphrase" and dialog.has_person():
         try:
-            context.enter_context(passphrase.provided(stack, None, is_new=False))
+            context.enter_context(passphrase.provide(stack, None, is_new=False))
         except passphrase.PaddedError:
             log_ignored()
             return False
@@ -128,7 +132,7 @@ def _deployment(stack: str) -> Any:
     return backend.export_state(stack, secrets=False, any_format=True)["deployment"]
 
 
-def _basis(stack: str, deployment: Mapping[str, Any]) -> object:
+def _preview_basis(stack: str, deployment: Mapping[str, Any]) -> object:
     """Return the configuration and the state on which a preview is based.
 
     A plain `pulumi up` holds both fixed while it asks for confirmation. Here the preview is a
@@ -137,7 +141,7 @@ def _basis(stack: str, deployment: Mapping[str, Any]) -> object:
     return repr(stack_file.settings(stack, Path.cwd())), deployment.get("resources")
 
 
-def _reported(
+def _run_with_report(
     command: str,
     stack: str,
     options: Sequence[str],
@@ -152,16 +156,16 @@ def _reported(
 
     def run(*words: str, is_preview: bool) -> process.PulumiExit:
         activity = f"{'Previewing' if is_preview else _ACTIVITIES[command]} the stack {stack}"
-        with progress.shown(activity, in_logs=True) as waiting:
+        with progress.show(activity, in_logs=True) as waiting:
             report = ProgressReport(
                 waiting, shown, is_preview=is_preview, is_destroy=command == "destroy", stack=stack
             )
-            exited = process.with_events(
+            exited = process.run_with_events(
                 [*words, "--stack", stack],
                 report.read_event,
                 report.read_error,
                 Request(
-                    **asdict(advised_commands.typed()),
+                    **asdict(advised_commands.typed_arguments()),
                     update_follows=is_preview and command == "up",
                     is_confirmed=is_confirmed,
                 ),
@@ -178,7 +182,7 @@ def _reported(
             # Pulumi refuses this, with an exit status that depends on its version.
             return run(command, *options, is_preview=False).status
         shared = (word for word in options if word.partition("=")[0] != "--continue-on-error")
-        previewed = None if is_confirmed else _basis(stack, before())
+        previewed = None if is_confirmed else _preview_basis(stack, before())
         exited = run(*_PREVIEWS[command], *shared, is_preview=True)
         if exited.status:
             return exited.status
@@ -186,7 +190,7 @@ def _reported(
         question = question or f"{'Update' if command == 'up' else 'Destroy'} the stack {stack}?"
         if exited.was_interrupted or not (is_confirmed or terminal.agrees(question)):
             raise ReportedError("cancelled; no changes were made")
-        if not is_confirmed and _basis(stack, _deployment(stack)) != previewed:
+        if not is_confirmed and _preview_basis(stack, _deployment(stack)) != previewed:
             raise ReportedError(
                 f"the configuration or the state of the stack {stack} has changed since the preview"
                 " began, so no changes were made. Run the command again for a new preview"

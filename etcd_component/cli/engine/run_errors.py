@@ -47,22 +47,22 @@ class RunErrors:
         else:
             self._has_complained |= line.startswith("error: ")
             self._lacks_plugin |= line.startswith("error: ") and bool(_NO_PLUGIN.search(line))
-            advice = backend.missing_access(line)
-            terminal.say("error: " + advice if advice else flag_advice.reworded(line, self._stack))
+            advice = backend.advise_on_access(line)
+            terminal.say("error: " + advice if advice else flag_advice.reword(line, self._stack))
 
     def add(self, text: str) -> None:
         """Record an error that is printed at the end."""
         self._errors.append(f"error: {text}")
         self._lacks_plugin |= bool(_NO_PLUGIN.search(text))
 
-    def explain_connection(self, urn: str, text: str) -> None:
+    def add_step_error(self, urn: str, text: str) -> None:
         """Record a step's error, to add advice at the end if the step lost its connection."""
         self._step_errors.setdefault(resource_names.of_urn(urn), text)
 
     def add_failed_command(self, urn: str, cause: str, output: str) -> None:
         """Record the failure of a step's command, which is shown with all of its lines."""
         if error := launcher_log.password_error(output):  # All steps fail alike, so name none.
-            self.add(advised_commands.of_node(f"{error[0]}. Fix: {error[1]}"))
+            self.add(advised_commands.render_node_output(f"{error[0]}. Fix: {error[1]}"))
             return
         lines = RunningStep(urn, output=output.split("\n")).sentences
         heading = "failed:" + ("" if lines and cause in _REFUSED else f" {cause}")
@@ -78,8 +78,8 @@ class RunErrors:
         ]
         causes += (error for error in self._errors if not _CONSEQUENCE.fullmatch(error))
         for error in dict.fromkeys(causes or self._errors):
-            yield flag_advice.reworded(error, self._stack)
-        yield from lost_connections.explained(self._step_errors, self._stack)
+            yield flag_advice.reword(error, self._stack)
+        yield from lost_connections.explain(self._step_errors, self._stack)
         if status and self._lacks_plugin:
             yield _PLUGIN_ADVICE
         if status and not (causes or self._errors or self._has_complained):

@@ -86,7 +86,7 @@ class RunningStep:
     def sentences(self) -> list[str]:
         """The lines for people, except warnings and failed dials, which were shown at once."""
         said = transcript.sentences(line for line in self.output if not _DIAL.fullmatch(line))
-        return [*map(advised_commands.of_node, said)]
+        return [*map(advised_commands.render_node_output, said)]
 
     @property
     def latest(self) -> str:
@@ -96,6 +96,6 @@ class RunningStep:
         said = transcript.paragraphs(self.sentences)
         return " ".join(map(str.strip, said[-1])) if said else ""
 
-    def named(self, lines: Iterable[str]) -> list[str]:
+    def with_subject(self, lines: Iterable[str]) -> list[str]:
         """Return the lines, each prefixed with this step's subject."""
-        return [transcript.of_step(self.name, line) for line in lines]
+        return [transcript.prefix_subject(self.name, line) for line in lines]

@@ -25,18 +25,18 @@ class StepDisplay:
     def begin(self, urn: str, operation: str) -> None:
         """Record the start of an operation on a resource."""
         self._running.setdefault(urn, RunningStep(urn)).operation = operation
-        self._tell_progress()
+        self._update_progress()
 
     def read(self, urn: str, text: str) -> list[Message]:
         """Append lines to a step's output."""
         warnings = self._running.setdefault(urn, RunningStep(urn)).read(text.split("\n"))
-        self._tell_progress()
+        self._update_progress()
         return warnings
 
     def succeed(self, metadata: Mapping[str, Any]) -> list[Message]:
         """End a step that has succeeded, and print its lines or its phase's heading."""
         step = self._running.pop(metadata["urn"], None)
-        self._tell_progress()
+        self._update_progress()
         if step is None or not is_our_step(step.urn):
             return []
         warnings = []
@@ -44,7 +44,7 @@ class StepDisplay:
             # After Ctrl-C the plugin streams no more lines, so take them from the step's outputs. A
             # deletion has no outputs.
             warnings = step.catch_up(_new_output(metadata) or "done")
-            _show(step.named(step.sentences))
+            _show(step.with_subject(step.sentences))
         else:
             _show(self._phases.lines(step))
         if (result := step.result) and result.restarted:
@@ -54,14 +54,14 @@ class StepDisplay:
     def fail(self, urn: str, output: str) -> list[Message]:
         """End a step without printing, because its error quotes all of its `output`."""
         step = self._running.pop(urn, RunningStep(urn))
-        self._tell_progress()
+        self._update_progress()
         return step.catch_up(output)
 
     def abandon(self, urn: str) -> None:
         """Print all lines of a step that has not succeeded."""
         if step := self._running.pop(urn, None):
-            _show(step.named(step.sentences))
-            self._tell_progress()
+            _show(step.with_subject(step.sentences))
+            self._update_progress()
 
     def abandon_all(self) -> None:
         """Print all lines of the steps whose end Pulumi has not reported."""
@@ -73,25 +73,26 @@ class StepDisplay:
         self._is_cancelled = True
         if self._running:
             terminal.paragraphs(
-                f"{self._waiting()}: a step that has begun goes on, and is silent until it ends."
+                f"{self._waiting_text()}: a step that has begun goes on, and is silent"
+                " until it ends."
                 " No further step begins."
             )
-            self._tell_progress()
+            self._update_progress()
 
-    def _waiting(self) -> str:
+    def _waiting_text(self) -> str:
         return f"Waiting for {join_words(dict.fromkeys(map(subject_of, self._running)))}"
 
-    def _tell_progress(self) -> None:
+    def _update_progress(self) -> None:
         """Show the longest-running step and its last line as the progress line."""
         named = (urn for urn in self._running if is_our_step(urn) or not changes.is_ours(urn))
         step = self._running.get(next(named, ""))
         if self._running and self._is_cancelled:
-            self._progress.tell(self._waiting())
+            self._progress.update(self._waiting_text())
         elif step:
-            (line,) = step.named([step.latest or phases.activity(step)])
-            self._progress.tell(line, since=step.began)
+            (line,) = step.with_subject([step.latest or phases.activity(step)])
+            self._progress.update(line, since=step.began)
         else:
-            self._progress.tell("")
+            self._progress.update("")
 
 
 def _show(lines: list[str]) -> None:

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
-from etcd_component.cli.variables import exported
+from etcd_component.cli.variables import set_temporarily
 from etcd_component.model.errors import ReportedError
 from etcd_component.ssh import launcher
 from etcd_component.ssh.sudo.sudo_password import ASKPASS, RUN
@@ -22,7 +22,7 @@ _PROGRAM: Final = str(Path(__file__).absolute().with_suffix(".sh"))
 
 
 @contextlib.contextmanager
-def provided(*, ask: bool) -> Iterator[None]:
+def provide(*, ask: bool) -> Iterator[None]:
     """Provide sudo's password to all launchers while the context is open.
 
     The launchers, including those that `pulumi` starts, also get a common run ID. Raises
@@ -33,14 +33,14 @@ def provided(*, ask: bool) -> Iterator[None]:
         if ask:
             variables[ASKPASS] = _PROGRAM
             variables["ETCD_SUDO_PYTHON"] = sys.executable
-            variables["ETCD_SUDO_SOCKET"] = held.enter_context(_served(_asked()))
+            variables["ETCD_SUDO_SOCKET"] = held.enter_context(_serve_on_socket(_ask_password()))
         elif "/" in (program := os.environ.get(ASKPASS, "")):
             variables[ASKPASS] = str(Path(program).absolute())  # Launchers run in the project.
-        held.enter_context(exported(variables))
+        held.enter_context(set_temporarily(variables))
         yield
 
 
-def _asked() -> bytes:
+def _ask_password() -> bytes:
     with warnings.catch_warnings(action="ignore", category=getpass.GetPassWarning):
         try:
             password = getpass.getpass("Password for sudo: ")
@@ -55,7 +55,7 @@ def _asked() -> bytes:
 
 
 @contextlib.contextmanager
-def _served(line: bytes) -> Iterator[str]:
+def _serve_on_socket(line: bytes) -> Iterator[str]:
     """Yield the path of a socket from which only this user can read the line."""
     has_ended = threading.Event()
 

@@ -25,7 +25,7 @@ def is_in_shell() -> bool:
 
 
 @contextlib.contextmanager
-def provided(stack: str, file: Path | None, *, is_new: bool) -> Iterator[Path | None]:
+def provide(stack: str, file: Path | None, *, is_new: bool) -> Iterator[Path | None]:
     """Provide the passphrase to Pulumi while the context is open.
 
     Yields the file that stores the passphrase, if there is one. A new stack's passphrase is saved
@@ -38,8 +38,8 @@ def provided(stack: str, file: Path | None, *, is_new: bool) -> Iterator[Path | 
         if is_new and not text.strip():
             raise ReportedError(f"{file} is empty; write a passphrase into it")
     elif is_new:
-        text = _chosen().encode()
-        if file := file or _offered_file(stack):
+        text = _ask_new_passphrase().encode()
+        if file := file or _offer_to_save(stack):
             _save(file, text)
     else:
         text = dialog.ask(f"Passphrase of the stack {stack}:", _FLAG, secret=True).encode()
@@ -47,7 +47,7 @@ def provided(stack: str, file: Path | None, *, is_new: bool) -> Iterator[Path | 
             raise PaddedError(
                 f"the passphrase begins or ends with a space; if that is right, set {_VARIABLE}"
             )
-    with _readable(text) as name:
+    with _private_file(text) as name:
         before = os.environ.get(FILE_VARIABLE, "")
         os.environ[FILE_VARIABLE] = name
         try:
@@ -56,7 +56,7 @@ def provided(stack: str, file: Path | None, *, is_new: bool) -> Iterator[Path | 
             os.environ[FILE_VARIABLE] = before
 
 
-def _chosen() -> str:
+def _ask_new_passphrase() -> str:
     dialog.explain("A passphrase encrypts the secrets in the state. Keep it, or the state is lost.")
     while True:
         text = dialog.ask("New passphrase:", _FLAG, secret=True)
@@ -69,8 +69,8 @@ def _chosen() -> str:
             terminal.show("The two differ.")
 
 
-def _offered_file(stack: str) -> Path | None:
-    name = f".config/etcd-cluster/{project.parts_of(stack).file_stem}.passphrase"
+def _offer_to_save(stack: str) -> Path | None:
+    name = f".config/etcd-cluster/{project.parse_stack_name(stack).file_stem}.passphrase"
     file = Path.home() / name
     if os.path.lexists(file):
         terminal.show(f"It is not saved, because ~/{name} exists already.")
@@ -87,7 +87,7 @@ def _save(file: Path, text: bytes) -> None:
 
 
 @contextlib.contextmanager
-def _readable(text: bytes) -> Iterator[str]:
+def _private_file(text: bytes) -> Iterator[str]:
     """Yield a path from which only this user can read the text.
 
     On Linux the text never reaches a disk.

@@ -36,36 +36,36 @@ def write(edit: FileEdit, *, changes_settings: bool) -> None:
         is_mounted = mounts.is_mounted(real)
         with safe_files.opened(real.parent) as inside:
             if not file.samefile(inside / real.name) or safe_files.read(real) != edit.before:
-                raise changed_meanwhile(edit.path)
+                raise concurrent_change_error(edit.path)
             copy = inside / f"{real.name}{COPY}"
             if edit.before.text != edit.after.text and not os.path.lexists(copy):
                 original = edit.after._replace(text=edit.before.text)
                 safe_files.replace(copy, original, modified=min(file.stat().st_mtime, time.time()))
             if changes_settings:
                 # Touch before the edit, since this process may be killed right after it.
-                _note(real).touch()
+                _timestamp_path(real).touch()
             if is_mounted:
                 safe_files.overwrite(file, edit.after)
             else:
                 safe_files.replace(inside / real.name, edit.after)
             if changes_settings:
                 # Touch again, since the program may have started before the edit.
-                _note(real).touch()
+                _timestamp_path(real).touch()
 
 
-def timestamps(path: Path) -> list[Path]:
+def timestamp_files(path: Path) -> list[Path]:
     """Return the files whose modification times show when the guest last changed the settings.
 
     Release 0.7 wrote no timestamp file, but rewrote the backup copy at each edit.
     """
-    return [_note(path), Path(f"{os.path.realpath(path)}{COPY}")]
+    return [_timestamp_path(path), Path(f"{os.path.realpath(path)}{COPY}")]
 
 
-def _note(path: Path) -> Path:
+def _timestamp_path(path: Path) -> Path:
     name = hashlib.sha256(os.fsencode(os.path.realpath(path))).hexdigest()
     return memory.DIRECTORY / f"edited-{name}"
 
 
-def changed_meanwhile(path: Path) -> Refusal:
+def concurrent_change_error(path: Path) -> Refusal:
     """Return the refusal for a file that another program is writing."""
     return Refusal(f"{path} has changed during the visit. Fix: update again")

@@ -28,7 +28,7 @@ def watching(paths: Sequence[Path]) -> Iterator[Callable[[float], int]]:
     The function takes a timeout, and returns how many of the files were read.
     """
     libc = ctypes.CDLL(None, use_errno=True)
-    descriptor = _checked(libc.inotify_init1(os.O_CLOEXEC))
+    descriptor = _check_result(libc.inotify_init1(os.O_CLOEXEC))
 
     def wait(seconds: float) -> int:
         end, seen = time.monotonic() + seconds, 0
@@ -41,7 +41,7 @@ def watching(paths: Sequence[Path]) -> Iterator[Callable[[float], int]]:
 
     try:
         watches = [
-            _checked(libc.inotify_add_watch(descriptor, bytes(path), _CLOSED_AFTER_READING))
+            _check_result(libc.inotify_add_watch(descriptor, bytes(path), _CLOSED_AFTER_READING))
             for path in paths
         ]
         yield wait
@@ -49,7 +49,7 @@ def watching(paths: Sequence[Path]) -> Iterator[Callable[[float], int]]:
         os.close(descriptor)
 
 
-def _checked(result: int) -> int:
+def _check_result(result: int) -> int:
     if result < 0:
         raise Refusal(
             f"a reload cannot be watched ({os.strerror(ctypes.get_errno())}). Fix: raise the limits"

@@ -87,7 +87,7 @@ def _is_unused(path: Path) -> bool:
     return bool(is_own) and not safe_files.is_same(path, path.parent / CURRENT)
 
 
-def unused(directory: Path) -> list[Path]:
+def list_unused(directory: Path) -> list[Path]:
     """Return the sets that were replaced, or that a killed visit has left."""
     return [*filter(_is_unused, directory.glob(f"{_SET}*"))]
 

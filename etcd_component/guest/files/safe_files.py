@@ -96,7 +96,7 @@ def _attribute(path: Path, name: str) -> bytes:
     return b""
 
 
-def text(path: Path) -> str:
+def read_text(path: Path) -> str:
     """Return the text of a file; empty if it is missing. Raises OSError, Refusal."""
     file = read(path)
     return file.text if file else ""

@@ -19,7 +19,7 @@ from yaml.events import (
 )
 from yaml.loader import SafeLoader
 
-from etcd_component.guest.files.yaml_load import document, line, load, section
+from etcd_component.guest.files.yaml_load import document, line_number, load, section
 from etcd_component.shared.io.output import Refusal
 
 
@@ -48,14 +48,18 @@ class _Node(NamedTuple):
 
 def entries(text: str) -> list[tuple[str, int, int]]:
     """Return each top-level key of a valid text, with its first and its last line."""
-    nodes = _parsed(text).children if document(text, "") else ()
+    nodes = _parse(text).children if document(text, "") else ()
     return [
-        (text[key.start : key.end].strip("'\""), line(text, key.start), line(text, value.end))
+        (
+            text[key.start : key.end].strip("'\""),
+            line_number(text, key.start),
+            line_number(text, value.end),
+        )
         for key, value in zip(nodes[::2], nodes[1::2])
     ]
 
 
-def edited(text: str, path: Sequence[str], values: Mapping[str, Any], name: object) -> str:
+def set_values(text: str, path: Sequence[str], values: Mapping[str, Any], name: object) -> str:
     """Return the text with these values set in the section at `path`; None deletes a key.
 
     All comments are kept. Raises Refusal if the edit would change any other value.
@@ -78,10 +82,10 @@ def edited(text: str, path: Sequence[str], values: Mapping[str, Any], name: obje
             new += f"{_newline(text)}{[*path, *changes][0]}:{_newline(text)}"
         for key, value in changes.items():
             new = _with_key(new, [*path, key], value)
-        if load(new, name) == _expected(before, path, changes):
+        if load(new, name) == _expected_values(before, path, changes):
             return new
         stuck = [key for key in section(load(new, name), *path) if changes.get(key, "") is None]
-    has_anchors = before and any(node.event.anchor for node in _parsed(text).walk())
+    has_anchors = before and any(node.event.anchor for node in _parse(text).walk())
     form = "without YAML anchors" if has_anchors else "as `key: value` on a line that ends with LF"
     raise Refusal(
         f"{name} was left alone, because {', '.join(stuck or changes)} cannot be changed there"
@@ -89,15 +93,17 @@ def edited(text: str, path: Sequence[str], values: Mapping[str, Any], name: obje
     )
 
 
-def _expected(values: dict[str, Any], path: Sequence[str], changes: Mapping[str, Any]) -> Any:
+def _expected_values(
+    values: dict[str, Any], path: Sequence[str], changes: Mapping[str, Any]
+) -> Any:
     if path:
-        return {**values, path[0]: _expected(section(values, path[0]), path[1:], changes)}
+        return {**values, path[0]: _expected_values(section(values, path[0]), path[1:], changes)}
     deleted = {key for key, value in changes.items() if value is None}
     return {key: value for key, value in {**values, **changes}.items() if key not in deleted}
 
 
 @functools.lru_cache(maxsize=2)
-def _parsed(text: str) -> _Node:
+def _parse(text: str) -> _Node:
     loader: Any = SafeLoader(text)
 
     def node() -> _Node:
@@ -117,29 +123,29 @@ def _parsed(text: str) -> _Node:
 
 
 def _with_key(text: str, path: Sequence[str], value: Any) -> str:
-    root = mapping = _parsed(text)
+    root = mapping = _parse(text)
     rest = list(path)
     while entry := mapping.entry(rest[0]):
         key, old = entry
         del rest[0]
         if not rest:
-            text = _without_aliases(text, root, old)
+            text = _expand_aliases(text, root, old)
             if value is not None:
-                return _with_comments(text, _replaced(text, key, old, value), key)
+                return _restore_comments(text, _replace_value(text, key, old, value), key)
             # Delete the key, and then repeat the deletion, because the mapping may have the key
             # twice.
-            text = _with_comments(text, _deleted(text, mapping, key, old), key)
+            text = _restore_comments(text, _without_entry(text, mapping, key, old), key)
             return _with_key(text, path, None)
         if isinstance(old.event, MappingStartEvent):
             mapping = old
             continue
         merge = f"<<: *{old.event.anchor}" if isinstance(old.event, AliasEvent) else ""
         new = f"{text[: key.end]}: {{{merge}}}{text[old.end :]}"
-        return _with_key(_with_comments(text, new, key), path, value)
-    return text if value is None else _added(text, mapping, rest, value)
+        return _with_key(_restore_comments(text, new, key), path, value)
+    return text if value is None else _add_key(text, mapping, rest, value)
 
 
-def _with_comments(before: str, after: str, key: _Node) -> str:
+def _restore_comments(before: str, after: str, key: _Node) -> str:
     """Reinsert the comments that the change of a key has removed, above the key's line."""
     lost = Counter(_comments(before)) - Counter(_comments(after))
     at, indent = _line_start(before, key.start), " " * key.event.start_mark.column
@@ -149,7 +155,7 @@ def _with_comments(before: str, after: str, key: _Node) -> str:
 
 def _comments(text: str) -> list[str]:
     outside, at = [], 0
-    for node in _parsed(text).walk():
+    for node in _parse(text).walk():
         if isinstance(node.event, ScalarEvent):
             start = _line_end(text, node.start) if node.is_block_scalar else node.start
             outside.append(text[at:start])
@@ -157,7 +163,7 @@ def _comments(text: str) -> list[str]:
     return re.findall(r"#[^\r\n]*", "\n".join([*outside, text[at:]]))
 
 
-def _without_aliases(text: str, root: _Node, old: _Node) -> str:
+def _expand_aliases(text: str, root: _Node, old: _Node) -> str:
     """Expand later aliases of a value that is about to change, so that they keep the old value."""
     anchors = {
         node.event.anchor: node for node in old.walk() if not isinstance(node.event, AliasEvent)
@@ -170,7 +176,7 @@ def _without_aliases(text: str, root: _Node, old: _Node) -> str:
     return text
 
 
-def _replaced(text: str, key: _Node, old: _Node, value: Any) -> str:
+def _replace_value(text: str, key: _Node, old: _Node, value: Any) -> str:
     if isinstance(value, list) and old.children and not old.event.flow_style:
         first = old.children[0]
         dash = _newline(text) + text[_line_start(text, first.start) : first.start]
@@ -187,7 +193,7 @@ def _replaced(text: str, key: _Node, old: _Node, value: Any) -> str:
     return text[: old.start] + _flow(value) + text[old.end :]
 
 
-def _deleted(text: str, mapping: _Node, key: _Node, old: _Node) -> str:
+def _without_entry(text: str, mapping: _Node, key: _Node, old: _Node) -> str:
     if mapping.event.flow_style:
         head, (tail, commas) = text[: key.start], re.subn(r"\A\s*, *", "", text[old.end :])
         # JSON allows no comma after the last entry.
@@ -195,7 +201,7 @@ def _deleted(text: str, mapping: _Node, key: _Node, old: _Node) -> str:
     return text[: _line_start(text, key.start)] + text[old.end :].partition("\n")[2]
 
 
-def _added(text: str, mapping: _Node, path: Sequence[str], value: Any) -> str:
+def _add_key(text: str, mapping: _Node, path: Sequence[str], value: Any) -> str:
     if mapping.event.flow_style:
         for key in reversed(path[1:]):
             value = {key: value}

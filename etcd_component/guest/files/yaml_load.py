@@ -44,7 +44,7 @@ def document(text: str, name: object) -> Any:
     The result is cached, so callers must not modify it.
     """
     if undecoded := re.search("[\udc80-\udcff]", text):
-        number = line(text, undecoded.start())
+        number = line_number(text, undecoded.start())
         raise Refusal(f"{name} is not UTF-8 in line {number}. Fix: save it in that encoding")
     try:
         return _document(text)
@@ -56,7 +56,7 @@ def document(text: str, name: object) -> Any:
     except Exception as error:  # noqa: BLE001 - a wrong date or tag raises one of many
         mark = getattr(error, "problem_mark", None)
         at = mark.index if mark else getattr(error, "position", None)
-        place = "" if at is None else f" near line {line(text, at)}"
+        place = "" if at is None else f" near line {line_number(text, at)}"
         cause, fix = _cause(error)
         raise Refusal(f"{name} {cause}{place}. Fix: {fix}") from None
 
@@ -92,6 +92,6 @@ def section(values: Any, *path: str) -> dict[str, Any]:
     return values if isinstance(values, dict) else {}
 
 
-def line(text: str, at: int) -> int:
+def line_number(text: str, at: int) -> int:
     """Return the number of the line that has this character."""
     return text.count("\n", 0, at) + 1

@@ -40,11 +40,11 @@ class Loaded(NamedTuple):
 
 def recall(found: ProgramConfiguration, process: Process) -> Loaded:
     """Return what a process has loaded."""
-    note = json_object(files.read_text(_note(process)))
+    note = json_object(files.read_text(_note_path(process)))
     paths = TlsPaths(*note.get("paths", found.access.paths))
     if is_unchanged(found.installation.config, process):
         return Loaded(paths, has_login=True)
-    if not note and paths.cert and _birth(Path(paths.cert).parent) > process.started:
+    if not note and paths.cert and _birth_time(Path(paths.cert).parent) > process.started:
         # The paths were edited by hand since the start, so the loaded ones are unknown.
         paths = TlsPaths()
     return Loaded(paths, reload_is_due=bool(note.get("due")))
@@ -55,7 +55,7 @@ def is_unchanged(config: Path | None, process: Process) -> bool:
 
     The reference is the process's note, or its start time if it has no note.
     """
-    note = json_object(files.read_text(_note(process)))
+    note = json_object(files.read_text(_note_path(process)))
     try:
         times, lookup = _file_times(configuration.files_of(config)), _lookup_times(config)
     except OSError:
@@ -65,14 +65,14 @@ def is_unchanged(config: Path | None, process: Process) -> bool:
     if note.get("loaded") != times:
         return False
     if "lookup" not in note:  # Written by release 0.8 or earlier.
-        return max(lookup, default=0) <= _note(process).stat().st_mtime
+        return max(lookup, default=0) <= _note_path(process).stat().st_mtime
     return lookup <= {*note["lookup"]}
 
 
 def note_start(found: ProgramConfiguration) -> None:
     """Record what a newly started Patroni has loaded, before a playbook rewrites its files."""
     process = found.installation.process
-    if not (found.is_patroni and process) or _note(process).exists():
+    if not (found.is_patroni and process) or _note_path(process).exists():
         return
     with contextlib.suppress(OSError, Refusal), locked():
         times, loaded = change_times(found), recall(found, process)
@@ -101,7 +101,7 @@ def keeping_proofs(programs: Iterable[ProgramConfiguration]) -> Iterator[None]:
             remember(now, loaded.paths, change_times(now), due=False)
 
 
-def _birth(path: Path) -> int:
+def _birth_time(path: Path) -> int:
     """Return when a path was created; 0 if unknown. `os.stat` does not report this on Linux."""
     with contextlib.suppress(OSError, ValueError, subprocess.SubprocessError):
         return int(subprocess.check_output(["stat", "-Lc%W", path], stderr=subprocess.DEVNULL))
@@ -119,7 +119,7 @@ def remember(
     process, lookup = found.installation.process, sorted(_lookup_times(found.installation.config))
     assert process
     text = json.dumps({"paths": paths, "loaded": loaded, "lookup": lookup, "due": due})
-    safe_files.replace(_note(process), safe_files.File(text, os.getuid(), os.getgid()))
+    safe_files.replace(_note_path(process), safe_files.File(text, os.getuid(), os.getgid()))
 
 
 def change_times(found: ProgramConfiguration) -> list[float]:
@@ -165,7 +165,7 @@ def _lookup_times(config: Path | None) -> set[float]:
     return times
 
 
-def _note(process: Process) -> Path:
+def _note_path(process: Process) -> Path:
     return DIRECTORY / f"{process.pid}-{process.ticks}"
 
 

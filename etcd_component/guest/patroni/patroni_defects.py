@@ -9,11 +9,15 @@ from etcd_component.guest.files.yaml_load import section
 from etcd_component.guest.programs.configuration import ETCD3, ProgramConfiguration
 
 
-def first(found: ProgramConfiguration, keys: str) -> str:
+def describe_first(found: ProgramConfiguration, keys: str) -> str:
     """Describe the first defect with its fix; empty if none. `keys` is the client's prefix."""
     if not (found.is_patroni and found.values):
         return ""
-    defects = [*find_unusable_names(found, keys), *_unusable(found), *_missing(found, keys)]
+    defects = [
+        *find_unusable_names(found, keys),
+        *_find_unusable_etcd_settings(found),
+        *_find_missing_settings(found, keys),
+    ]
     return next(iter(defects), "")
 
 
@@ -47,7 +51,7 @@ def _describe_unquoted(found: ProgramConfiguration, key: str) -> str:
     )
 
 
-def _unusable(found: ProgramConfiguration) -> Iterator[str]:
+def _find_unusable_etcd_settings(found: ProgramConfiguration) -> Iterator[str]:
     title, etcd = found.installation.title, section(found.values, ETCD3)
     for key in ("username", "password"):
         if etcd.get(key) is not None and not isinstance(etcd[key], str):
@@ -65,7 +69,7 @@ def _unusable(found: ProgramConfiguration) -> Iterator[str]:
         yield f"{title} cannot use `url` beside `hosts`. Fix: delete `url` in {_source(found, key)}"
 
 
-def _missing(found: ProgramConfiguration, keys: str) -> Iterator[str]:
+def _find_missing_settings(found: ProgramConfiguration, keys: str) -> Iterator[str]:
     title, config = found.installation.title, found.installation.config or "its configuration"
     if not found.keys:
         namespace, _, scope = keys.rstrip("/").rpartition("/")

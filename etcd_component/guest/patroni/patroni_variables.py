@@ -33,11 +33,11 @@ def layers(environment: Mapping[str, str]) -> Iterator[tuple[str, dict[str, Any]
         is_read = _EVEN_IF_EMPTY.fullmatch(setting) or (text and _UNLESS_EMPTY.fullmatch(setting))
         if is_read and name == f"PATRONI_{setting.upper()}":
             part, _, key = setting.partition("_")
-            if (value := _value(key, text)) is not None:
+            if (value := _parse_value(key, text)) is not None:
                 yield name, {part: {key: value} if key else value}
 
 
-def _value(key: str, text: str) -> Any:
+def _parse_value(key: str, text: str) -> Any:
     """Parse a variable's text; None if Patroni cannot parse the text and so ignores it."""
     with contextlib.suppress(Refusal, ValueError):
         if key == "group" or (key == "port" and text):

@@ -53,11 +53,11 @@ def reload(found: ProgramConfiguration, process: Process) -> None:
     """Reload Patroni, wait for the reload to finish, and record it. Raises Refusal, OSError."""
     title = found.installation.title
     times, paths = memory.change_times(found), memory.recall(found, process).paths
-    if obstacle := _obstacle(found, process):
+    if obstacle := _find_obstacle(found, process):
         raise Refusal(f"{title} was not reloaded, because {obstacle}")
     log = found.directory("log", "dir") / "patroni.log"
-    logged, since, seconds = files.size_of(log), time.time(), _seconds(found)
-    steps = _steps(found)
+    logged, since, seconds = files.size_of(log), time.time(), _cycle_seconds(found)
+    steps = _files_read_by_reload(found)
     with file_events.watching(steps) as wait:
         os.kill(process.pid, signal.SIGHUP)
         seen = wait(seconds)
@@ -65,7 +65,7 @@ def reload(found: ProgramConfiguration, process: Process) -> None:
     if not seen:
         raise Refusal(f"{title} has not read its files within {seconds:g} s of SIGHUP. {fix}")
     time.sleep(SETTLE_SECONDS)
-    lines = systemd.journal(process.pid, since) + _appended(process, log, logged)
+    lines = systemd.journal(process.pid, since) + _read_new_log_lines(process, log, logged)
     if seen < len(steps) or _FAILED.search(lines) or not process.is_alive:
         raise Refusal(
             f"{title} has not finished its reload, so it may keep its former login. {fix}"
@@ -73,7 +73,7 @@ def reload(found: ProgramConfiguration, process: Process) -> None:
     memory.remember(found, paths, times, due=False)
 
 
-def _obstacle(found: ProgramConfiguration, process: Process) -> str:
+def _find_obstacle(found: ProgramConfiguration, process: Process) -> str:
     if not process.catches_hangup:
         return "it is just starting, and the signal would end it. Fix: update again"
     if not found.texts:
@@ -85,7 +85,7 @@ def _obstacle(found: ProgramConfiguration, process: Process) -> str:
                 f"the disk of {directory} is full, and a reload rewrites postgresql.conf."
                 " Fix: free space there, and update again"
             )
-    if _is_rejected(found, process):
+    if _is_config_rejected(found, process):
         config = found.installation.config
         return f"it rejects its configuration. Fix: see `patroni --validate-config {config}` there"
     if not process.is_alive or configuration.read(found.installation).texts != found.texts:
@@ -93,7 +93,7 @@ def _obstacle(found: ProgramConfiguration, process: Process) -> str:
     return ""
 
 
-def _is_rejected(found: ProgramConfiguration, process: Process) -> bool:
+def _is_config_rejected(found: ProgramConfiguration, process: Process) -> bool:
     """Return whether Patroni's own code, run as its user, rejects the configuration.
 
     This is tested beforehand, because a real reload continues after that error, and could look
@@ -121,23 +121,23 @@ def _is_rejected(found: ProgramConfiguration, process: Process) -> bool:
     return False
 
 
-def _steps(found: ProgramConfiguration) -> list[Path]:
+def _files_read_by_reload(found: ProgramConfiguration) -> list[Path]:
     """Return the files that Patroni, `pg_ctl` and a running PostgreSQL open for a reload."""
     data = found.directory("postgresql", "data_dir")
     pid = accounts.read_as(found.installation.account, data / "postmaster.pid").partition("\n")[0]
     is_up = pid.isdigit() and processes.find(int(pid))
     of_postgres = (data / "postmaster.pid", data / "postgresql.auto.conf") if is_up else ()
-    own = mounts.seen_by(found.installation.process, max(found.texts))
+    own = mounts.path_seen_by(found.installation.process, max(found.texts))
     return [own, *(path for path in of_postgres if path.exists())]
 
 
-def _seconds(found: ProgramConfiguration) -> float:
+def _cycle_seconds(found: ProgramConfiguration) -> float:
     """Return how long a cycle of Patroni may take, with its sleep."""
     ttl = str(json_object(accounts.read_as(found.installation.account, found.cache)).get("ttl"))
     return min(int(ttl) if ttl.isdigit() else 30, RELOAD_SECONDS)
 
 
-def _appended(process: Process, log: Path, size: int) -> str:
+def _read_new_log_lines(process: Process, log: Path, size: int) -> str:
     if not log.is_file():
         return ""
     with (

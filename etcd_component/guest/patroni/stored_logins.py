@@ -21,7 +21,7 @@ from etcd_component.shared.protocol.delivery import DeliveryRequest, StoredLogin
 from etcd_component.shared.values.json_object import json_object
 
 
-def tried(request: DeliveryRequest) -> Iterator[StoredLogin]:
+def probe_all(request: DeliveryRequest) -> Iterator[StoredLogin]:
     """Test the login of each of the request's `members` that runs here. Raises OSError."""
     missing, renamed, unreadable = {*request.local_members}, [], []
     for installation in installations.find(request) if request.members else ():
@@ -38,7 +38,7 @@ def tried(request: DeliveryRequest) -> Iterator[StoredLogin]:
         if process:
             loaded = memory.recall(found, process)
             if key in request.members:
-                yield _try(request, key, found, loaded)
+                yield _probe_login(request, key, found, loaded)
             elif not loaded.has_login or identity.has_scope(request, found):
                 renamed.append((found, loaded))
     # A process keeps the member key that it was started with, whatever its files say now. So assign
@@ -47,14 +47,14 @@ def tried(request: DeliveryRequest) -> Iterator[StoredLogin]:
     for login, key in zip(unreadable, unclaimed):
         yield replace(login, member=key)
     for (found, loaded), key in zip(renamed, unclaimed):
-        yield replace(_try(request, key, found, loaded), renamed_to=_member_key(found))
+        yield replace(_probe_login(request, key, found, loaded), renamed_to=_member_key(found))
 
 
 def _member_key(found: ProgramConfiguration) -> str:
     return f"{found.keys}members/{found.name}"
 
 
-def _try(
+def _probe_login(
     request: DeliveryRequest, key: str, found: ProgramConfiguration, loaded: memory.Loaded
 ) -> StoredLogin:
     account, variables = found.installation.account, found.installation.environment
@@ -87,7 +87,7 @@ def _try(
 def _login(request: DeliveryRequest, key: str, found: ProgramConfiguration) -> tuple[str, str]:
     """Return the user and password that this release of Patroni finds in its settings."""
     if found.older_login != found.access.login:
-        version = json_object(identity.value_of(request, key) or "").get("version")
+        version = json_object(identity.read_key(request, key) or "").get("version")
         if reads_any_login_variable(str(version)) is False:
             return found.older_login
     return found.access.login

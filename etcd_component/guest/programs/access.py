@@ -41,7 +41,7 @@ class ConnectionSettings(NamedTuple):
         return self.user, self.password
 
 
-def of_section(etcd: Mapping[str, Any]) -> ConnectionSettings:
+def from_section(etcd: Mapping[str, Any]) -> ConnectionSettings:
     """Parse the section `etcd3` as Patroni does. Raises ValueError for an invalid URL.
 
     An empty key with which Patroni cannot start is skipped, so that an edit can delete it. A user
@@ -78,9 +78,9 @@ def _url(host: str, protocol: str, port: object) -> str:
     return f"{parts.scheme}://{address}" + ("" if parts.port else f":{port}")
 
 
-def of_variables(text: str) -> ConnectionSettings:
+def from_variables(text: str) -> ConnectionSettings:
     """Parse the text of `etcdctl.env`."""
-    found = systemd.variables(text)
+    found = systemd.parse_shell_variables(text)
     names = ("ENDPOINTS", "CACERT", "CERT", "KEY", "USER", "PASSWORD")
     urls, ca, cert, key, user, password = (found.get(f"ETCDCTL_{name}", "") for name in names)
     if not password:

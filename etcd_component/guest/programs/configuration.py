@@ -87,8 +87,8 @@ class ProgramConfiguration(NamedTuple):
         of_login = {"PATRONI_ETCD3_USERNAME", "PATRONI_ETCD3_PASSWORD"} & self.layers.keys()
         if any(name.startswith("PATRONI_ETCD3_") for name in self.layers.keys() - of_login):
             of_login = {name for name in of_login if not self.installation.environment[name]}
-        values = _combined(layer for name, layer in self.layers.items() if name not in of_login)
-        return access.of_section(etcd_section(self.installation.kind, values)).login
+        values = _merge_layers(layer for name, layer in self.layers.items() if name not in of_login)
+        return access.from_section(etcd_section(self.installation.kind, values)).login
 
     @property
     def uses_proxies(self) -> bool:
@@ -169,7 +169,7 @@ def read(installation: Installation) -> ProgramConfiguration:
             f"{installation.account.name} cannot read {error.filename} ({error.strerror})."
             f" Fix: {fix}"
         ) from None
-    return evaluated(installation, texts)
+    return evaluate(installation, texts)
 
 
 def entries(config: Path) -> list[Path]:
@@ -185,7 +185,7 @@ def files_of(config: Path | None) -> list[Path]:
     return [config] if config and config.exists() else []
 
 
-def evaluated(installation: Installation, texts: Mapping[Path, str]) -> ProgramConfiguration:
+def evaluate(installation: Installation, texts: Mapping[Path, str]) -> ProgramConfiguration:
     """Return the configuration of a program whose files have these texts. Raises Refusal."""
     environment = installation.environment
     if installation.kind != PATRONI:
@@ -195,9 +195,9 @@ def evaluated(installation: Installation, texts: Mapping[Path, str]) -> ProgramC
     else:
         layers = {str(path): yaml_load.load(texts[path], path) for path in sorted(texts)}
         layers.update(patroni_variables.layers(environment))
-    values = layers.get(_WHOLE) or _combined(layers.values())
+    values = layers.get(_WHOLE) or _merge_layers(layers.values())
     try:
-        found = access.of_section(etcd_section(installation.kind, values))
+        found = access.from_section(etcd_section(installation.kind, values))
     except ValueError:
         sources = (name for name, each in layers.items() if etcd_section(installation.kind, each))
         raise Refusal(
@@ -219,16 +219,16 @@ def etcd_section(kind: str, values: Mapping[str, Any]) -> dict[str, Any]:
     return etcd | {key: str(etcd[key]) for key in ("username", "password") if etcd.get(key)}
 
 
-def _combined(layers: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
-    return functools.reduce(_merged, layers, {})
+def _merge_layers(layers: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
+    return functools.reduce(_merge, layers, {})
 
 
-def _merged(earlier: Mapping[str, Any], later: Mapping[str, Any]) -> dict[str, Any]:
+def _merge(earlier: Mapping[str, Any], later: Mapping[str, Any]) -> dict[str, Any]:
     """Merge two layers key by key as Patroni does, where a null deletes a key."""
     merged = {**earlier, **later}
     for key, value in later.items():
         if value is None:
             del merged[key]
         elif isinstance(value, dict) and isinstance(earlier.get(key), dict):
-            merged[key] = _merged(earlier[key], value)
+            merged[key] = _merge(earlier[key], value)
     return merged

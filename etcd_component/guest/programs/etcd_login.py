@@ -45,13 +45,13 @@ def log_in(account: UnixAccount, access: ConnectionSettings, kind: str, keys: st
 
     def try_rights(call: _Call) -> None:
         if kind == VIP_MANAGER:
-            call("kv/range", {"key": _encoded(keys)})
+            call("kv/range", {"key": _encode(keys)})
         if kind == PATRONI:
             # Test the right to write without writing. etcd checks the rights for both branches of a
             # transaction, but never runs `failure` if there is no comparison.
             end = prefix_end(keys.encode()).decode()
-            scope = {"key": _encoded(keys), "range_end": _encoded(end), "count_only": True}
-            write = {"request_delete_range": {"key": _encoded(f"{keys}no-such-key")}}
+            scope = {"key": _encode(keys), "range_end": _encode(end), "count_only": True}
+            write = {"request_delete_range": {"key": _encode(f"{keys}no-such-key")}}
             call("kv/txn", {"success": [{"request_range": scope}], "failure": [write]})
 
     _ask(account, access, try_rights, needs_gateway=kind == PATRONI)
@@ -61,7 +61,7 @@ def read(account: UnixAccount, access: ConnectionSettings, keys: Sequence[str]) 
     """Return the values of keys, and None for a missing one. Raises ApiError."""
 
     def value(call: _Call, key: str) -> str | None:
-        found = call("kv/range", {"key": _encoded(key)}).get("kvs")
+        found = call("kv/range", {"key": _encode(key)}).get("kvs")
         return (
             base64.b64decode(found[0].get("value", "")).decode(errors="replace") if found else None
         )
@@ -158,7 +158,7 @@ def _ask(
             try:
                 with contextlib.closing(Connection(url, tls)) as connection:
                     if access.password or needs_gateway:
-                        return _logged_in(connection, access, question)
+                        return _ask_with_login(connection, access, question)
                     connection.get("/version", _SECONDS)
                     return None
             except errors.WrongPassword:  # noqa: PERF203
@@ -174,7 +174,7 @@ def _significance(error: errors.ApiError) -> tuple[bool, bool]:
     return is_rejection(error), isinstance(error, errors.ConnectionLost)
 
 
-def _logged_in(
+def _ask_with_login(
     connection: Connection, access: ConnectionSettings, question: Callable[[_Call], _T]
 ) -> _T:
     def attempt() -> _T:
@@ -204,5 +204,5 @@ def _context(account: UnixAccount, access: ConnectionSettings) -> ssl.SSLContext
         ) from None
 
 
-def _encoded(key: str) -> str:
+def _encode(key: str) -> str:
     return base64.b64encode(key.encode()).decode()

@@ -45,7 +45,7 @@ def has_scope(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
     return found.keys.startswith(request.keys) or not found.keys
 
 
-def other_dcs(request: DeliveryRequest, found: ProgramConfiguration) -> str:
+def other_dcs_problem(request: DeliveryRequest, found: ProgramConfiguration) -> str:
     """Return why the program's DCS is not known to be this cluster.
 
     The result is empty if the DCS is this cluster, or if a new program has no DCS yet.
@@ -57,8 +57,8 @@ def other_dcs(request: DeliveryRequest, found: ProgramConfiguration) -> str:
         return f"{installation.title} has the DCS `{found.dcs}`, and was left alone. Fix: {fix}"
     if is_new and not found.dcs:
         return ""
-    is_ours = leads_to_us(request, installation.account, found.access)
-    if is_ours or (is_ours is None and _was_here(request, found)):
+    is_ours = is_this_cluster(request, installation.account, found.access)
+    if is_ours or (is_ours is None and _has_used_this_cluster(request, found)):
         return ""
     listed, fix = ", ".join(found.access.endpoints) or "no endpoint", _MIGRATE
     if is_new or not found.is_patroni:
@@ -93,7 +93,7 @@ def _fix_of_dcs(request: DeliveryRequest, found: ProgramConfiguration, *, is_new
     return _MIGRATE
 
 
-def leads_to_us(
+def is_this_cluster(
     request: DeliveryRequest, account: UnixAccount, access: ConnectionSettings
 ) -> bool | None:
     """Return whether the endpoints belong to this cluster; None if that is unknown.
@@ -105,22 +105,22 @@ def leads_to_us(
     if etcd_login.answers_without_tls(others):
         return False
     if theirs := etcd_login.cluster_ids(account, others):
-        with requested(request) as ours:
+        with requested_settings(request) as ours:
             if own := etcd_login.cluster_ids(accounts.own(), ours):
                 return theirs <= own
     if {*access.endpoints} & {*request.endpoints}:
         return True
     # In parallel, because the endpoints of former members may all be silent.
     alone = (others._replace(urls=(url,)) for url in others.urls)
-    return False if any(for_each(partial(_rejects_ours, request), alone)) else None
+    return False if any(for_each(partial(_is_other_etcd, request), alone)) else None
 
 
-def _rejects_ours(request: DeliveryRequest, access: ConnectionSettings) -> bool:
+def _is_other_etcd(request: DeliveryRequest, access: ConnectionSettings) -> bool:
     """Return whether the endpoints belong to an etcd with another CA or other users.
 
     A host name mismatch proves nothing.
     """
-    with requested(request) as ours:
+    with requested_settings(request) as ours:
         try:
             etcd_login.read(accounts.own(), ours._replace(urls=access.urls), [])
         except errors.WrongPassword:
@@ -130,7 +130,7 @@ def _rejects_ours(request: DeliveryRequest, access: ConnectionSettings) -> bool:
     return False
 
 
-def _was_here(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
+def _has_used_this_cluster(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
     """Return whether a program has used this cluster, although none of its endpoints shows it.
 
     A common CA alone proves nothing, because two clusters may share one.
@@ -163,18 +163,18 @@ def _was_here(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
 
 
 def _has_key(request: DeliveryRequest, key: str) -> bool:
-    return value_of(request, key) is not None
+    return read_key(request, key) is not None
 
 
-def value_of(request: DeliveryRequest, key: str) -> str | None:
+def read_key(request: DeliveryRequest, key: str) -> str | None:
     """Return the value of a key in this cluster; None if it is missing or cannot be read."""
-    with contextlib.suppress(errors.ApiError), requested(request) as ours:
+    with contextlib.suppress(errors.ApiError), requested_settings(request) as ours:
         return etcd_login.read(accounts.own(), ours, [key])[0]
     return None
 
 
 @contextlib.contextmanager
-def requested(request: DeliveryRequest) -> Iterator[ConnectionSettings]:
+def requested_settings(request: DeliveryRequest) -> Iterator[ConnectionSettings]:
     """Yield the request's connection settings, with its TLS files in anonymous temporary files."""
     with contextlib.ExitStack() as stack:
         paths = []

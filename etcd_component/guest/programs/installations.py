@@ -79,22 +79,24 @@ def find(request: DeliveryRequest) -> list[Installation]:
     if request.kind not in {PATRONI, VIP_MANAGER}:
         units = systemd.units(named) if named else []
         return [_installation(request, unit, processes.find(unit.pid)) for unit in units]
-    running = processes.running(request.kind)
+    running = processes.find_running(request.kind)
     named += [f"{request.kind}.service", f"*{request.kind}*.service", *_debian_units(request)]
     units = systemd.units([*named, *(process.unit for process in running if process.unit)])
-    found = [*_running(request, running, units)]
-    for stopped in _stopped(request, [unit for unit in units if not _has_process(unit, running)]):
+    found = [*_find_running(request, running, units)]
+    for stopped in _find_stopped(
+        request, [unit for unit in units if not _has_process(unit, running)]
+    ):
         if not any(_covers(each, stopped) for each in found):
             found.append(stopped)
-    return found + _without_unit(request, found) or _unconfigured(request, units)
+    return found + _find_without_unit(request, found) or _find_unconfigured(request, units)
 
 
-def _unconfigured(request: DeliveryRequest, units: Sequence[Unit]) -> list[Installation]:
+def _find_unconfigured(request: DeliveryRequest, units: Sequence[Unit]) -> list[Installation]:
     """Return a vip-manager that has a unit but no configuration.
 
     It counts only if no other vip-manager exists, because the unit is otherwise a leftover.
     """
-    if request.kind != VIP_MANAGER or processes.running(VIP_MANAGER, in_container=True):
+    if request.kind != VIP_MANAGER or processes.find_running(VIP_MANAGER, in_container=True):
         return []
     idle = [unit for unit in units if unit.argv and Path(unit.argv[0]).name == VIP_MANAGER]
     idle.sort(key=lambda unit: (unit.name != request.unit, "@" in unit.name))
@@ -113,7 +115,7 @@ def _has_process(unit: Unit, running: Sequence[Process]) -> bool:
     return any(process.unit == unit.name for process in running)
 
 
-def _running(
+def _find_running(
     request: DeliveryRequest, running: Sequence[Process], units: Sequence[Unit]
 ) -> Iterator[Installation]:
     owner = accounts.find(usual_owner(request))
@@ -132,7 +134,7 @@ def _is_of_kind(request: DeliveryRequest, unit: Unit) -> bool:
     return unit.name == request.unit or request.kind in unit.name
 
 
-def _stopped(request: DeliveryRequest, units: Sequence[Unit]) -> Iterator[Installation]:
+def _find_stopped(request: DeliveryRequest, units: Sequence[Unit]) -> Iterator[Installation]:
     variable = re.compile(r"PATRONI_(SCOPE|CONFIGURATION)|VIP_(TRIGGER_)?KEY")
     for unit in units:
         found = _installation(request, unit, None)
@@ -144,7 +146,9 @@ def _stopped(request: DeliveryRequest, units: Sequence[Unit]) -> Iterator[Instal
             yield found
 
 
-def _without_unit(request: DeliveryRequest, found: Sequence[Installation]) -> list[Installation]:
+def _find_without_unit(
+    request: DeliveryRequest, found: Sequence[Installation]
+) -> list[Installation]:
     """Return a stopped Patroni that has no unit, and is known only from its files."""
     is_linked = any((ETC / PATRONI / name).is_symlink() for name in (LINK, "etcd.yml"))
     if request.config and Path(request.config).exists():
@@ -158,7 +162,7 @@ def _without_unit(request: DeliveryRequest, found: Sequence[Installation]) -> li
         return []
     # A Patroni in a container may be reading these files under other paths, so they do not prove
     # that there is a stopped Patroni.
-    return [] if processes.running(PATRONI, in_container=True) else [stopped]
+    return [] if processes.find_running(PATRONI, in_container=True) else [stopped]
 
 
 def _covers(one: Installation, other: Installation) -> bool:

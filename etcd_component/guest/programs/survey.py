@@ -47,7 +47,7 @@ def take(request: DeliveryRequest) -> ProgramSurvey:
         except Refusal as refusal:
             survey.others.append(LeftAlone(installation, None, str(refusal)))
             continue
-        if left := _left_alone(request, found):
+        if left := _find_exclusion(request, found):
             survey.others.append(left._replace(problem=_with_conflict(found, left.problem)))
         else:
             survey.ours.append(found)
@@ -64,19 +64,19 @@ def named_file(request: DeliveryRequest, found: ProgramConfiguration) -> Path | 
     return next(same, None) if request.config else None
 
 
-def _left_alone(request: DeliveryRequest, found: ProgramConfiguration) -> LeftAlone | None:
+def _find_exclusion(request: DeliveryRequest, found: ProgramConfiguration) -> LeftAlone | None:
     installation = found.installation
     if not found.texts and (
-        unseen := mounts.differing(installation.process, [installation.config or ""])
+        unseen := mounts.find_differing(installation.process, [installation.config or ""])
     ):
         problem = mounts.advice(installation.title, unseen, is_patroni=found.is_patroni)
         return LeftAlone(installation, found, problem, is_foreign=True)
-    if problem := vip_packages.sample_lines(found, request.keys):
+    if problem := vip_packages.advise_on_sample(found, request.keys):
         return LeftAlone(installation, found, problem, is_foreign=True, has_other_scope=True)
     if not identity.has_scope(request, found):
         problem = other_keys.describe(found, request.keys)
         return LeftAlone(installation, found, problem, is_foreign=True, has_other_scope=True)
-    if problem := identity.other_dcs(request, found):
+    if problem := identity.other_dcs_problem(request, found):
         return LeftAlone(installation, found, problem, is_foreign=True)
     if request.unit and installation.unit_name not in {"", request.unit}:
         problem = (

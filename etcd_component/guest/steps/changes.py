@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from etcd_component.guest.files import file_set, safe_files, yaml_edit, yaml_load
-from etcd_component.guest.files.file_edit import COPY, FileEdit, changed_meanwhile
+from etcd_component.guest.files.file_edit import COPY, FileEdit, concurrent_change_error
 from etcd_component.guest.files.safe_files import File
 from etcd_component.guest.programs import configuration, identity, survey
 from etcd_component.guest.programs.access import ConnectionSettings
@@ -67,17 +67,17 @@ def decide(
     `ours` holds all programs of the client, which may read the same files.
     """
     wanted = wanted_access(request, place)
-    new = texts.rendered(request, place)
+    new = texts.render(request, place)
     if found and _has_proxies(request, found):
         wanted = wanted._replace(urls=found.access.urls)
         proxies = {"hosts": [*wanted.endpoints], "use_proxies": True}
-        new[PATRONI_FILE] = yaml_edit.edited(new[PATRONI_FILE], [ETCD3], proxies, PATRONI_FILE)
+        new[PATRONI_FILE] = yaml_edit.set_values(new[PATRONI_FILE], [ETCD3], proxies, PATRONI_FILE)
     present = {name: file for name in new if (file := safe_files.read(place.directory / name))}
     contents = dict(new)
     for name, file in present.items():
-        if name == PATRONI_FILE and texts.is_patronis_own(file.text):
+        if name == PATRONI_FILE and texts.is_full_patroni_config(file.text):
             del contents[name]
-        elif text := texts.carried_over(request, name, file.text, new[name], place):
+        elif text := texts.merge_with_existing(request, name, file.text, new[name], place):
             contents[name] = text
         elif text is None:
             copies = (f"{name}{COPY}{number or ''}" for number in itertools.count())
@@ -85,21 +85,23 @@ def decide(
     edit = link = result = None
     if found:
         own = place.directory / f"{request.kind}.yml"
-        edit = _edit(request, found, own if own.name in contents else None, new[own.name])
-        result = _predicted(found, own, contents.get(own.name), edit)
+        edit = _plan_edit(request, found, own if own.name in contents else None, new[own.name])
+        result = _predict_configuration(found, own, contents.get(own.name), edit)
         if own.name in contents:
             link = _missing_link(request, result, own, wanted)
             if found.is_patroni and (link or result.reads(own)):
                 contents[own.name] = _linked_text(found, link or own, contents[own.name])
-                result = _predicted(found, own, contents[own.name], edit, link)
-        _check_rest(found, result)
+                result = _predict_configuration(found, own, contents[own.name], edit, link)
+        _check_other_settings(found, result)
         if result.conflict and not found.conflict:
             raise Refusal(f"{found.installation.title} was left alone, because {result.conflict}")
         for other in (each for each in ours if each is not found):
-            _check_rest(other, _predicted(other, own, contents.get(own.name), None))
+            _check_other_settings(
+                other, _predict_configuration(other, own, contents.get(own.name), None)
+            )
             _check_user(other, place)
     files = {
-        name: _file(request, name, text, place, present.get(name))
+        name: _desired_file(request, name, text, place, present.get(name))
         for name, text in contents.items()
     }
     stale = tuple(
@@ -107,7 +109,9 @@ def decide(
         for name, file in files.items()
         if not _is_in_place(name, file, present.get(name), place)
     )
-    files[file_set.MARKER] = _file(request, file_set.MARKER, placement.marker(request), place, None)
+    files[file_set.MARKER] = _desired_file(
+        request, file_set.MARKER, placement.marker(request), place, None
+    )
     return Changes(place, wanted, files, stale, edit, link, result)
 
 
@@ -125,12 +129,12 @@ def _has_proxies(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
     beside = Path(found.access.paths.cert).parent
     delivered = "".join(
         accounts.read_as(found.installation.account, each / placement.VARIABLES)
-        for each in (beside, *file_set.unused(beside))
+        for each in (beside, *file_set.list_unused(beside))
     )
     return bool(found.access.urls) and not any(url in delivered for url in found.access.urls)
 
 
-def _file(
+def _desired_file(
     request: DeliveryRequest, name: str, text: str, place: Placement, present: File | None
 ) -> File:
     file = File(text, place.owner.uid, place.owner.gid, label=present.label if present else b"")
@@ -159,7 +163,7 @@ def file_to_edit(request: DeliveryRequest, found: ProgramConfiguration) -> Path 
     return survey.named_file(request, found) or next(copies, None)
 
 
-def _edit(
+def _plan_edit(
     request: DeliveryRequest, found: ProgramConfiguration, own: Path | None, new: str
 ) -> FileEdit | None:
     path = file_to_edit(request, found)
@@ -167,7 +171,7 @@ def _edit(
         return None
     before = safe_files.read(path)
     if before is None or before.text != found.texts[path]:
-        raise changed_meanwhile(path)
+        raise concurrent_change_error(path)
     account = found.installation.account
     text = texts.with_settings(f"{request.kind}.yml", before.text, new, path)
     if text == before.text and not before.mode & _NOT_OWNER:
@@ -176,7 +180,7 @@ def _edit(
     return FileEdit(path, before, File(text, owner.uid, owner.gid, label=before.label))
 
 
-def _predicted(
+def _predict_configuration(
     found: ProgramConfiguration,
     own: Path,
     text: str | None,
@@ -194,7 +198,7 @@ def _predicted(
             after[link] = text
     if edit:
         after[edit.path] = edit.after.text
-    return found if after == found.texts else configuration.evaluated(found.installation, after)
+    return found if after == found.texts else configuration.evaluate(found.installation, after)
 
 
 def _missing_link(
@@ -213,14 +217,14 @@ def _linked_text(found: ProgramConfiguration, link: Path, text: str) -> str:
     if link.name == LINK and link in found.texts:
         return texts.with_settings(PATRONI_FILE, found.texts[link], text, link)
     ours = yaml_load.load(text, link)
-    kept = _kept(found, ours)
+    kept = _scope_settings(found, ours)
     if configuration.prefix({**found.values, **ours}) == configuration.prefix(kept):
         return text
     others = (key for key in ("scope", "namespace") if ours.get(key) != kept.get(key))
-    return yaml_edit.edited(text, (), dict.fromkeys(others), link)
+    return yaml_edit.set_values(text, (), dict.fromkeys(others), link)
 
 
-def _kept(found: ProgramConfiguration, offered: Mapping[str, Any]) -> dict[str, Any]:
+def _scope_settings(found: ProgramConfiguration, offered: Mapping[str, Any]) -> dict[str, Any]:
     """Return the settings that decide a Patroni's keys.
 
     Only a new Patroni takes missing settings from `offered`.
@@ -240,13 +244,13 @@ def _check_user(other: ProgramConfiguration, place: Placement) -> None:
         )
 
 
-def _check_rest(found: ProgramConfiguration, result: ProgramConfiguration) -> None:
+def _check_other_settings(found: ProgramConfiguration, result: ProgramConfiguration) -> None:
     """Refuse unless Patroni keeps its keys, and all settings outside `etcd3`."""
 
     def rest(values: dict[str, Any]) -> dict[str, Any]:
         return {key: values[key] for key in values.keys() - {ETCD3, "scope", "namespace"}}
 
-    moves = result.keys != configuration.prefix(_kept(found, result.values))
+    moves = result.keys != configuration.prefix(_scope_settings(found, result.values))
     if found.is_patroni and (moves or rest(found.values) != rest(result.values)):
         raise Refusal(
             f"the delivered {PATRONI_FILE} would change the scope or other settings of"

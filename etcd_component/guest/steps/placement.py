@@ -69,11 +69,13 @@ def choose(
 
     `siblings` are the other clients of this server.
     """
-    in_use = _in_use(request, found) if found else None
+    in_use = _directory_in_use(request, found) if found else None
     for directory in _candidates(request, found, in_use):
         is_used = in_use is not None and safe_files.is_same(directory, in_use)
-        names = _names(directory, found, is_used=is_used)
-        place = Placement(directory, names, _owner(request, survey, found, directory / names.key))
+        names = _choose_names(directory, found, is_used=is_used)
+        place = Placement(
+            directory, names, _choose_owner(request, survey, found, directory / names.key)
+        )
         program = _other_program(place, survey)
         holder = (
             program
@@ -90,7 +92,7 @@ def choose(
     )
 
 
-def _in_use(request: DeliveryRequest, found: ProgramConfiguration) -> Path | None:
+def _directory_in_use(request: DeliveryRequest, found: ProgramConfiguration) -> Path | None:
     """Return the directory of the program's certificate, unless that is another tool's."""
     cert, key = Path(found.access.paths.cert), Path(found.access.paths.key)
     if cert == key or cert.parent != key.parent or "server" in {cert.stem, key.stem}:
@@ -137,7 +139,7 @@ def _candidates(
 
 def _is_marked(request: DeliveryRequest, directory: Path) -> bool:
     with contextlib.suppress(OSError, Refusal):
-        mark = json_object(safe_files.text(directory / file_set.MARKER))
+        mark = json_object(safe_files.read_text(directory / file_set.MARKER))
         names = (request.client, *request.former_names)
         return mark.get("cluster") == request.cluster and mark.get("client") in names
     return False
@@ -145,12 +147,14 @@ def _is_marked(request: DeliveryRequest, directory: Path) -> bool:
 
 def _is_of_sibling(request: DeliveryRequest, directory: Path, siblings: Collection[str]) -> bool:
     """Return whether another client of this kind on this server has marked the directory."""
-    mark = json_object(safe_files.text(directory / file_set.MARKER))
+    mark = json_object(safe_files.read_text(directory / file_set.MARKER))
     is_sibling = mark.get("kind") == request.kind and mark.get("client") in siblings
     return is_sibling and not _is_marked(request, directory)
 
 
-def _names(directory: Path, found: ProgramConfiguration | None, *, is_used: bool) -> TlsPaths:
+def _choose_names(
+    directory: Path, found: ProgramConfiguration | None, *, is_used: bool
+) -> TlsPaths:
     names = USUAL_NAMES
     if found and is_used:
         ca, cert, key = map(Path, found.access.paths)
@@ -162,7 +166,7 @@ def _names(directory: Path, found: ProgramConfiguration | None, *, is_used: bool
     if file_set.is_linked(ca):
         return names
     # A program whose settings the guest cannot edit keeps reading the CAs that were copied for it.
-    copied = access.of_variables(safe_files.text(directory / VARIABLES)).paths.ca
+    copied = access.from_variables(safe_files.read_text(directory / VARIABLES)).paths.ca
     is_needed = not found and Path(copied).name == ca.name
     is_shared = (
         file_set.is_linked(directory / _SEPARATE_CA)
@@ -181,7 +185,7 @@ def _has_other_use(found: ProgramConfiguration, path: Path) -> bool:
     return any(safe_files.is_same(each, path) for each in named)
 
 
-def _owner(
+def _choose_owner(
     request: DeliveryRequest, survey: ProgramSurvey, found: ProgramConfiguration | None, key: Path
 ) -> UnixAccount:
     installation = found.installation if found else survey.service
@@ -217,7 +221,7 @@ def _other_tool(place: Placement, found: ProgramConfiguration | None) -> str:
     cert = Path(place.paths.cert)
     if file_set.is_linked(cert) or (place.directory / VARIABLES).exists():
         return ""
-    parsed = certificates.first(safe_files.text(cert))
+    parsed = certificates.first(safe_files.read_text(cert))
     is_theirs = parsed and (parsed.names or (found and _has_other_use(found, cert)))
     return "another tool" if is_theirs else ""
 
@@ -226,7 +230,7 @@ def _other_client(
     request: DeliveryRequest, place: Placement, siblings: Collection[str], *, is_used: bool
 ) -> str:
     directory = place.directory
-    mark = json_object(safe_files.text(directory / file_set.MARKER))
+    mark = json_object(safe_files.read_text(directory / file_set.MARKER))
     if mark and not _is_marked(request, directory):
         is_same = is_used or (mark.get("cluster"), mark.get("keys")) == (
             request.cluster,
@@ -234,20 +238,20 @@ def _other_client(
         )
         if not is_same or mark.get("kind") != request.kind or mark.get("client") in siblings:
             return f"the {mark.get('kind')} client {mark.get('client')}"
-    copied = access.of_variables(safe_files.text(directory / VARIABLES))
+    copied = access.from_variables(safe_files.read_text(directory / VARIABLES))
     if not mark and copied.user in siblings:
         return f"the client {copied.user}"
-    if not mark and request.kind != PATRONI and _is_patronis(request, place):
+    if not mark and request.kind != PATRONI and _is_used_by_patroni(request, place):
         return "Patroni"
     if is_used:
         return ""
-    if not mark and not has_scope(request, safe_files.text(directory / "patroni.yml")):
+    if not mark and not has_scope(request, safe_files.read_text(directory / "patroni.yml")):
         return "a Patroni with another scope"
-    is_ours = identity.leads_to_us(request, place.owner, copied._replace(paths=place.paths))
+    is_ours = identity.is_this_cluster(request, place.owner, copied._replace(paths=place.paths))
     return "a client of another etcd" if is_ours is False else ""
 
 
-def _is_patronis(request: DeliveryRequest, place: Placement) -> bool:
+def _is_used_by_patroni(request: DeliveryRequest, place: Placement) -> bool:
     """Return whether Patroni has its files there, which vip-manager often shares."""
     if (place.directory / "patroni.yml").exists():
         return True

@@ -28,25 +28,25 @@ from etcd_component.shared.protocol.delivery import ClientProgram, DeliveryReque
 _CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----[\w+/=\s]+-----END CERTIFICATE-----\n?")
 
 
-def of_directory(request: DeliveryRequest, changes: Changes) -> FoundSettings:
+def describe_directory(request: DeliveryRequest, changes: Changes) -> FoundSettings:
     """Return the report on the settings in the delivered files."""
     place = changes.place
-    found = access.of_variables(accounts.read_as(place.owner, place.directory / VARIABLES))
-    return _settings(request, place.owner, found._replace(paths=place.paths), request.keys)
+    found = access.from_variables(accounts.read_as(place.owner, place.directory / VARIABLES))
+    return _compare_settings(request, place.owner, found._replace(paths=place.paths), request.keys)
 
 
-def of_program(
+def describe_program(
     request: DeliveryRequest, changes: Changes, found: ProgramConfiguration
 ) -> ClientProgram:
     """Return the report on a Patroni or vip-manager of the client."""
     installation, process = found.installation, found.installation.process
     result = changes.result or found
     restarted = _next_start(result)
-    vip_defect = vip_defects.first(restarted, request.keys)
+    vip_defect = vip_defects.describe(restarted, request.keys)
     program = replace(
-        _identified(installation, found),
-        problem=patroni_defects.first(result, request.keys)
-        or obstacle(request, changes, result)
+        _identify(installation, found),
+        problem=patroni_defects.describe_first(result, request.keys)
+        or why_not_delivered(request, changes, result)
         or other_keys.describe_next_start(result, restarted)
         or vip_defect,
         overrides=_overrides(request, changes, result),
@@ -65,13 +65,15 @@ def of_program(
             reload_is_due=loaded.reload_is_due,
         )
     else:
-        program = _with_age(request, changes, installation, program)
+        program = _compare_start_time(request, changes, installation, program)
         if vip_defect:
             # A restart would release the virtual IP, and vip-manager would not take it again.
             program = replace(program, reload_is_due=False)
     wanted = replace(request, endpoints=changes.wanted.endpoints)
-    settings = _settings(wanted, installation.account, in_effect, found.keys or request.keys)
-    unseen = _unseen(found, in_effect)
+    settings = _compare_settings(
+        wanted, installation.account, in_effect, found.keys or request.keys
+    )
+    unseen = _find_hidden_files(found, in_effect)
     if unseen:
         program = replace(
             program, problem=mounts.advice(installation.title, unseen, is_patroni=found.is_patroni)
@@ -84,31 +86,37 @@ def of_program(
     return replace(program, settings=settings, role=_role(found, in_effect) if has_role else "")
 
 
-def _unseen(found: ProgramConfiguration, in_effect: ConnectionSettings) -> dict[str, str]:
+def _find_hidden_files(
+    found: ProgramConfiguration, in_effect: ConnectionSettings
+) -> dict[str, str]:
     """Return the files that Patroni's mounts hide from it, each with the setting it affects."""
     parts = dict.fromkeys(map(str, found.texts), delivery.PASSWORD)
     parts.update(zip(in_effect.paths, (delivery.TRUST, delivery.CERTIFICATE, delivery.CERTIFICATE)))
     # Check only Patroni. vip-manager needs a restart anyway, which mounts the new files.
     process = found.installation.process if found.is_patroni else None
-    return {path: parts[path] for path in mounts.differing(process, parts)}
+    return {path: parts[path] for path in mounts.find_differing(process, parts)}
 
 
-def of_service(
+def describe_service(
     request: DeliveryRequest, changes: Changes, service: Installation, settings: FoundSettings
 ) -> ClientProgram:
     """Return the report on a client's unit, which is assumed to read the delivered files."""
-    return _with_age(request, changes, service, replace(_identified(service), settings=settings))
+    return _compare_start_time(
+        request, changes, service, replace(_identify(service), settings=settings)
+    )
 
 
-def of_other(request: DeliveryRequest, other: LeftAlone) -> ClientProgram:
+def describe_other(request: DeliveryRequest, other: LeftAlone) -> ClientProgram:
     """Return the report on a program whose settings the delivery does not change."""
     found = other.found.access if other.found else ConnectionSettings()
-    settings = _settings(replace(request, tries_login=False), other.installation.account, found, "")
-    program = _identified(other.installation, other.found)
+    settings = _compare_settings(
+        replace(request, tries_login=False), other.installation.account, found, ""
+    )
+    program = _identify(other.installation, other.found)
     return replace(program, settings=settings, problem=other.problem, is_foreign=other.is_foreign)
 
 
-def _identified(
+def _identify(
     installation: Installation, found: ProgramConfiguration | None = None
 ) -> ClientProgram:
     program = ClientProgram(
@@ -121,7 +129,7 @@ def _identified(
     )
 
 
-def _with_age(
+def _compare_start_time(
     request: DeliveryRequest, changes: Changes, installation: Installation, program: ClientProgram
 ) -> ClientProgram:
     """Mark a program as needing a restart if it started before the last delivery.
@@ -132,7 +140,7 @@ def _with_age(
         return program
     paths = [*map(Path, changes.place.paths), changes.place.directory / file_set.CURRENT]
     if installation.config:
-        paths += file_edit.timestamps(installation.config)
+        paths += file_edit.timestamp_files(installation.config)
     times = (path.lstat().st_mtime for path in paths if path.exists())
     is_older = installation.process.started < max(times, default=0)
     is_due = is_older and request.restart and bool(installation.unit)
@@ -141,7 +149,7 @@ def _with_age(
     )
 
 
-def _settings(
+def _compare_settings(
     request: DeliveryRequest, account: UnixAccount, found: ConnectionSettings, keys: str
 ) -> FoundSettings:
     ca, certificate, key = (accounts.read_as(account, path) for path in found.paths)
@@ -190,10 +198,12 @@ def _next_start(found: ProgramConfiguration) -> ProgramConfiguration:
     if not (unit and process) or unit.environment.items() <= process.environment.items():
         return found
     restarted = process._replace(environment={**process.environment, **unit.environment})
-    return configuration.evaluated(found.installation._replace(process=restarted), found.texts)
+    return configuration.evaluate(found.installation._replace(process=restarted), found.texts)
 
 
-def _is_connected(request: DeliveryRequest, changes: Changes, result: ProgramConfiguration) -> bool:
+def _reads_delivered_settings(
+    request: DeliveryRequest, changes: Changes, result: ProgramConfiguration
+) -> bool:
     """Return whether the program reads a file that gets the delivered settings."""
     own = changes.place.directory / f"{request.kind}.yml"
     reads_own = own.name in changes.files and result.reads(own)
@@ -201,7 +211,7 @@ def _is_connected(request: DeliveryRequest, changes: Changes, result: ProgramCon
 
 
 def _keeps_login(request: DeliveryRequest, changes: Changes, result: ProgramConfiguration) -> bool:
-    return not _is_connected(request, changes, result) or any(
+    return not _reads_delivered_settings(request, changes, result) or any(
         "password" in configuration.etcd_section(request.kind, layer)
         for name, layer in result.layers.items()
         if Path(name) not in result.texts
@@ -212,7 +222,7 @@ def _overrides(
     request: DeliveryRequest, changes: Changes, result: ProgramConfiguration
 ) -> tuple[str, ...]:
     wanted, names = changes.wanted, []
-    is_connected = _is_connected(request, changes, result)
+    is_connected = _reads_delivered_settings(request, changes, result)
     for each in (result, _next_start(result)):
         found = each.access
         same = dict(
@@ -235,17 +245,19 @@ def _overrides(
     return tuple(dict.fromkeys(names))
 
 
-def obstacle(request: DeliveryRequest, changes: Changes, result: ProgramConfiguration) -> str:
+def why_not_delivered(
+    request: DeliveryRequest, changes: Changes, result: ProgramConfiguration
+) -> str:
     """Return why a program will not read the requested settings, with the fix; else empty."""
     installation = result.installation
     if not (result.is_patroni or result.texts or result.access == changes.wanted):
-        return vip_packages.drop_in(result, changes.place.directory / texts.VIP_FILE)
+        return vip_packages.advise_drop_in(result, changes.place.directory / texts.VIP_FILE)
     if result.conflict and (result.is_patroni or not installation.process):
         return result.conflict
     if overrides := _overrides(request, changes, result):
         return override_advice.advise(result, overrides)
     is_right = result.access == changes.wanted and result.older_login == changes.wanted.login
-    if is_right or _is_connected(request, changes, result):
+    if is_right or _reads_delivered_settings(request, changes, result):
         return ""
     if not result.texts:
         return f"{installation.title} reads no configuration file. Fix: start it with one"

@@ -26,15 +26,16 @@ _OUR_LINE = re.compile(
 )
 
 
-def rendered(request: DeliveryRequest, place: Placement) -> dict[str, str]:
+def render(request: DeliveryRequest, place: Placement) -> dict[str, str]:
     """Return the requested texts, with the names and paths that they have in this place."""
     names = dict(zip(USUAL_NAMES, place.names))
     return {
-        names.get(name, name): _placed(name, text, place) for name, text in request.files.items()
+        names.get(name, name): _substitute_paths(name, text, place)
+        for name, text in request.files.items()
     }
 
 
-def _placed(name: str, text: str, place: Placement) -> str:
+def _substitute_paths(name: str, text: str, place: Placement) -> str:
     for usual, path in zip(USUAL_NAMES, place.paths):
         in_yaml = json.dumps(path, ensure_ascii=False)[1:-1]
         quoted = {"env": shlex.quote(path), "args": path}.get(name.rpartition(".")[2], in_yaml)
@@ -42,7 +43,7 @@ def _placed(name: str, text: str, place: Placement) -> str:
     return text
 
 
-def is_patronis_own(text: str) -> bool:
+def is_full_patroni_config(text: str) -> bool:
     """Return whether a `patroni.yml` is a whole configuration rather than a delivered file."""
     keys = ("postgresql", "restapi", "name")
     with contextlib.suppress(Refusal):
@@ -50,7 +51,7 @@ def is_patronis_own(text: str) -> bool:
     return bool(re.search(rf"\b({'|'.join(keys)})\W*:", text))
 
 
-def carried_over(
+def merge_with_existing(
     request: DeliveryRequest, name: str, present: str, new: str, place: Placement
 ) -> str | None:
     """Return the new text of a file in the set, keeping what the user has added to it.
@@ -73,9 +74,9 @@ def carried_over(
     keys = ("etcd", "external") if name == "kubeadm.yaml" else ()
     values = yaml_load.section(yaml_load.load(new, name), *keys)
     if not keys:
-        return yaml_edit.edited(present, keys, values, path)
+        return yaml_edit.set_values(present, keys, values, path)
     return "".join(
-        yaml_edit.edited(part, keys, values, path)
+        yaml_edit.set_values(part, keys, values, path)
         if re.search(r"(?m)^kind: *\W?ClusterConfiguration", part)
         else part
         for part in re.split(r"(?m)^(?=---)", present)
@@ -89,8 +90,8 @@ def with_settings(name: str, present: str, new: str, path: object) -> str:
     """
     wanted = yaml_load.load(new, name)
     if name == VIP_FILE:
-        return vip_settings.edited(present, wanted, path)
+        return vip_settings.set_values(present, wanted, path)
     if present.startswith(_HEADER):
         present = re.sub(r"\A[^\r\n]*", lambda _: new.partition("\n")[0], present)
     values = {**wanted[ETCD3], **dict.fromkeys(("host", "srv_suffix", *RIVALS))}
-    return yaml_edit.edited(present, (ETCD3,), values, path)
+    return yaml_edit.set_values(present, (ETCD3,), values, path)

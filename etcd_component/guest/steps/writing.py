@@ -39,7 +39,7 @@ def apply(
     ]
 
     def prepare(staged: Path) -> None:
-        _test(request, changes, found, staged)
+        _verify_new_files(request, changes, found, staged)
         for before, loaded, is_new in running:
             times = memory.change_times(before) if loaded.has_login else None
             memory.remember(before, loaded.paths, times, due=loaded.reload_is_due or is_new)
@@ -64,7 +64,7 @@ def apply(
         ) from None
 
 
-def _test(
+def _verify_new_files(
     request: DeliveryRequest, changes: Changes, found: ProgramConfiguration | None, staged: Path
 ) -> None:
     """Refuse the new files if their login fails, or a member accepts only the old ones."""
@@ -91,7 +91,7 @@ def _test(
     try:
         etcd_login.log_in(account, access, request.kind, keys)
     except errors.ApiError as error:
-        fix = result and reporting.obstacle(request, changes, result)
+        fix = result and reporting.why_not_delivered(request, changes, result)
         fix = (
             fix
             or "Fix: let the server reach etcd and that user read the directory, and update again"

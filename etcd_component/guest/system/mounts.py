@@ -27,7 +27,7 @@ def is_mounted(file: Path) -> bool:
             namespaces[(at / "ns/mnt").readlink(), (at / "root").readlink()] = at
     for at in namespaces.values():
         for line in _text(at / "mountinfo").split("\n")[:-1]:
-            source, target = (Path(_unescaped(word)) for word in line.split(" ")[3:5])
+            source, target = (Path(_unescape(word)) for word in line.split(" ")[3:5])
             # Compare the names first, because accessing a dead mount would hang.
             with contextlib.suppress(OSError):
                 if file.name in {source.name, target.name} and file.samefile(f"{at}/root{target}"):
@@ -35,19 +35,19 @@ def is_mounted(file: Path) -> bool:
     return False
 
 
-def _unescaped(word: str) -> str:
+def _unescape(word: str) -> str:
     return re.sub(r"\\([0-7]{3})", lambda code: chr(int(code[1], 8)), word)
 
 
-def differing(process: Process | None, paths: Iterable[Path | str]) -> list[str]:
+def find_differing(process: Process | None, paths: Iterable[Path | str]) -> list[str]:
     """Return the paths whose content differs between a process's view and the host's."""
-    views = {str(path): seen_by(process, Path(path)) for path in paths if path}
+    views = {str(path): path_seen_by(process, Path(path)) for path in paths if path}
     return [
         path for path, view in views.items() if view != Path(path) and _text(view) != _text(path)
     ]
 
 
-def seen_by(process: Process | None, path: Path) -> Path:
+def path_seen_by(process: Process | None, path: Path) -> Path:
     """Return a path through which this process can read what `process` sees at `path`."""
     with contextlib.suppress(OSError):
         if process and not Path(f"/proc/{process.pid}/ns/mnt").samefile("/proc/self/ns/mnt"):

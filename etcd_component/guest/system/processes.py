@@ -60,8 +60,8 @@ def find(pid: int) -> Process | None:
             int(status["PPid"][0]),
             int(accounts.read(at / "stat").rpartition(")")[2].split()[19]),
             account._replace(gid=int(status["Gid"][0]), groups=tuple(map(int, status["Groups"]))),
-            _strings(at / "cmdline"),
-            dict(each.partition("=")[::2] for each in _strings(at / "environ")),
+            _read_strings(at / "cmdline"),
+            dict(each.partition("=")[::2] for each in _read_strings(at / "environ")),
             str((at / "cwd").readlink()),
             unit[1] if unit else "",
             bool(int(status["SigCgt"][0], 16) & 1 << signal.SIGHUP - 1),
@@ -69,13 +69,13 @@ def find(pid: int) -> Process | None:
     return None
 
 
-def running(program: str, *, in_container: bool = False) -> list[Process]:
+def find_running(program: str, *, in_container: bool = False) -> list[Process]:
     """Return the main processes of a program, either of this machine or of its containers."""
     found = {}
     for at in Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):
             is_it = (
-                _is_daemon(program, _strings(at / "cmdline"))
+                _is_daemon(program, _read_strings(at / "cmdline"))
                 and (at / "root").samefile("/") != in_container
             )
             if is_it and (process := find(int(at.name))):
@@ -99,5 +99,5 @@ def _is_daemon(program: str, argv: list[str]) -> bool:
     return names[:1] in ([program], [f"{program}.py"]) and not is_brief
 
 
-def _strings(path: Path) -> list[str]:
+def _read_strings(path: Path) -> list[str]:
     return [os.fsdecode(each) for each in files.read_bytes(path).split(b"\0") if each]

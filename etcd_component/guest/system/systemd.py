@@ -39,17 +39,17 @@ def units(names: Iterable[str]) -> list[Unit]:
     if not Path("/run/systemd/system").is_dir():
         return []
     shown = _systemctl("show", "--all", f"--property={_PROPERTIES}", "--", *names)
-    found = [parsed(block) for block in shown.split("\n\n") if "LoadState=loaded" in block]
+    found = [parse_unit(block) for block in shown.split("\n\n") if "LoadState=loaded" in block]
     return [*{unit.name: unit for unit in found}.values()]
 
 
-def parsed(block: str) -> Unit:
+def parse_unit(block: str) -> Unit:
     """Parse one unit's block of `systemctl show`."""
     values = dict(line.partition("=")[::2] for line in block.splitlines())
     environment = dict(word.partition("=")[::2] for word in _words(values.get("Environment", "")))
     for file in re.findall(r"(?m)^EnvironmentFiles?=/(.*) \(", block):
         for match in sorted(Path("/").glob(file)):
-            environment.update(_environment_file(files.read_text(match)))
+            environment.update(_parse_environment_file(files.read_text(match)))
     for name in _words(values.get("UnsetEnvironment", "")):
         environment.pop(name, None)
     line = values.get("ExecStart", "").partition("argv[]=")[2].partition(" ; ")[0]
@@ -64,7 +64,7 @@ def parsed(block: str) -> Unit:
     )
 
 
-def _environment_file(text: str) -> dict[str, str]:
+def _parse_environment_file(text: str) -> dict[str, str]:
     """Parse an `EnvironmentFile`.
 
     Unlike a shell, systemd ignores a line with `export`, and keeps quotes within a value.
@@ -77,7 +77,7 @@ def _environment_file(text: str) -> dict[str, str]:
     }
 
 
-def variables(text: str) -> dict[str, str]:
+def parse_shell_variables(text: str) -> dict[str, str]:
     """Parse the variable assignments in a shell script."""
     found = re.findall(r"(?m)^[ \t]*(?:export )?(\w+)[ \t]*=(.*)", text)
     return {name: " ".join(_words(value)) for name, value in found}

@@ -11,7 +11,7 @@ from etcd_component.guest.programs.configuration import ProgramConfiguration
 from etcd_component.guest.vip_manager.vip_settings import ADDRESS, TRIGGER
 
 
-def first(found: ProgramConfiguration, trigger_key: str) -> str:
+def describe(found: ProgramConfiguration, trigger_key: str) -> str:
     """Describe all defects with their fixes; empty if there are none.
 
     `trigger_key` is the client's key.

@@ -19,7 +19,7 @@ _SAMPLE = {
 """The values in upstream's /etc/default/vip-manager.yml that name a scope and an etcd."""
 
 
-def sample_lines(found: ProgramConfiguration, trigger_key: str) -> str:
+def advise_on_sample(found: ProgramConfiguration, trigger_key: str) -> str:
     """Describe which lines of upstream's sample must be deleted; empty if the file has none."""
     keys = [key for key, value in _SAMPLE.items() if found.values.get(key) == value != trigger_key]
     if found.is_patroni or (found.installation.process and ENDPOINTS not in keys):
@@ -37,7 +37,7 @@ def sample_lines(found: ProgramConfiguration, trigger_key: str) -> str:
     )
 
 
-def drop_in(found: ProgramConfiguration, file: Path) -> str:
+def advise_drop_in(found: ProgramConfiguration, file: Path) -> str:
     """Describe how to make a vip-manager that has no configuration file read the delivered one."""
     installation, unit = found.installation, found.installation.unit
     replaced = {*DELIVERED, "config", "consul-token"}

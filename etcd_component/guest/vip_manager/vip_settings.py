@@ -57,7 +57,7 @@ def key_of(name: object) -> str:
 
 def find_spelling(text: str, key: str) -> str:
     """Return the name under which a valid file has a key, which may be a former name."""
-    names = [str(each.name) for each in _of_file(text, "") if each.key == key]
+    names = [str(each.name) for each in _parse_file(text, "") if each.key == key]
     return names[0] if len(names) == 1 else key
 
 
@@ -112,7 +112,7 @@ def _settings(installation: Installation, texts: Mapping[Path, str]) -> Iterator
                 f"vip-manager does not read {path} as YAML, because of its suffix. Fix: pass a YAML"
                 " file whose name ends with .yml to `--config`"
             )
-        yield from _of_file(text, path)
+        yield from _parse_file(text, path)
     for variable, value in installation.environment.items():
         name = variable.removeprefix("VIP_").lower()
         key = key_of(name).replace("_", "-")
@@ -122,7 +122,7 @@ def _settings(installation: Installation, texts: Mapping[Path, str]) -> Iterator
         yield _Setting(f"--{key}", f"--{key}", key, value)
 
 
-def _of_file(text: str, path: object) -> list[_Setting]:
+def _parse_file(text: str, path: object) -> list[_Setting]:
     values, seen = yaml_load.load(text, path, may_be_empty=True), set()
     for name, first, _ in yaml_edit.entries(text):
         if name in seen:
@@ -139,13 +139,13 @@ def _of_file(text: str, path: object) -> list[_Setting]:
     ]
 
 
-def edited(text: str, wanted: Mapping[str, Any], path: object) -> str:
+def set_values(text: str, wanted: Mapping[str, Any], path: object) -> str:
     """Return the text with the delivered settings, each under one name. Raises Refusal."""
-    present = [each for each in _of_file(text, path) if each.key in DELIVERED]
+    present = [each for each in _parse_file(text, path) if each.key in DELIVERED]
     is_right = all(each.value == wanted.get(each.key) for each in present)
     is_whole = {each.key for each in present if not each.is_former} == {*wanted}
     if is_right and is_whole and not _conflicts(present):
         return text
     names = [each for each in yaml_load.load(text, path, may_be_empty=True) if each not in wanted]
     others = (name for name in names if key_of(name) in DELIVERED)
-    return yaml_edit.edited(text, (), {**wanted, **dict.fromkeys(others)}, path)
+    return yaml_edit.set_values(text, (), {**wanted, **dict.fromkeys(others)}, path)

@@ -63,13 +63,13 @@ class Assumptions:
     filled: set[str] = field(default_factory=set)
     """The paths of all arguments that got a value, such as `nodes[0].address`."""
 
-    def _assumes(self, place: str) -> bool:
+    def _may_use_recorded(self, place: str) -> bool:
         return not (self.for_resources and is_left_open(place))
 
     def _fill(self, entry: dict[str, Any], place: str, recorded: Any, placeholder: Any) -> None:
         key = place.rpartition(".")[2]
         if entry.get(key) is UNKNOWN:
-            recorded = recorded if self._assumes(place) else None
+            recorded = recorded if self._may_use_recorded(place) else None
             value = placeholder if recorded is None else recorded
             entry[key] = Verbatim(value) if isinstance(value, str) else value
             self.filled.add(place)
@@ -154,7 +154,7 @@ class Assumptions:
         found = (
             self.previous.cluster(name).cert_names(each)
             for each in instances
-            if self._assumes(place)
+            if self._may_use_recorded(place)
         )
         others = next(filter(None, found), set()) - {str(each).lower() for each in known}
         missing = range(names.count(UNKNOWN) - len(others))
@@ -203,14 +203,14 @@ class Assumptions:
             recipients = self.previous.cluster(name).installed_backup.get("recipients", ())
             key = AgeKey(PLACEHOLDER, PLACEHOLDER)
             is_recorded = recipients and recipients[-1] not in backup.recipients
-            if is_recorded and self._assumes("backup.passphrase"):
+            if is_recorded and self._may_use_recorded("backup.passphrase"):
                 if settings.restore is None:  # A restore needs the private key.
                     self.placeholders.remove("backup.passphrase")
                 key = replace(key, recipient=recipients[-1])
             settings = replace(settings, backup=replace(backup, key=key))
-        return self._marked(settings)
+        return self._mark_placeholders(settings)
 
-    def _marked(self, settings: Settings) -> Settings:
+    def _mark_placeholders(self, settings: Settings) -> Settings:
         """Mark the made-up CA key and backup targets so that `has_placeholder` finds them.
 
         Their placeholders had to be valid keys or numbers, which cannot contain the usual text.
@@ -234,7 +234,9 @@ class Assumptions:
         listen = re.fullmatch(r"https?://((\[.*\]|[\d.]+):\d+)", url)
         self._fill(values, "listen", listen and listen[1], "0.0.0.0:8428")
 
-    def login(self, owner: str, place: str, unknown: list[str], known: Login) -> Login | None:
+    def assume_login(
+        self, owner: str, place: str, unknown: list[str], known: Login
+    ) -> Login | None:
         """Return the login to assume for the machine at `place`, or None if it is fully known.
 
         `owner` is the name of the machine's instance or monitor. `unknown` lists the paths of all

@@ -89,13 +89,13 @@ def load_arguments(
     group = Group(_GROUP, hosts, vars_)
     cluster = build_cluster(group, context, load.shared)
     cluster.settings = assumed.restore_secrets(name, cluster.settings)
-    _log_in(load, cluster, nodes)
+    _assign_logins(load, cluster, nodes)
     _add_servers(load, cluster)
     if nodes:
         validate([cluster], None, load.shared)
     if nodes and not (load.own.errors or load.shared.errors):
         no_effect.check_settings(load.settings, [cluster], load.shared)
-    return load.configuration(clusters=(cluster.cluster(),))
+    return load.build_configuration(clusters=(cluster.cluster(),))
 
 
 def load_servers(
@@ -142,7 +142,7 @@ def load_monitor(
     load = _Load(MONITOR, values, environ, previous, offline=offline)
     values = load.values
     load.assumptions.fill_monitor(values)
-    keys = load.keys(MACHINE_KEYS, values, "")
+    keys = load.read_ssh_keys(MACHINE_KEYS, values, "")
 
     def log_in(**options: Any) -> ssh.Login:
         owner = resource_names.monitor_on(address(values["host"]))
@@ -152,7 +152,11 @@ def load_monitor(
 
     builder = None
     if "host" in values and keys is not None:
-        fields = {key: value for key, value in _declared(MONITOR, values).items() if key in FIELDS}
+        fields = {
+            key: value
+            for key, value in _by_inventory_name(MONITOR, values).items()
+            if key in FIELDS
+        }
         builder = build_monitor(Located(fields, _MONITOR), load.context, load.shared, log_in)
     if builder:
         builder.check(clusters, load.shared)
@@ -165,7 +169,7 @@ def load_monitor(
                     name=cluster.name,
                 )
             )
-    return load.configuration(monitor=builder.monitor if builder else None)
+    return load.build_configuration(monitor=builder.monitor if builder else None)
 
 
 class _Load:
@@ -192,7 +196,7 @@ class _Load:
         login = self.values.get("ssh", UNKNOWN)
         login = {} if login is UNKNOWN else login
         self.settings = self._parse_settings(shape, login, environ)
-        keys = self.keys(BASTION_KEYS, login, "ssh")
+        keys = self.read_ssh_keys(BASTION_KEYS, login, "ssh")
         context = self.settings.context
         is_personal = login.keys().isdisjoint({"private_key", "bastion"})
         self.context = replace(
@@ -208,7 +212,7 @@ class _Load:
     def _parse_settings(
         self, shape: Shape, login: Mapping[str, Any], environ: Mapping[str, str]
     ) -> StackSettings:
-        declared = _declared(shape, self.values) | _declared(SSH, login)
+        declared = _by_inventory_name(shape, self.values) | _by_inventory_name(SSH, login)
         given = {key: declared[key] for key in KEYS if key in declared and key not in PARAMETERS}
         for key, value in given.items():
             if value in ("", {}):
@@ -239,7 +243,7 @@ class _Load:
         for place in self._tree.empty:
             self.shared.warn(f"{place} is None, so it is left out; pass a value, or omit it")
 
-    def keys(
+    def read_ssh_keys(
         self, declarations: Iterable[Declaration], values: Mapping[str, Any], place: str
     ) -> dict[str, Any] | None:
         """Read the known SSH keys, named as in `ssh.LoginSettings`; None if one is invalid."""
@@ -262,15 +266,17 @@ class _Load:
 
     def assumed_login(self, owner: str, place: str, options: Mapping[str, Any]) -> ssh.Login | None:
         """Return the login to assume for a machine, or None if its login is fully known."""
-        known = self.context.login_settings.as_given(options)
-        return self.assumptions.login(owner, place, self._tree.unknown, known)
+        known = self.context.login_settings.declared_login(options)
+        return self.assumptions.assume_login(owner, place, self._tree.unknown, known)
 
-    def configuration(
+    def build_configuration(
         self, clusters: tuple[Cluster, ...] = (), monitor: Monitor | None = None
     ) -> Configuration:
         """Return the configuration, with messages worded for arguments. Raises InvalidInventory."""
         reported = {error.location for error in self.own.errors}
-        shared = (replace(error, location=_place(error.location)) for error in self.shared.errors)
+        shared = (
+            replace(error, location=_argument_path(error.location)) for error in self.shared.errors
+        )
         errors = (*self.own.errors, *(e for e in shared if e.location not in reported))
         Diagnostics([error.in_terms(Terms.ARGUMENTS) for error in errors]).raise_errors()
         return Configuration(
@@ -285,9 +291,11 @@ class _Load:
         )
 
 
-def _log_in(load: _Load, cluster: ClusterBuilder, nodes: Mapping[str, Mapping[str, Any]]) -> None:
+def _assign_logins(
+    load: _Load, cluster: ClusterBuilder, nodes: Mapping[str, Mapping[str, Any]]
+) -> None:
     """Give each instance its SSH login. `nodes` maps paths such as `nodes[0]` to arguments."""
-    keys = {place: load.keys(MACHINE_KEYS, node, place) for place, node in nodes.items()}
+    keys = {place: load.read_ssh_keys(MACHINE_KEYS, node, place) for place, node in nodes.items()}
     for builder in cluster.instances:
         place, instance = builder.location.removesuffix(".address"), builder.instance
         options, builder.login_options = builder.login_options, None
@@ -312,7 +320,7 @@ def _add_servers(load: _Load, cluster: ClusterBuilder) -> None:
     cluster.settings = cluster.settings.with_deliveries(deliveries)
 
 
-def _declared(shape: Shape, values: Mapping[str, Any]) -> dict[str, Any]:
+def _by_inventory_name(shape: Shape, values: Mapping[str, Any]) -> dict[str, Any]:
     """Return the known values, keyed by their names in an inventory."""
     return {
         shape.arguments[name].declaration.name: value
@@ -324,12 +332,12 @@ def _declared(shape: Shape, values: Mapping[str, Any]) -> dict[str, Any]:
 def _variables(shape: Shape, values: Mapping[str, Any], place: str) -> dict[str, Located]:
     return {
         name: Located(value, f"{place}.{argument_name(name)}".lstrip("."))
-        for name, value in _declared(shape, values).items()
+        for name, value in _by_inventory_name(shape, values).items()
         if name in PARAMETERS
     }
 
 
-def _place(location: str) -> str:
+def _argument_path(location: str) -> str:
     """Convert a location from the inventory's validation to the path of an argument."""
     starts = rf"etcd:|{_GROUP}\.vars\.|{_MONITOR}\.|(nodes\[\d+\]\.)address\."
     if match := re.fullmatch(rf"(?:{starts})(\w+)", location):

@@ -11,7 +11,7 @@ from typing import Any, TypeVar, cast
 _T = TypeVar("_T")
 
 
-def left_open(reviewed: _T, assumed: Any, opened: Any) -> _T:
+def merge_placeholders(reviewed: _T, assumed: Any, opened: Any) -> _T:
     """Return `reviewed`, with each part taken from `opened` where that differs from `assumed`.
 
     `assumed` was loaded with recorded values, and `opened` with placeholders in their place.
@@ -23,8 +23,10 @@ def left_open(reviewed: _T, assumed: Any, opened: Any) -> _T:
     merged = opened
     if all(map(is_dataclass, all_three)):
         names = (each.name for each in fields(opened) if each.init)
-        parts = {name: left_open(*(getattr(each, name) for each in all_three)) for name in names}
+        parts = {
+            name: merge_placeholders(*(getattr(each, name) for each in all_three)) for name in names
+        }
         merged = replace(opened, **parts)
     elif all(isinstance(each, tuple) for each in all_three) and len({*map(len, all_three)}) == 1:
-        merged = tuple(map(left_open, *all_three))
+        merged = tuple(map(merge_placeholders, *all_three))
     return cast("_T", merged)

@@ -8,10 +8,10 @@ from etcd_component.inventory.arguments.assumptions import has_placeholder
 from etcd_component.inventory.arguments.table import SERVER
 from etcd_component.inventory.arguments.tree import UNKNOWN
 from etcd_component.inventory.building.server_entries import ServerEntry
-from etcd_component.inventory.building.servers import with_logins
+from etcd_component.inventory.building.servers import build_nodes
 from etcd_component.inventory.schema.entries import pop_required, read_fields
 from etcd_component.inventory.stack_config import BuildContext
-from etcd_component.inventory.values import Located, network, plain
+from etcd_component.inventory.values import Located, network, require_plain
 from etcd_component.model import Delivery, Instance
 from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue
 
@@ -24,7 +24,7 @@ def _known_entries(hosts: Located, diagnostics: Diagnostics) -> Iterator[ServerE
         if item is not UNKNOWN:
             location = f"{hosts.location}[{index}]"
             with diagnostics.at(location):
-                yield _entry(Located(plain(item), location), diagnostics)
+                yield _read_entry(Located(require_plain(item), location), diagnostics)
 
 
 def with_servers(
@@ -35,13 +35,13 @@ def with_servers(
     diagnostics: Diagnostics,
 ) -> Delivery:
     """Return the delivery with the servers in `hosts` whose logins are known."""
-    nodes = with_logins([*_known_entries(hosts, diagnostics)], members, context, diagnostics)
+    nodes = build_nodes([*_known_entries(hosts, diagnostics)], members, context, diagnostics)
     known = (each for each in nodes if context.is_valid and not has_placeholder(each.login.host))
     servers = tuple(known)
     return replace(delivery, servers=servers, is_complete=len(servers) == len(hosts.value))
 
 
-def _entry(item: Located, diagnostics: Diagnostics) -> ServerEntry:
+def _read_entry(item: Located, diagnostics: Diagnostics) -> ServerEntry:
     if not isinstance(item.value, Mapping):
         return ServerEntry(item.location, network.server(item.value), {})
     if {"ssh_private_key", "ssh_private_key_file"} <= item.value.keys():

@@ -50,7 +50,7 @@ SHAPES: Final[list[Shape]] = []
 """All argument classes. Each is listed after the classes that it contains."""
 
 
-def _shape(
+def _define_shape(
     name: str,
     description: str,
     declarations: Iterable[Declaration],
@@ -75,7 +75,7 @@ def _shape(
     return SHAPES[-1]
 
 
-def _host_key(value: Any) -> str:
+def _parse_host_key(value: Any) -> str:
     """Extract the preferred host key, as type and key, from a `.pub` file or known_hosts lines."""
     lines = value.splitlines() if isinstance(value, str) else []
     marked = {line: match[1] if (match := re.match(r"\s*(@\S+)", line)) else "" for line in lines}
@@ -95,7 +95,7 @@ def _host_key(value: Any) -> str:
     )
 
 
-def _keys(whose: str, host_key: str, private_key: str) -> tuple[Declaration, Declaration]:
+def _declare_keys(whose: str, host_key: str, private_key: str) -> tuple[Declaration, Declaration]:
     """Declare the arguments that take a host key and a private key as text.
 
     An inventory reads these keys from files.
@@ -103,7 +103,7 @@ def _keys(whose: str, host_key: str, private_key: str) -> tuple[Declaration, Dec
     return (
         Declaration(
             host_key,
-            types.string(_host_key, "type and key"),
+            types.string(_parse_host_key, "type and key"),
             f"Public host key of the {whose}, Ed25519 or ECDSA. With `openssh` also RSA, or a"
             " `@cert-authority` line.",
             unset="the one in known_hosts",
@@ -119,8 +119,8 @@ def _keys(whose: str, host_key: str, private_key: str) -> tuple[Declaration, Dec
 
 
 _SETTINGS: Final = {setting.name: setting for setting in SETTINGS}
-MACHINE_KEYS: Final = _keys("machine", "host_key", "ssh_private_key")
-BASTION_KEYS: Final = _keys("bastion", "bastion_host_key", "bastion_private_key")
+MACHINE_KEYS: Final = _declare_keys("machine", "host_key", "ssh_private_key")
+BASTION_KEYS: Final = _declare_keys("bastion", "bastion_host_key", "bastion_private_key")
 LOGIN: Final = r"ssh(_\w+)?|host_key"
 """A regular expression for the names of the arguments that configure an SSH login."""
 
@@ -134,7 +134,7 @@ A cluster is named after its resource, `etcd_init` is ignored, and the monitor i
 others concern only an inventory.
 """
 
-SSH: Final = _shape(
+SSH: Final = _define_shape(
     "SshArgs",
     "The SSH login for the machines. Unset values come from `~/.ssh`, as for `ssh`.",
     (*(setting for setting in SETTINGS if setting.name.startswith("ssh")), *BASTION_KEYS),
@@ -142,7 +142,7 @@ SSH: Final = _shape(
 )
 _SSH: Final = Declaration("ssh", types.MAPPING, "The SSH login.", example={"user": "admin"})
 
-NODE: Final = _shape(
+NODE: Final = _define_shape(
     "NodeArgs",
     "A machine with one member. Its values override those of the cluster.",
     (
@@ -162,21 +162,21 @@ NODE: Final = _shape(
     required="seq|address",
     inputs=f"address|cert_names|zone|{LOGIN}",
 )
-PERMISSION: Final = _shape(
+PERMISSION: Final = _define_shape(
     "PermissionArgs",
     "A permission of a role, for one of `key`, `prefix` and `range`.",
     access_fields.PERMISSION_FIELDS,
     required="permission",
 )
-USER: Final = _shape("UserArgs", "A user of etcd.", access_fields.OF_USER, required="roles")
-SERVER: Final = _shape(
+USER: Final = _define_shape("UserArgs", "A user of etcd.", access_fields.OF_USER, required="roles")
+SERVER: Final = _define_shape(
     "ServerArgs",
     "A server of a client, with a login of its own.",
     (*delivery_fields.SERVER_FIELDS, *MACHINE_KEYS),
     required="address",
     inputs=f"address|{LOGIN}",
 )
-CLIENT: Final = _shape(
+CLIENT: Final = _define_shape(
     "ClientArgs",
     "A program that uses etcd. It gets a role, a user, a certificate and usually a password.",
     access_fields.OF_CLIENT,
@@ -184,27 +184,29 @@ CLIENT: Final = _shape(
     inputs="hosts",
     nested={"hosts": (SERVER, "list")},
 )
-TARGET: Final = _shape(
+TARGET: Final = _define_shape(
     "BackupTargetArgs",
     "A destination for backups.",
     backup_fields.TARGET_FIELDS,
     required="kind",
     inputs=r"(?!kind|credentials)\w+",
 )
-BACKUP: Final = _shape(
+BACKUP: Final = _define_shape(
     "BackupArgs",
     "When backups are taken, where they go, and how long they stay.",
     backup_fields.BACKUP_FIELDS,
     nested={"targets": (TARGET, "map")},
 )
-RESTORE: Final = _shape(
+RESTORE: Final = _define_shape(
     "RestoreArgs",
     "A restore of the whole cluster.",
     backup_fields.RESTORE_FIELDS,
     required="from|number",
 )
-DEFRAG: Final = _shape("DefragArgs", "When the nodes defragment their members.", defrag.FIELDS)
-CLUSTER: Final = _shape(
+DEFRAG: Final = _define_shape(
+    "DefragArgs", "When the nodes defragment their members.", defrag.FIELDS
+)
+CLUSTER: Final = _define_shape(
     "EtcdClusterArgs",
     "The arguments of `EtcdCluster`. The cluster has the name of its resource.",
     (
@@ -240,7 +242,7 @@ CLUSTER: Final = _shape(
         "defrag": (DEFRAG,),
     },
 )
-MONITOR: Final = _shape(
+MONITOR: Final = _define_shape(
     "MonitorSettingsArgs",
     "The machine and the settings of a `Monitor`.",
     (*monitor.DECLARATIONS, *MACHINE_KEYS, _SSH, _SETTINGS["etcd_runbook_url"]),

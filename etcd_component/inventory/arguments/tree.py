@@ -19,7 +19,7 @@ from etcd_component.inventory.arguments.table import (
 )
 from etcd_component.inventory.schema.value_types import CERTIFICATE_NAMES
 from etcd_component.inventory.values import Verbatim, as_list, kind, leaves
-from etcd_component.model.errors import Diagnostics, shown_key
+from etcd_component.model.errors import Diagnostics, redact_key
 from etcd_component.model.suggestions import closest
 
 
@@ -60,13 +60,13 @@ class TreeReader:
         result = {}
         for key, value in given.items():
             argument = shape.arguments.get(str(key).removesuffix("_"))
-            here = f"{place}.{key if argument else shown_key(key, value)}".lstrip(".")
+            here = f"{place}.{key if argument else redact_key(key, value)}".lstrip(".")
             if argument is None and is_own:
                 self.diagnostics.error(here, "unknown argument", _hint(str(key), shape))
             elif argument is None:
                 result[key] = value
             elif value is not None:
-                result[argument.name] = self._argument(argument, value, here)
+                result[argument.name] = self._read_argument(argument, value, here)
             elif self.offline and argument.is_input and argument.shape is not SERVER:
                 result[argument.name] = UNKNOWN
         for name, argument in shape.arguments.items():
@@ -75,9 +75,9 @@ class TreeReader:
                 self.diagnostics.error(f"{place}.{name}".lstrip("."), "it is missing", fix)
         return result
 
-    def _argument(self, argument: Argument, value: Any, place: str) -> Any:
+    def _read_argument(self, argument: Argument, value: Any, place: str) -> Any:
         if argument.shape is SERVER:
-            return self._servers(value, place)
+            return self._read_servers(value, place)
         if value is UNKNOWN and argument.is_input:
             self.unknown.append(place)
             return value
@@ -85,12 +85,15 @@ class TreeReader:
             items = [UNKNOWN if item is None and self.offline else item for item in value]
             if UNKNOWN in items:
                 self.unknown.append(place)
-                return [item if item is UNKNOWN else self._plain(item, place) for item in items]
+                return [
+                    item if item is UNKNOWN else self._read_plain_value(item, place)
+                    for item in items
+                ]
         if argument.shape:
-            return self._entries(argument.shape, argument.containers, value, place)
-        return self._plain(value, place)
+            return self._read_entries(argument.shape, argument.containers, value, place)
+        return self._read_plain_value(value, place)
 
-    def _servers(self, hosts: Any, place: str) -> list[Any]:
+    def _read_servers(self, hosts: Any, place: str) -> list[Any]:
         """Return a client's `hosts` as a list, with UNKNOWN for each host not fully known.
 
         These hosts are not added to `unknown`, because nothing in the cluster depends on them.
@@ -100,46 +103,51 @@ class TreeReader:
         def read(item: Any, here: str) -> Any:
             if any(each.value in missing for each in leaves(item, here)):
                 return UNKNOWN
-            return self._plain(item, here)
+            return self._read_plain_value(item, here)
 
         items = as_list(hosts) if isinstance(hosts, str | list | tuple) else [hosts]
         return [read(item, f"{place}[{index}]") for index, item in enumerate(items)]
 
-    def _entries(
+    def _read_entries(
         self, shape: Shape, containers: tuple[Container, ...], value: Any, place: str
     ) -> Any:
         if not containers:
             return self.read(shape, value, place)
         outer, inner = containers[0], containers[1:]
         if outer == "map" and isinstance(value, Mapping):
-            keys = self._with_value(value, place)
-            return {key: self._entries(shape, inner, value[key], f"{place}.{key}") for key in keys}
+            keys = self._keys_with_values(value, place)
+            return {
+                key: self._read_entries(shape, inner, value[key], f"{place}.{key}") for key in keys
+            }
         if outer == "list" and isinstance(value, Mapping) and "permission" in value:
             value = [value]
         if outer == "list" and isinstance(value, list | tuple):
             return [
-                self._entries(shape, inner, entry, f"{place}[{index}]")
+                self._read_entries(shape, inner, entry, f"{place}[{index}]")
                 for index, entry in enumerate(value)
             ]
         if shape.name in _OWN or value is UNKNOWN:
             self._refuse(value, place, f"a {outer} of {shape.name}")
         return value
 
-    def _plain(self, value: Any, place: str) -> Any:
+    def _read_plain_value(self, value: Any, place: str) -> Any:
         if value is UNKNOWN:
             self._refuse(value, place, "a plain value")
         if isinstance(value, Mapping):
-            keys = self._with_value(value, place)
-            return {key: self._plain(value[key], f"{place}.{key}") for key in keys}
+            keys = self._keys_with_values(value, place)
+            return {key: self._read_plain_value(value[key], f"{place}.{key}") for key in keys}
         if isinstance(value, list | tuple):
-            return [self._plain(item, f"{place}[{index}]") for index, item in enumerate(value)]
+            return [
+                self._read_plain_value(item, f"{place}[{index}]")
+                for index, item in enumerate(value)
+            ]
         if isinstance(value, float) and value.is_integer():
             return int(value)  # Pulumi's protocol has no integers.
         if isinstance(value, str) and ("{{" in value or "{%" in value):
             return Verbatim(value)
         return os.fspath(value) if isinstance(value, os.PathLike) else value
 
-    def _with_value(self, entries: Mapping[Any, Any], place: str) -> list[Any]:
+    def _keys_with_values(self, entries: Mapping[Any, Any], place: str) -> list[Any]:
         self.empty += [f"{place}.{key}" for key, entry in entries.items() if entry is None]
         return [key for key, entry in entries.items() if entry is not None]
 

@@ -33,7 +33,7 @@ def check(
             diagnostics.warn(f"{start}; pass it to a Monitor, and delete the setting")
         elif key in WITHOUT_ARGUMENT:
             diagnostics.warn(f"{start}; pass its values as arguments, or call run_stack instead")
-        elif not _is_passed(key, value, _at(arguments, argument)):
+        elif not _is_passed(key, value, _value_at(arguments, argument)):
             read = "require_secret" if key in SECRET_SETTINGS else "require"
             diagnostics.warn(
                 f'{start}; pass `pulumi.Config("{NAMESPACE}").{read}("{key}")` as the argument'
@@ -44,7 +44,7 @@ def check(
         diagnostics.warn(f"{secrets.location}.{name} {ignored}; pass these secrets as arguments")
 
 
-def _at(arguments: Any, place: str) -> Any:
+def _value_at(arguments: Any, place: str) -> Any:
     for key in place.split("."):
         arguments = arguments.get(key) if isinstance(arguments, Mapping) else arguments
     return arguments

@@ -15,7 +15,7 @@ from etcd_component.inventory.building.clients import (
 )
 from etcd_component.inventory.schema import access_fields
 from etcd_component.inventory.schema.entries import pop_required, read_by_name, read_fields
-from etcd_component.inventory.values import Located, rbac, shown
+from etcd_component.inventory.values import Located, format_value, rbac
 from etcd_component.model import ROOT, Client, Permission, Role, User, backup
 from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue
 from etcd_component.model.rbac import PermissionType, Scope
@@ -42,7 +42,7 @@ _SPLIT: Final = "use fewer or shorter ones, or a second cluster"
 
 def read(settings: dict[str, Any], vars_: Mapping[str, Located], diagnostics: Diagnostics) -> None:
     """Replace the mappings of roles, users and clients in `settings` with model objects."""
-    readers = {"roles": _role, "users": _user, "clients": read_client}
+    readers = {"roles": _read_role, "users": _read_user, "clients": read_client}
     given = {
         field: Located(settings.pop(field), vars_[f"etcd_{field}"].location)
         for field in readers
@@ -54,8 +54,8 @@ def read(settings: dict[str, Any], vars_: Mapping[str, Located], diagnostics: Di
     with diagnostics.at(largest.location):
         _check_counts(given)
         for field, located in given.items():
-            settings[field] = read_by_name(located, readers[field], diagnostics, _name)
-        _check(given, diagnostics)
+            settings[field] = read_by_name(located, readers[field], diagnostics, _read_name)
+        _check_names(given, diagnostics)
         # An invalid value of etcd_cert_logins has been reported.
         if "cert_logins" in settings or "etcd_cert_logins" not in vars_:
             for client in settings.get("clients", ()):
@@ -88,7 +88,7 @@ def _check_size(roles: Sequence[Role], users: Sequence[User], clients: Sequence[
         )
 
 
-def _check(given: Mapping[str, Located], diagnostics: Diagnostics) -> None:
+def _check_names(given: Mapping[str, Located], diagnostics: Diagnostics) -> None:
     """Check that names are unique and that the roles of users and clients exist.
 
     Compares names only, so that an invalid entry causes no further errors.
@@ -129,14 +129,14 @@ def _check(given: Mapping[str, Located], diagnostics: Diagnostics) -> None:
                 )
 
 
-def _name(key: Any) -> str:
+def _read_name(key: Any) -> str:
     if (name := rbac.entry_name(key)) == backup.USER:
         fix = Text("choose another name; {etcd_backup} creates this user")
         raise InvalidValue(f"{name} is the user that takes backups", fix)
     return name
 
 
-def _role(name: str, located: Located, diagnostics: Diagnostics) -> Role:
+def _read_role(name: str, located: Located, diagnostics: Diagnostics) -> Role:
     if isinstance(located.value, Mapping) and "permission" in located.value:
         located = Located([located.value], located.location)
     if not values.is_list(located.value):
@@ -146,18 +146,20 @@ def _role(name: str, located: Located, diagnostics: Diagnostics) -> Role:
     for number, body in enumerate(located.value, 1):
         location = f"{located.location}[{number}]"
         with diagnostics.at(location):
-            permission = _permission(Located(values.plain(body), location), diagnostics)
+            permission = _read_permission(
+                Located(values.require_plain(body), location), diagnostics
+            )
             if permission.span in permissions:
                 raise InvalidValue(
                     f"the role has two permissions for the {permission.scope}"
-                    f" {shown(permission.key)}",
+                    f" {format_value(permission.key)}",
                     "keep only one of them; readwrite is both read and write",
                 )
             permissions[permission.span] = permission
     return Role(name, tuple(permissions.values()))
 
 
-def _permission(located: Located, diagnostics: Diagnostics) -> Permission:
+def _read_permission(located: Located, diagnostics: Diagnostics) -> Permission:
     fields = read_fields(located, access_fields.PERMISSION_FIELDS, diagnostics)
     scopes = [scope for scope in get_args(Scope) if scope in located.value]
     if len(scopes) != 1:
@@ -173,7 +175,7 @@ def _permission(located: Located, diagnostics: Diagnostics) -> Permission:
     return Permission(access, scope, fields[scope])
 
 
-def _user(name: str, located: Located, diagnostics: Diagnostics) -> User:
+def _read_user(name: str, located: Located, diagnostics: Diagnostics) -> User:
     fields = read_fields(located, access_fields.OF_USER, diagnostics)
     if "roles" not in located.value:
         raise InvalidValue("roles is missing", "list the user's roles, such as roles: [app]")

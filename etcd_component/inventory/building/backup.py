@@ -15,7 +15,7 @@ from etcd_component.inventory.schema.backup_fields import (
 )
 from etcd_component.inventory.schema.entries import pop_required, read_by_name, read_fields
 from etcd_component.inventory.stack_config import BuildContext
-from etcd_component.inventory.values import Located, shown
+from etcd_component.inventory.values import Located, format_value
 from etcd_component.model import Backup, BackupTarget, Restore, StoreKind
 from etcd_component.model.backup import METADATA_URL
 from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue
@@ -57,25 +57,27 @@ def read(
     if (backup := settings.pop("backup", False)) is not False:
         located = Located({} if backup is True else backup, vars_["etcd_backup"].location)
         with diagnostics.at(located.location):
-            settings["backup"] = _backup(located, context, diagnostics)
+            settings["backup"] = _read_backup(located, context, diagnostics)
     if "restore" in settings:
         located = Located(settings.pop("restore"), vars_["etcd_restore"].location)
         with diagnostics.at(located.location):
-            settings["restore"] = _restore(located, context, settings.get("backup"), diagnostics)
+            settings["restore"] = _read_restore(
+                located, context, settings.get("backup"), diagnostics
+            )
 
 
-def _backup(located: Located, context: BuildContext, diagnostics: Diagnostics) -> Backup:
+def _read_backup(located: Located, context: BuildContext, diagnostics: Diagnostics) -> Backup:
     fields = read_fields(located, BACKUP_FIELDS, diagnostics)
     if "targets" in fields:
         targets = Located(fields["targets"], f"{located.location}.targets")
-        fields["targets"] = read_by_name(targets, _target, diagnostics)
+        fields["targets"] = read_by_name(targets, _read_target, diagnostics)
         if not targets.value:
             fix = "name one, or delete `targets` for the default"
             diagnostics.error(targets.location, "it has no target", fix)
     return Backup(key=context.age_key(fields.pop("passphrase", None)), **fields)
 
 
-def _target(name: str, located: Located, diagnostics: Diagnostics) -> BackupTarget:
+def _read_target(name: str, located: Located, diagnostics: Diagnostics) -> BackupTarget:
     fields = read_fields(located, TARGET_FIELDS, diagnostics)
     kind: StoreKind = pop_required("kind", located, fields, f"write kind: {join_words(_OPTIONS)}")
     required, optional = _OPTIONS[kind]
@@ -143,7 +145,7 @@ def _complete_s3(fields: dict[str, Any], location: str, diagnostics: Diagnostics
         )
 
 
-def _restore(
+def _read_restore(
     located: Located, context: BuildContext, backup: Backup | None, diagnostics: Diagnostics
 ) -> Restore:
     fields = read_fields(located, RESTORE_FIELDS, diagnostics)
@@ -161,7 +163,7 @@ def _restore(
             fix = Text(
                 "set {etcd_backup}, whose targets are searched, or give the path of a snapshot"
             )
-            raise InvalidValue(f"{shown(source)} is looked for in no target", fix)
+            raise InvalidValue(f"{format_value(source)} is looked for in no target", fix)
         return replace(restore, backup=source, keys=keys)
     if (name := kept_name_in(source)) and not paths.is_file(context.resolve(source)):
         return replace(restore, kept=name)

@@ -25,7 +25,7 @@ from etcd_component.inventory.schema.declarations import Level
 from etcd_component.inventory.schema.login_fields import LOGIN
 from etcd_component.inventory.schema.parameters import PARAMETERS, level_of
 from etcd_component.inventory.stack_config import BuildContext
-from etcd_component.inventory.values import plain
+from etcd_component.inventory.values import require_plain
 from etcd_component.inventory.values.network import MAX_PORT, address, ssh_host
 from etcd_component.inventory.values.quantities import TICKS_PER_ELECTION
 from etcd_component.model import Cluster, Instance, Node, Settings, releases
@@ -87,7 +87,7 @@ def build_cluster(group: Group, context: BuildContext, diagnostics: Diagnostics)
     """Build the cluster of a group."""
     _check_levels(group, diagnostics)
     vars_ = _with_defaults(group.vars, context.defaults, diagnostics)
-    values = _values(vars_, {Level.CLUSTER}, diagnostics)
+    values = _read_values(vars_, {Level.CLUSTER}, diagnostics)
     name = values.pop("cluster", PARAMETERS["etcd_cluster"].default)
     context = default_version.with_recorded_checksums(name, context)
     previous = context.previous.cluster(name)
@@ -113,7 +113,7 @@ def _with_defaults(vars_: Vars, defaults: Vars, diagnostics: Diagnostics) -> Var
     merged = {**defaults, **vars_}
     for name in defaults.keys() & vars_.keys():
         try:
-            plain(vars_[name].value or "")
+            require_plain(vars_[name].value or "")
         except InvalidValue as invalid:
             merged[name] = defaults[name]
             diagnostics.warn(
@@ -127,7 +127,7 @@ def _with_defaults(vars_: Vars, defaults: Vars, diagnostics: Diagnostics) -> Var
     return merged
 
 
-def _values(vars_: Vars, levels: set[Level], diagnostics: Diagnostics) -> dict[str, Any]:
+def _read_values(vars_: Vars, levels: set[Level], diagnostics: Diagnostics) -> dict[str, Any]:
     """Parse the parameters of these levels. Return the valid values by the model's field names."""
     values = {}
     for name, row in PARAMETERS.items():
@@ -222,7 +222,7 @@ def _read_options(
     for key, value in sorted(values.get("options", {}).items()):
         with diagnostics.at(f"{vars_['etcd_options'].location}.{key}"):
             option = options.read(key, value, minor)
-            merged = options.merged(merged, option)
+            merged = options.merge(merged, option)
             written_as = dict.fromkeys(option, key) | written_as
             if key not in option:
                 renamed = ", ".join(f"{name}: {setting}" for name, setting in option.items())
@@ -235,7 +235,7 @@ def _read_options(
                     )
                 )
     for option in promoted.pop_options(values, merged, minor, vars_, diagnostics):
-        merged = options.merged(merged, option)
+        merged = options.merge(merged, option)
     order = sorted(merged, key=lambda name: written_as.get(name, name))
     return MappingProxyType({name: merged[name] for name in order})
 
@@ -255,7 +255,8 @@ def _checksums(
     diagnostics.error(
         version.location if version else f"{location}.vars.etcd_version",
         f"the checksum of etcd {settings.version} is unknown",
-        releases.how_to_add(settings.version) + (f', or use "{newest}"' if newest else ""),
+        releases.missing_checksums_remedy(settings.version)
+        + (f', or use "{newest}"' if newest else ""),
     )
     return MappingProxyType({})
 
@@ -314,7 +315,7 @@ def _build_instance(
             diagnostics.warn(
                 Text("{name} is ignored: {reason}", name=parameter(name), reason=reason)
             )
-    values = _values(vars_, {Level.INSTANCE, Level.EITHER}, diagnostics)
+    values = _read_values(vars_, {Level.INSTANCE, Level.EITHER}, diagnostics)
     values.setdefault("seq", NO_SEQ)
     if values.pop("init", None):
         diagnostics.warn(
@@ -325,7 +326,7 @@ def _build_instance(
         node_address = address(host.key)
         login_options = context.pop_login_options(ssh_host(host.key), values)
         # `look_up_logins` completes this login later, except for a lost machine.
-        given = context.login_settings.as_given(login_options)
+        given = context.login_settings.declared_login(login_options)
         bare = ssh.Login(given.host, given.port, given.user, transport=given.transport)
         node = Node(node_address, bare)
         instance = Instance(cluster=cluster, node=node, **values)

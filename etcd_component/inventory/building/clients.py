@@ -8,7 +8,7 @@ from etcd_component.advice.text import Text
 from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.inventory.schema import access_fields, delivery_fields
 from etcd_component.inventory.schema.entries import pop_required, read_fields
-from etcd_component.inventory.values import Located, means, rbac
+from etcd_component.inventory.values import Located, is_spelling_of, rbac
 from etcd_component.model import ROOT, Client, Delivery, Kind, Permission
 from etcd_component.model.delivery import usual_directory
 from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue
@@ -48,7 +48,7 @@ def check_password(located: Located) -> None:
 def read_client(name: str, located: Located, diagnostics: Diagnostics) -> Client:
     """Read an entry of `etcd_clients`. Raises InvalidValue or AlreadyReportedError."""
     written = located.value.get("kind") if isinstance(located.value, Mapping) else None
-    is_for_patroni = any(means(written, each) for each in _OF_PATRONI)
+    is_for_patroni = any(is_spelling_of(written, each) for each in _OF_PATRONI)
     # Release 0.4 accepted any prefix if the kind was spelt like `Patroni`, so in that case an
     # invalid prefix gets only a warning.
     is_lenient = written not in _OF_PATRONI and str(written).strip().lower() in _OF_PATRONI
@@ -69,10 +69,10 @@ def read_client(name: str, located: Located, diagnostics: Diagnostics) -> Client
                 f"delete it; only kind {only_kind} has one",
             )
     if kind == "kubernetes":
-        _as_kubernetes(located, fields)
+        _apply_kubernetes_rules(located, fields)
     if fields.get("login") == "certificate":
         _check_cert_login(name, kind, located)
-    permission = _client_permission(kind, located, fields)
+    permission = _pop_permission(kind, located, fields)
     check_password(located)
     current = fields.get("cert_generation", 1)
     if any(generation >= current for generation in fields.get("revoked", ())):
@@ -81,11 +81,13 @@ def read_client(name: str, located: Located, diagnostics: Diagnostics) -> Client
             "raise cert_generation above the revoked ones, such as to"
             f" {max(fields['revoked']) + 1}",
         )
-    delivery = _delivery(name, kind, located, fields)
+    delivery = _pop_delivery(name, kind, located, fields)
     return Client(name, kind, permission, delivery=delivery, **fields)
 
 
-def _delivery(name: str, kind: Kind, located: Located, fields: dict[str, Any]) -> Delivery | None:
+def _pop_delivery(
+    name: str, kind: Kind, located: Located, fields: dict[str, Any]
+) -> Delivery | None:
     """Return the delivery, still without its servers. Removes its fields from `fields`."""
     written = [each.name for each in delivery_fields.FIELDS if each.name in located.value]
     if not written:
@@ -115,7 +117,7 @@ def _delivery(name: str, kind: Kind, located: Located, fields: dict[str, Any]) -
     return delivery
 
 
-def _client_permission(kind: Kind, located: Located, fields: dict[str, Any]) -> Permission:
+def _pop_permission(kind: Kind, located: Located, fields: dict[str, Any]) -> Permission:
     """Return the least permission that this kind of client needs.
 
     Removes the permission's fields from `fields`.
@@ -137,7 +139,7 @@ def _client_permission(kind: Kind, located: Located, fields: dict[str, Any]) -> 
     return Permission(access, "prefix", prefix)
 
 
-def _as_kubernetes(located: Located, fields: dict[str, Any]) -> None:
+def _apply_kubernetes_rules(located: Located, fields: dict[str, Any]) -> None:
     """Set certificate login and the role root in `fields`, and refuse conflicting fields.
 
     A Kubernetes API server has no setting for a password, and it compacts, which only root may do.

@@ -13,7 +13,7 @@ def choose(cluster: str, location: str, context: BuildContext, diagnostics: Diag
     """Return the version for a cluster whose inventory sets none."""
     if kept := context.previous.cluster(cluster).release:
         with diagnostics.at(f"{location}.vars.etcd_version"):
-            return releases.supported(kept.version)
+            return releases.require_supported(kept.version)
     default = releases.newest(minors.DEFAULT.name)
     version = releases.newest(minors.DEFAULT.name, context.checksums) or default
     assert version is not None
@@ -44,7 +44,10 @@ def with_recorded_checksums(cluster: str, context: BuildContext) -> BuildContext
     if kept is None or not kept.checksums:
         return context
     known = context.checksums.get(kept.version)
-    if kept.version in releases.second_hand() and known == releases.published()[kept.version]:
+    if (
+        kept.version in releases.second_hand_sources()
+        and known == releases.published_checksums()[kept.version]
+    ):
         # The user may have built the running archive. If its recorded checksums differ from those
         # in the project's table, keep the recorded ones.
         known = known if kept.checksums.items() <= known.items() else None

@@ -10,12 +10,12 @@ from etcd_component.inventory.schema import value_types as types
 from etcd_component.inventory.schema.access_fields import object_schema
 from etcd_component.inventory.schema.declarations import Declaration, with_defaults
 from etcd_component.inventory.schema.entries import read_fields
-from etcd_component.inventory.values import Located, quantities, shown
+from etcd_component.inventory.values import Located, format_value, quantities
 from etcd_component.model import Defrag
 from etcd_component.model.defrag import USER
 from etcd_component.model.errors import Diagnostics, InvalidValue
 from etcd_component.model.suggestions import hint
-from etcd_component.model.text import trimmed
+from etcd_component.model.text import trim
 from etcd_component.shared.values.sizes import MIB
 
 _TIME: Final = r"([01]?[0-9]|2[0-3]|24(?=:00)):([0-5][0-9])"
@@ -26,29 +26,35 @@ def _size(value: Any) -> int:
     size = quantities.byte_count(value)
     if not MIB <= size <= quantities.MAX_SIZE:
         limit = quantities.size_text(quantities.MAX_SIZE)
-        raise InvalidValue(f"{shown(value)} is not between 1MiB and {limit}", "write 100MiB")
+        raise InvalidValue(f"{format_value(value)} is not between 1MiB and {limit}", "write 100MiB")
     return size
 
 
 def _percent(value: Any) -> Any:
-    number = trimmed(value).removesuffix("%").rstrip() if isinstance(value, str) else value
+    number = trim(value).removesuffix("%").rstrip() if isinstance(value, str) else value
     return values.integer(1, 99)(number)
 
 
 def _window(value: Any) -> str:
-    if not (match := _WINDOW.fullmatch(trimmed(str(value)))):
+    if not (match := _WINDOW.fullmatch(trim(str(value)))):
         fix = 'write its start and its end, such as "22:00-04:00"'
-        raise InvalidValue(f"{shown(value)} is not a time of day from one time to another", fix)
+        raise InvalidValue(
+            f"{format_value(value)} is not a time of day from one time to another", fix
+        )
     if match[5]:
-        raise InvalidValue(f"{shown(value)} has more than two times", "put a zone into time_zone")
+        raise InvalidValue(
+            f"{format_value(value)} has more than two times", "put a zone into time_zone"
+        )
     begin, end = (f"{int(match[at]) % 24:02}:{match[at + 1]}" for at in (1, 3))
     if begin == end:
-        raise InvalidValue(f"{shown(value)} ends when it starts", "delete window for any time")
+        raise InvalidValue(
+            f"{format_value(value)} ends when it starts", "delete window for any time"
+        )
     return f"{begin}-{end}"
 
 
 def _time_zone(value: Any) -> str:
-    name = trimmed(str(value))
+    name = trim(str(value))
     if name.upper() == "UTC":
         return "UTC"
     # If this machine has no time zone database, only the nodes check that the zone exists.
@@ -58,7 +64,7 @@ def _time_zone(value: Any) -> str:
         known and name not in known
     ):
         fix = hint(name, known, "write UTC, or a name such as Europe/Berlin")
-        raise InvalidValue(f"{shown(value)} is not a time zone", fix)
+        raise InvalidValue(f"{format_value(value)} is not a time zone", fix)
     return name
 
 
@@ -67,7 +73,7 @@ FIELDS: Final = with_defaults(
     Defrag,
     Declaration(
         "min_free_percent",
-        replace(_PERCENT, read=_percent, spellings=types.matching("[1-9][0-9]? ?%")),
+        replace(_PERCENT, read=_percent, spellings=types.pattern_schema("[1-9][0-9]? ?%")),
         "A member is defragmented when this share of its file is free, and `min_free_size` too.",
         example=30,
     ),

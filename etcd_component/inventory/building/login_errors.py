@@ -6,7 +6,7 @@ from etcd_component.advice.text import join
 from etcd_component.inventory.building.builder import InstanceBuilder
 from etcd_component.model.errors import Diagnostics
 from etcd_component.model.words import join_words
-from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merged
+from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
 
 
 def report(
@@ -21,7 +21,7 @@ def report(
             words: str = join("; ", [problem, fix])
             failures.append(MachineFailure(address, host, words))
             errors[address, words] = builder.location, problem, fix
-    for shared in merged(failures):
+    for shared in merge_failures(failures):
         first, *others = shared.names
         location, problem, fix = errors[first, shared.words]
         if others:

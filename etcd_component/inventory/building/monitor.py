@@ -14,9 +14,9 @@ from etcd_component.inventory.schema.declarations import Declaration, readers, w
 from etcd_component.inventory.schema.login_fields import LOGIN
 from etcd_component.inventory.schema.parameters import ANSIBLE_ALIASES, IGNORED
 from etcd_component.inventory.stack_config import BuildContext
-from etcd_component.inventory.values import Located, Reader, network, quantities, shown
+from etcd_component.inventory.values import Located, Reader, format_value, network, quantities
 from etcd_component.model import Cluster, Instance, Monitor, Node
-from etcd_component.model.errors import Diagnostics, InvalidValue, shown_key
+from etcd_component.model.errors import Diagnostics, InvalidValue, redact_key
 from etcd_component.model.monitor import LISTEN_ADDRESS, PORT
 from etcd_component.model.suggestions import hint
 from etcd_component.shared.machine.paths import overlap
@@ -38,7 +38,7 @@ def _retention(value: Any) -> str:
     if 0 < days <= _MAX_DAYS and not rest:
         return f"{days}d"
     raise InvalidValue(
-        f"{shown(value)} is not a retention period",
+        f"{format_value(value)} is not a retention period",
         'write days, weeks or years, such as "90d", "26w" or "2y"',
     )
 
@@ -48,11 +48,11 @@ def _listen(value: Any) -> tuple[str, int]:
     text = re.sub(r"^localhost:", "127.0.0.1:", values.text(value))
     match = re.fullmatch(r"(\[[0-9a-fA-F:]+\]|[0-9.]+):(\d+)", text)
     if not match:
-        raise InvalidValue(f"{shown(value)} is not an IP address with a port", fix)
+        raise InvalidValue(f"{format_value(value)} is not an IP address with a port", fix)
     try:
         address = ipaddress.ip_address(match[1].strip("[]"))
     except ValueError:
-        raise InvalidValue(f"{shown(match[1])} is not an IP address", fix) from None
+        raise InvalidValue(f"{format_value(match[1])} is not an IP address", fix) from None
     return str(address), values.integer(1, network.MAX_PORT)(match[2])
 
 
@@ -63,7 +63,9 @@ def _alertmanagers(value: Any) -> tuple[str, ...]:
             "a URL has an @; a login in a URL would be visible to every user of the monitor",
             "use an Alertmanager that needs no password from there, or a proxy in front of it",
         )
-    return values.fitting("-notifier.url", map(_url, values.items(value, fix)), "use fewer")
+    return values.require_fit_on_command_line(
+        "-notifier.url", map(_url, values.items(value, fix)), "use fewer"
+    )
 
 
 def _url(value: Any) -> str:
@@ -71,7 +73,7 @@ def _url(value: Any) -> str:
     parts = network.url_parts(url)
     if parts.scheme not in {"http", "https"} or not parts.hostname or _NOT_IN_URL.search(url):
         raise InvalidValue(
-            f"{shown(url)} is not the URL of an Alertmanager", "write http://HOST:9093"
+            f"{format_value(url)} is not the URL of an Alertmanager", "write http://HOST:9093"
         )
     # Accept the URL of the Alertmanager's web page or of its API. Strip the page's fragment and the
     # API's path, because vmalert appends that path itself.
@@ -216,7 +218,7 @@ def _read_fields(located: Located, diagnostics: Diagnostics) -> dict[str, Any]:
     seen: dict[str, Located] = {}
     for key, value in located.value.items():
         name = ANSIBLE_ALIASES.get(str(key), str(key))
-        location = f"{located.location}.{shown_key(key, value, FIELDS)}"
+        location = f"{located.location}.{redact_key(key, value, FIELDS)}"
         if name in IGNORED:
             diagnostics.warn(f"{location} is ignored: {IGNORED[name]}")
         elif name not in FIELDS:
@@ -228,5 +230,5 @@ def _read_fields(located: Located, diagnostics: Diagnostics) -> dict[str, Any]:
             diagnostics.error(location, problem, "keep only one of them")
         else:
             with diagnostics.at(location):
-                fields[name] = FIELDS[name](values.plain(value))
+                fields[name] = FIELDS[name](values.require_plain(value))
     return {row.field: fields[row.name] for row in DECLARATIONS if row.name in fields}

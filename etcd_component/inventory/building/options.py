@@ -13,14 +13,14 @@ from etcd_component.inventory.schema.declarations import Parameter
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.values import (
     Reader,
+    as_integer,
     as_list,
     boolean,
     fix_for_text,
+    format_value,
     integer,
     mapping,
-    plain,
-    shown,
-    whole,
+    require_plain,
 )
 from etcd_component.inventory.values.quantities import amount, byte_count, duration
 from etcd_component.model.errors import InvalidValue
@@ -83,7 +83,7 @@ def read(key: str, value: Any, minor: str) -> dict[str, Any]:
     upgrade is a change of the version only. Durations become nanoseconds. Raises InvalidValue for
     unknown keys, invalid values, and keys that this program manages.
     """
-    if own := next((row for row in with_own_field() if row.key == key), None):
+    if own := next((row for row in parameters_with_own_field() if row.key == key), None):
         fix = Text("set {own} instead", own=parameter(own.name))
         raise InvalidValue("there is a parameter for it", fix)
     if key.startswith("etcd_"):
@@ -94,16 +94,16 @@ def read(key: str, value: Any, minor: str) -> dict[str, Any]:
         raise InvalidValue("it is managed by this program: " + _MANAGED[key], "delete it")
     gate = gate_of(key)
     if gate in feature_gates(minor):
-        return {GATES: gates_text({gate: boolean(plain(value))})}
+        return {GATES: gates_text({gate: boolean(require_plain(value))})}
     if key == GATES:
-        return _read_gates(_gates(plain(value)), minor)
+        return _read_gates(_gates(require_plain(value)), minor)
     name = name_in(key, minor)
     kind = kind_of(minor, name)
     reader = _READER_OF_KEY.get(name.removeprefix("experimental-"), _READERS[kind])
-    return {name: reader(plain(value))}
+    return {name: reader(require_plain(value))}
 
 
-def with_own_field() -> list[Parameter]:
+def parameters_with_own_field() -> list[Parameter]:
     """Return the parameters that set an etcd key through a field of the model.
 
     Unlike the keys of promoted parameters, their keys are refused in `etcd_options`.
@@ -162,7 +162,7 @@ def gates_text(states: Mapping[str, bool]) -> str:
     return ",".join(f"{gate}={str(state).lower()}" for gate, state in sorted(states.items()))
 
 
-def merged(options: Mapping[str, Any], more: Mapping[str, Any]) -> dict[str, Any]:
+def merge(options: Mapping[str, Any], more: Mapping[str, Any]) -> dict[str, Any]:
     """Merge two sets of options, feature gates included. Raises InvalidValue for duplicates."""
     states = gate_states(options.get(GATES, ""))
     for gate, state in gate_states(more.get(GATES, "")).items():
@@ -179,7 +179,7 @@ def _duration(value: Any) -> int:
 
     As in etcd's file, a bare number is in nanoseconds. `option_advice` warns of small numbers.
     """
-    number = None if isinstance(value, str) else whole(value)
+    number = None if isinstance(value, str) else as_integer(value)
     return duration(value, '"5m" or "500ms"') if number is None else int(_signed(number))
 
 
@@ -198,7 +198,7 @@ def _one_of(*choices: str) -> Reader:
         if (word := _text(value).lower().replace(" ", "").replace("tlsv", "tls")) in spelling:
             return spelling[word]
         raise InvalidValue(
-            f"etcd does not start with {shown(value)}", f"use {' or '.join(choices)}"
+            f"etcd does not start with {format_value(value)}", f"use {' or '.join(choices)}"
         )
 
     return read_choice
@@ -206,7 +206,7 @@ def _one_of(*choices: str) -> Reader:
 
 def _socket_options(value: Any) -> dict[str, Any]:
     return {
-        key: boolean(plain(setting)) if key in SOCKET_OPTIONS else plain(setting)
+        key: boolean(require_plain(setting)) if key in SOCKET_OPTIONS else require_plain(setting)
         for key, setting in mapping(value).items()
     }
 
@@ -214,10 +214,10 @@ def _socket_options(value: Any) -> dict[str, Any]:
 def _gates(value: Any) -> str:
     if isinstance(value, Mapping):
         return gates_text({gate: boolean(state) for gate, state in mapping(value).items()})
-    return _with_commas(value)
+    return _comma_separated(value)
 
 
-def _with_commas(value: Any) -> str:
+def _comma_separated(value: Any) -> str:
     """Read a list or a string as the comma-separated string that etcd expects."""
     return ",".join(_list(value)) if isinstance(value, list | tuple) else _text(value)
 
@@ -231,13 +231,15 @@ def _list(value: Any) -> list[str]:
         return entries
     if isinstance(value, list | tuple) and all(isinstance(item, str) for item in value):
         return list(value)
-    raise InvalidValue(f"{shown(value)} is not a list of text", 'write one such as ["a", "b"]')
+    raise InvalidValue(
+        f"{format_value(value)} is not a list of text", 'write one such as ["a", "b"]'
+    )
 
 
 def _text(value: Any) -> str:
     if isinstance(value, str):
         return value
-    raise InvalidValue(f"{shown(value)} is not text", fix_for_text(value))
+    raise InvalidValue(f"{format_value(value)} is not text", fix_for_text(value))
 
 
 _signed: Final = integer(-(2**63), 2**63 - 1)
@@ -257,10 +259,10 @@ _READER_OF_KEY: Final[Mapping[str, Reader]] = MappingProxyType(
         "auth-token-ttl": amount(0, 2**63 - 1, "seconds"),
         "backend-batch-limit": _signed,
         "compaction-batch-limit": _signed,
-        "cors": _with_commas,
+        "cors": _comma_separated,
         "distributed-tracing-sampling-rate": _signed,
-        "host-whitelist": _with_commas,
-        "listen-metrics-urls": _with_commas,
+        "host-whitelist": _comma_separated,
+        "listen-metrics-urls": _comma_separated,
         "log-format": _one_of("json", "console"),
         "logger": _one_of("zap"),
         "max-concurrent-streams": integer(0, 2**32 - 1),
@@ -284,7 +286,7 @@ def _check_gates(gates: str, minor: str) -> None:
         if name.strip() not in known or state.strip() not in {"true", "false"}:
             example = closest(name, known) or known[0]
             fix = f'write "{example}=true"; the gates are {", ".join(known)}'
-            raise InvalidValue(f"etcd {minor} has no feature gate {shown(gate)}", fix)
+            raise InvalidValue(f"etcd {minor} has no feature gate {format_value(gate)}", fix)
 
 
 def kind_of(minor: str, key: str) -> str:

@@ -14,7 +14,7 @@ from etcd_component.inventory.reading.variables import Vars
 from etcd_component.inventory.schema import parameters
 from etcd_component.inventory.schema.entries import read_fields
 from etcd_component.inventory.schema.login_fields import LOGIN
-from etcd_component.inventory.values import Located, network, shown
+from etcd_component.inventory.values import Located, format_value, network
 from etcd_component.model.errors import Diagnostics, InvalidValue
 from etcd_component.model.suggestions import closest, hint
 
@@ -40,7 +40,7 @@ class ServerEntry:
         return self.host.lower()
 
 
-def of_inventory(hosts: Located, group: Group, diagnostics: Diagnostics) -> list[ServerEntry]:
+def read(hosts: Located, group: Group, diagnostics: Diagnostics) -> list[ServerEntry]:
     """Return the valid `hosts` entries of a client of the cluster `group`; report the others."""
     others = group.others
     assert others
@@ -52,7 +52,7 @@ def of_inventory(hosts: Located, group: Group, diagnostics: Diagnostics) -> list
     def entry(location: str, key: Any, own: Mapping[str, Any]) -> ServerEntry:
         host = network.server(key)
         vars_ = others.vars_of(str(key)) if others.has_host(str(key)) else group.vars
-        return ServerEntry(location, host, _options(vars_, own, diagnostics), bool(own))
+        return ServerEntry(location, host, _login_options(vars_, own, diagnostics), bool(own))
 
     for item in _items(hosts):
         with diagnostics.at(item.location):
@@ -68,7 +68,7 @@ def of_inventory(hosts: Located, group: Group, diagnostics: Diagnostics) -> list
                 elif not (_is_machine(key, others) or "ansible_host" in own):
                     unknown.append(Located(key, item.location))
                 _check_count(host_ranges.count(key))
-                listed += [entry(item.location, each, own) for each in host_ranges.expanded(key)]
+                listed += [entry(item.location, each, own) for each in host_ranges.expand(key)]
         if len(listed) > MAX_SERVERS:
             break
     _warn_of_unknown_groups(unknown, others, diagnostics, is_beside_group=bool(grouped))
@@ -104,7 +104,7 @@ def _items(hosts: Located) -> Iterator[Located]:
 
 def _key_and_login(item: Located, diagnostics: Diagnostics) -> tuple[str, dict[str, Any]]:
     """Return the host or group of an item, and its own login by the names of the parameters."""
-    key, body = values.plain(item.value), dict[Any, Any]()
+    key, body = values.require_plain(item.value), dict[Any, Any]()
     if isinstance(key, Mapping):
         key, body = _split(key)
     key, written = values.text(key), dict[Any, Any]()
@@ -122,7 +122,7 @@ def _key_and_login(item: Located, diagnostics: Diagnostics) -> tuple[str, dict[s
 def _split(item: Mapping[Any, Any]) -> tuple[Any, dict[Any, Any]]:
     if "address" in item:
         body = dict(item)
-        return values.plain(body.pop("address")), body
+        return values.require_plain(body.pop("address")), body
     if len(item) == 1:
         ((key, login),) = item.items()
         # Pulumi passes a missing value as an empty text.
@@ -138,7 +138,9 @@ def _refuse_unknown_group(name: str, others: OtherHosts) -> None:
     """Refuse a misspelt group, which would otherwise look like a server that is down."""
     if not _is_machine(name, others):
         fix = f"name a group; for a machine of this name, write a list: [{name}]"
-        raise InvalidValue(f"there is no group {shown(name)}", hint(name, others.groups, fix))
+        raise InvalidValue(
+            f"there is no group {format_value(name)}", hint(name, others.groups, fix)
+        )
 
 
 def _refuse_pattern(name: str, others: OtherHosts) -> None:
@@ -149,7 +151,7 @@ def _refuse_pattern(name: str, others: OtherHosts) -> None:
     first, *rest = name.split(":")
     if rest and all(others.is_group(each.lstrip("!&")) for each in (first, *rest)):
         fix = "write a list of groups and machines, such as [master, replica]"
-        raise InvalidValue(f"{shown(name)} is a pattern, which only Ansible reads", fix)
+        raise InvalidValue(f"{format_value(name)} is a pattern, which only Ansible reads", fix)
 
 
 def _warn_of_unknown_groups(
@@ -164,7 +166,8 @@ def _warn_of_unknown_groups(
         if group or is_beside_group:
             fix = f"did you mean the group {group}?" if group else "correct the group's name."
             diagnostics.warn(
-                f"{name.location}: there is no group {shown(name.value)}, so it is taken for a"
+                f"{name.location}: there is no group {format_value(name.value)}, so it is"
+                " taken for a"
                 f" machine; {fix} If it is a machine, list it in any group"
             )
 
@@ -173,7 +176,7 @@ def _is_machine(name: str, others: OtherHosts) -> bool:
     return others.has_host(name) or bool({*".:["} & {*name})
 
 
-def _options(vars_: Vars, own: Mapping[str, Any], diagnostics: Diagnostics) -> dict[str, Any]:
+def _login_options(vars_: Vars, own: Mapping[str, Any], diagnostics: Diagnostics) -> dict[str, Any]:
     for name, located in vars_.items():
         _warn_if_ignored(name, located.value, diagnostics)
     options = {}

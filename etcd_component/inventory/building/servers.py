@@ -22,7 +22,7 @@ from etcd_component.shared.io.parallel import for_each
 _NOT_PINNED: Final = ("its host key is not pinned yet", Text("run {pulumi:up}, which pins it"))
 
 
-def add_to(
+def add_to_clients(
     clusters: Sequence[ClusterBuilder], context: BuildContext, diagnostics: Diagnostics
 ) -> None:
     """Give the clients of an inventory their servers. The members must already have logins."""
@@ -30,8 +30,8 @@ def add_to(
     for cluster in clusters:
         deliveries = cluster.settings.deliveries
         for name, hosts in hosts_of(cluster):
-            entries = server_entries.of_inventory(hosts, cluster.group, diagnostics)
-            servers = with_logins(entries, members, context, diagnostics)
+            entries = server_entries.read(hosts, cluster.group, diagnostics)
+            servers = build_nodes(entries, members, context, diagnostics)
             deliveries[name] = replace(deliveries[name], servers=servers)
         cluster.settings = cluster.settings.with_deliveries(deliveries)
 
@@ -46,7 +46,7 @@ def hosts_of(cluster: ClusterBuilder) -> Iterator[tuple[str, Located]]:
                     yield name, Located(body["hosts"], f"{clients.location}.{key}.hosts")
 
 
-def with_logins(
+def build_nodes(
     entries: Sequence[ServerEntry],
     members: Sequence[Instance],
     context: BuildContext,
@@ -77,7 +77,7 @@ def _login(entry: ServerEntry, members: Iterable[Instance], context: BuildContex
     options = {"host": entry.host, **entry.options}
     if "private_key_file" in options:
         options["private_key_file"] = context.key_file(options["private_key_file"])
-    given = context.login_settings.as_given(options)
+    given = context.login_settings.declared_login(options)
     node = Node(entry.address, given)
     tenants = [each for each in members if each.node.shares_machine_with(node)]
     present = [each for each in tenants if not each.lost]

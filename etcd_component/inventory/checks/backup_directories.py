@@ -33,7 +33,7 @@ def check(
             if target.kind == "directory":
                 unusable |= backup_directory.UNUSABLE
             for node in destinations:
-                for path, what in _deleted_on(node, machines, monitor).items():
+                for path, what in _deletable_directories(node, machines, monitor).items():
                     unusable.setdefault(path, what)
             directory = target.options.get("directory", "")
             if conflict := backup_directory.conflict(directory, unusable):
@@ -55,11 +55,15 @@ def _destinations(
     return [node for node in nodes if node.address == host]
 
 
-def _deleted_on(node: Node, machines: _Machines, monitor: Monitor | None) -> dict[str, str]:
+def _deletable_directories(
+    node: Node, machines: _Machines, monitor: Monitor | None
+) -> dict[str, str]:
     deleted: dict[str, str] = {}
     for key in node.machine_keys:
         for other in machines.get(key, ()):
-            deleted |= backup_directory.of_instance(other.cluster, other.name, other.data_dir)
+            deleted |= backup_directory.instance_directories(
+                other.cluster, other.name, other.data_dir
+            )
     if monitor and monitor.node.shares_machine_with(node):
-        deleted |= backup_directory.of_data("the monitor", monitor.data_dir)
+        deleted |= backup_directory.data_directories("the monitor", monitor.data_dir)
     return deleted

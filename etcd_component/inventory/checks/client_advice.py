@@ -5,7 +5,7 @@ from typing import Final
 
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.text import Text
-from etcd_component.inventory.values import shown
+from etcd_component.inventory.values import format_value
 from etcd_component.inventory.values.quantities import nanoseconds
 from etcd_component.model import Settings
 from etcd_component.model.words import join_words
@@ -20,7 +20,7 @@ Every five minutes, an API server compacts what is older than five minutes.
 
 def warnings(settings: Settings) -> Iterator[str]:
     """Yield the warnings about the clients of one cluster."""
-    yield from _of_open_prefixes(settings)
+    yield from _open_prefix_warnings(settings)
     if settings.accept_demotion:
         yield Coded(
             DEMOTION_ACCEPTED,
@@ -29,10 +29,10 @@ def warnings(settings: Settings) -> Iterator[str]:
             scopes=join_words(settings.accept_demotion),
         )
     if any(client.kind == "kubernetes" for client in settings.clients):
-        yield from _of_kubernetes(settings)
+        yield from _kubernetes_warnings(settings)
 
 
-def _of_open_prefixes(settings: Settings) -> Iterator[str]:
+def _open_prefix_warnings(settings: Settings) -> Iterator[str]:
     """Yield a warning for each prefix that also covers the keys of other clients.
 
     A prefix without a trailing slash, such as `/app`, includes `/app2/` too.
@@ -49,13 +49,13 @@ def _of_open_prefixes(settings: Settings) -> Iterator[str]:
         ]
         if others:
             yield (
-                f"the prefix {shown(prefix)} of client {client.name} includes the keys of"
+                f"the prefix {format_value(prefix)} of client {client.name} includes the keys of"
                 f" {join_words(others)}. Give them other prefixes, or add a trailing slash if the"
                 " program allows that, which APISIX does not"
             )
 
 
-def _of_kubernetes(settings: Settings) -> Iterator[str]:
+def _kubernetes_warnings(settings: Settings) -> Iterator[str]:
     if others := [client.name for client in settings.clients if client.kind != "kubernetes"]:
         yield (
             f"Kubernetes has the role root, so it can change the keys of {join_words(others)}, and"

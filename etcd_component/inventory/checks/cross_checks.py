@@ -98,13 +98,13 @@ def check_members(cluster: ClusterBuilder, diagnostics: Diagnostics) -> None:
                 "write the address that the other members connect to",
             )
     if instances and not cluster.cluster().voters:
-        diagnostics.error(cluster.group.location, *_without_voter(cluster.cluster()))
+        diagnostics.error(cluster.group.location, *_explain_no_voter(cluster.cluster()))
     learners = [instance for instance in instances if instance.learner and not instance.lost]
     allowed = int(cluster.settings.options.get("max-learners", 1))
     if len(learners) > allowed:
         minor = cluster.settings.minor
         fix = "promote the learners one after the other"
-        if "max-learners" in known_keys(minors.like(minor).name):
+        if "max-learners" in known_keys(minors.record_or_newest(minor).name):
             fix += ", or set " + either(
                 f"etcd_options: {{max-learners: {len(learners)}}}",
                 parameter("etcd_options", {"max-learners": len(learners)}),
@@ -113,7 +113,7 @@ def check_members(cluster: ClusterBuilder, diagnostics: Diagnostics) -> None:
         diagnostics.error(cluster.group.location, problem, fix)
 
 
-def _without_voter(cluster: Cluster) -> tuple[str, str]:
+def _explain_no_voter(cluster: Cluster) -> tuple[str, str]:
     """Return the problem and the fix for a cluster without a voter.
 
     A learner cannot be promoted without a quorum, so a cluster with lost voters needs a restore.
@@ -201,7 +201,9 @@ def check_metrics_ports(
             add(member.node, host, port, f"{_METRICS_URLS} of {member.name}")
 
 
-def between_loads(own: Sequence[Cluster], known: Iterable[Cluster]) -> list[ConfigurationError]:
+def find_conflicts_between_loads(
+    own: Sequence[Cluster], known: Iterable[Cluster]
+) -> list[ConfigurationError]:
     """Return the conflicts between `own` and the clusters that the program loaded separately."""
     found = Diagnostics()
     others = [each for cluster in known if cluster not in own for each in cluster.instances]
@@ -238,7 +240,7 @@ def _check_neighbours(
             login = instance.node.login
             diagnostics.error(
                 second.location,
-                f"it has the same SSH host and port as {_described(first)}"
+                f"it has the same SSH host and port as {_describe(first)}"
                 f" ({login.host} port {login.port}), but two members of a cluster cannot share a"
                 " machine",
                 Text("correct {ansible_host} or {ansible_port}"),
@@ -248,19 +250,19 @@ def _check_neighbours(
         if port in other.ports.values():
             diagnostics.error(
                 f"{second.location}.{name}",
-                f"{_described(first)} uses port {port} on the same machine",
+                f"{_describe(first)} uses port {port} on the same machine",
                 "use other ports for one of the clusters",
             )
     if overlap(instance.data_dir, other.data_dir):
         diagnostics.error(
             f"{second.location}.etcd_data",
             f"{instance.data_dir} overlaps with {other.data_dir}, the data directory of"
-            f" {_described(first)} on the same machine",
+            f" {_describe(first)} on the same machine",
             "use separate directories",
         )
 
 
-def _described(builder: InstanceBuilder) -> str:
+def _describe(builder: InstanceBuilder) -> str:
     return f"{builder.instance.name} at {builder.location}"
 
 
@@ -283,12 +285,12 @@ def advice(builder: ClusterBuilder) -> Iterator[str]:
             f"{arithmetic}, but every write waits for {cluster.quorum} of them:"
             f" 5 tolerate 2 failures, {MANY_VOTERS} tolerate 3"
         )
-    if vulnerability := releases.advice(settings.version):
+    if vulnerability := releases.vulnerability_warning(settings.version):
         yield vulnerability
     yield from option_advice.warnings(settings.options, settings.minor, builder.option_path)
     yield from client_advice.warnings(settings)
     if not builder.is_adopted:  # Adopted members may still have RSA keys.
-        yield from option_advice.of_cipher_suites(settings.options)
+        yield from option_advice.cipher_suite_warnings(settings.options)
     if not nanoseconds(settings.compaction_retention):
         yield Text(
             "{etcd_compaction_retention} is 0, so etcd keeps all revisions and refuses writes"

@@ -47,7 +47,7 @@ def check(
             instance, data = builder.instance, builder.instance.data_dir
             recorded = cluster.previous.instances.get(instance.name)
             runs = cluster.settings.adopt or (recorded and recorded.is_claimed)
-            if (problem := _conflict(data, _OWN)) and not instance.lost:
+            if (problem := _describe_conflict(data, _OWN)) and not instance.lost:
                 location = builder.vars["etcd_data"].location
                 if runs:
                     diagnostics.warn(f"{location}: {problem}; replace the member, and {_FIX}")
@@ -55,7 +55,7 @@ def check(
                     diagnostics.error(location, problem, _FIX)
                 else:
                     diagnostics.warn(f"{location}: {problem}; {_FIX}")
-            elif (problem := _conflict(data, _USUAL)) and not instance.lost:
+            elif (problem := _describe_conflict(data, _USUAL)) and not instance.lost:
                 fix = f"replace the member, and {_FIX}" if runs else _FIX
                 diagnostics.warn(f"{builder.vars['etcd_data'].location}: {problem}; {fix}")
             if PurePosixPath(instance.textfile_dir or "/").is_relative_to(data):
@@ -66,7 +66,7 @@ def check(
                         location=builder.vars["etcd_textfile_dir"].location,
                     )
                 )
-    if monitor and (problem := _conflict(monitor.monitor.data_dir, _OWN)):
+    if monitor and (problem := _describe_conflict(monitor.monitor.data_dir, _OWN)):
         diagnostics.warn(f"{monitor.location}.data: {problem}; use a separate directory")
 
 
@@ -84,7 +84,7 @@ def _would_share_files(data: str, clusters: Sequence[ClusterBuilder]) -> bool:
     return paths.FINAL_SNAPSHOTS.is_relative_to(data)
 
 
-def _conflict(directory: str, uses: Mapping[str, str]) -> str:
+def _describe_conflict(directory: str, uses: Mapping[str, str]) -> str:
     for own, use in uses.items():
         if overlap(directory, own):
             return f"{directory} overlaps with {own}, where this program keeps {use}"

@@ -24,7 +24,7 @@ def errors(cluster: Cluster, others: Iterable[Cluster], location: str) -> list[C
     `location` is where the configuration defines the cluster's clients.
     """
     first: dict[str, Clash] = {}
-    for clash in of_cluster(cluster, others):
+    for clash in find(cluster, others):
         first.setdefault(clash.client, clash)
     return [
         ConfigurationError(f"{location}.{name}", each.problem, each.fix)
@@ -32,7 +32,7 @@ def errors(cluster: Cluster, others: Iterable[Cluster], location: str) -> list[C
     ]
 
 
-def of_cluster(cluster: Cluster, others: Iterable[Cluster]) -> Iterator[Clash]:
+def find(cluster: Cluster, others: Iterable[Cluster]) -> Iterator[Clash]:
     """Yield the clashes of a cluster's clients among each other and with other clusters."""
     clusters = [cluster, *(each for each in others if each.name != cluster.name)]
     # Skip a client whose `hosts` have unknown Outputs, because its servers are only assumed.
@@ -48,7 +48,7 @@ def of_cluster(cluster: Cluster, others: Iterable[Cluster]) -> Iterator[Clash]:
             tenants.setdefault(key, []).append(index)
     for index, (owner, name, delivery) in enumerate(known):
         for server in delivery.servers if owner == cluster.name else ():
-            yield from _with_members(name, delivery, server, clusters)
+            yield from _clashes_with_members(name, delivery, server, clusters)
             for other in sorted(
                 {at for key in server.machine_keys for at in tenants[key]} - {index}
             ):
@@ -62,7 +62,7 @@ def _paths(client: str, delivery: Delivery) -> dict[str, str]:
     return {field: path for field, path in paths.items() if path}
 
 
-def _with_members(
+def _clashes_with_members(
     client: str, delivery: Delivery, server: Node, clusters: Sequence[Cluster]
 ) -> Iterator[Clash]:
     for cluster in clusters:

@@ -99,7 +99,7 @@ def examine(
     pem = "".join(
         certificate.public_bytes(serialization.Encoding.PEM).decode() for certificate in ordered
     )
-    return CaCheckResult(pem, tuple(problems), _warn_incomplete(chain[-1]))
+    return CaCheckResult(pem, tuple(problems), _missing_root_warning(chain[-1]))
 
 
 def _signer(bundle: Sequence[x509.Certificate], key: str) -> x509.Certificate | CaProblem:
@@ -127,14 +127,14 @@ def _chain(signer: x509.Certificate, bundle: Sequence[x509.Certificate]) -> list
     """Return the signer and its issuers, up to the root or to the last issuer in the bundle."""
     chain = [signer]
     while not _is_root(chain[-1]):
-        issuers = (each for each in bundle if each not in chain and _issued(chain[-1], each))
+        issuers = (each for each in bundle if each not in chain and _is_issued_by(chain[-1], each))
         if (issuer := next(issuers, None)) is None:
             break
         chain.append(issuer)
     return chain
 
 
-def _issued(certificate: x509.Certificate, issuer: x509.Certificate) -> bool:
+def _is_issued_by(certificate: x509.Certificate, issuer: x509.Certificate) -> bool:
     try:
         certificate.verify_directly_issued_by(issuer)
     except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm):
@@ -252,7 +252,7 @@ def _matches(name: x509.GeneralName, constraint: x509.GeneralName) -> bool:
     return False
 
 
-def _warn_incomplete(top: x509.Certificate) -> str | None:
+def _missing_root_warning(top: x509.Certificate) -> str | None:
     if _is_root(top):
         return None
     return Text(
@@ -260,7 +260,7 @@ def _warn_incomplete(top: x509.Certificate) -> str | None:
         " programs with OpenSSL, such as Patroni and curl, need the root: append the certificate"
         " of {issuer}",
         name=_name(top),
-        issuer=_quoted(top.issuer),
+        issuer=_quote(top.issuer),
     )
 
 
@@ -272,8 +272,8 @@ def _extension(certificate: x509.Certificate, kind: type[_Extension]) -> _Extens
 
 
 def _name(certificate: x509.Certificate) -> str:
-    return _quoted(certificate.subject)
+    return _quote(certificate.subject)
 
 
-def _quoted(name: x509.Name) -> str:
+def _quote(name: x509.Name) -> str:
     return repr(name.rfc4514_string())

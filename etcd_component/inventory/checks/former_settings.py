@@ -23,7 +23,9 @@ def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
     that is the same for all members, and one of `former.AMBIGUOUS` that the cluster only inherits.
     """
     for cluster in clusters:
-        members = [(each.vars, dict(_settings(each.vars))) for each in cluster.instances]
+        members = [
+            (each.vars, dict(_non_default_settings(each.vars))) for each in cluster.instances
+        ]
         own = {each.location for host in cluster.group.hosts for each in host.vars.values()}
         own |= cluster.group.own
         uniform = {
@@ -40,7 +42,7 @@ def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
                     diagnostics.warn(_warning(located, name))
 
 
-def _settings(vars_: Vars) -> Iterator[tuple[str, Located]]:
+def _non_default_settings(vars_: Vars) -> Iterator[tuple[str, Located]]:
     """Yield the previous tool's variables and entries that are set to a non-default value."""
     for name in vars_.keys() & former.NAMES:
         located = vars_[name]

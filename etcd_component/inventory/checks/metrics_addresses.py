@@ -35,7 +35,7 @@ def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
                 " etcd does not start on a machine without it"
             )
             is_of_a_member = len(others) < len(members)
-            if is_of_a_member and any(_installed(cluster, each) != urls for each in others):
+            if is_of_a_member and any(_installed_urls(cluster, each) != urls for each in others):
                 diagnostics.error(location, problem, _FIX)
             else:
                 diagnostics.warn(f"{location}: {problem}; {_FIX}")
@@ -56,6 +56,6 @@ def _has_address(member: Instance, address: str) -> bool:
     return address in {member.node.address, member.listen_address}
 
 
-def _installed(cluster: ClusterBuilder, member: Instance) -> object:
-    config = cluster.previous.of(member.name).etcd_config
+def _installed_urls(cluster: ClusterBuilder, member: Instance) -> object:
+    config = cluster.previous.instance(member.name).etcd_config
     return config and yaml_text.load(config).get(_KEY)

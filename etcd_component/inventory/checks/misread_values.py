@@ -15,7 +15,7 @@ from etcd_component.inventory.plaintext_secrets import DECLARED
 from etcd_component.inventory.schema.former_variables import ADDRESSES
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import NAMESPACE, OBJECTS, SECRET_SETTINGS, StackSettings
-from etcd_component.inventory.values import Located, as_list, is_switch, leaves, proxy, shown
+from etcd_component.inventory.values import Located, as_list, format_value, is_switch, leaves, proxy
 from etcd_component.model import Permission
 from etcd_component.model.errors import Diagnostics
 
@@ -46,11 +46,11 @@ def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
     written = {v.location: v for vars_ in every for name, v in vars_.items() if name in PARAMETERS}
     _warn_of_placeholders(written.values(), diagnostics)
     for cluster in clusters:
-        for find in (_of_name, _of_permissions, _of_serials, _of_no_proxy):
+        for find in (_name_warnings, _permission_warnings, _serial_warnings, _no_proxy_warnings):
             for warning in find(cluster):
                 diagnostics.warn(warning)
         for instance in cluster.instances:
-            for warning in _of_address(instance):
+            for warning in _address_warnings(instance):
                 diagnostics.warn(warning)
 
 
@@ -75,7 +75,7 @@ def _warn_of_placeholders(values: Iterable[Located], diagnostics: Diagnostics) -
             )
 
 
-def _of_name(cluster: ClusterBuilder) -> Iterator[str]:
+def _name_warnings(cluster: ClusterBuilder) -> Iterator[str]:
     """Yield a warning if a new cluster's name looks like a switch, such as `true`.
 
     An existing cluster gets no warning, because it cannot be renamed.
@@ -84,37 +84,42 @@ def _of_name(cluster: ClusterBuilder) -> Iterator[str]:
     if located and is_switch(located.value) and not cluster.previous.release:
         yield (
             f"{located.location} is the name of the cluster, not a switch: this creates a cluster"
-            f" named {shown(located.value)}, which cannot be renamed. Write a name such as etcd"
+            f" named {format_value(located.value)}, which cannot be renamed. Write a name"
+            " such as etcd"
         )
 
 
-def _of_permissions(cluster: ClusterBuilder) -> Iterator[str]:
+def _permission_warnings(cluster: ClusterBuilder) -> Iterator[str]:
     settings, vars_ = cluster.settings, cluster.group.vars
     clients = (client.role for client in settings.clients)
     for name, roles in (("etcd_roles", settings.roles), ("etcd_clients", clients)):
         for role in roles:
             for permission in role.permissions:
-                if advice := _of_permission(permission, of_client=name == "etcd_clients"):
+                if advice := _permission_advice(permission, of_client=name == "etcd_clients"):
                     yield f"{vars_[name].location}.{role.name}: {advice}"
 
 
-def _of_permission(permission: Permission, *, of_client: bool) -> str:
+def _permission_advice(permission: Permission, *, of_client: bool) -> str:
     key = permission.key
     if "*" in key:
         prefix = re.sub(r"\.?\*+$", "", key.removeprefix("^"))
         # Suggest a prefix only for a trailing wildcard: for `/a/*/b`, the prefix `/a/` would grant
         # much more. Suggest none for a client's `key`, because vip-manager reads a single key.
         is_prefix = "*" not in prefix and not (of_client and permission.scope == "key")
-        fix = f"the prefix {shown(prefix)}" if is_prefix else "it without a wildcard"
-        return f"etcd has no wildcards, so the * of {shown(key)} matches only a *. Write {fix}"
+        fix = f"the prefix {format_value(prefix)}" if is_prefix else "it without a wildcard"
+        return (
+            f"etcd has no wildcards, so the * of {format_value(key)} matches only a *. Write {fix}"
+        )
     if permission.scope == "key" and key.endswith("/"):
-        return f"the key {shown(key)} does not include the keys below it. Write it as a prefix"
+        return (
+            f"the key {format_value(key)} does not include the keys below it. Write it as a prefix"
+        )
     if key != key.strip():
-        return f"the spaces at the ends of {shown(key)} are part of the key. Delete them"
+        return f"the spaces at the ends of {format_value(key)} are part of the key. Delete them"
     return ""
 
 
-def _of_serials(cluster: ClusterBuilder) -> Iterator[str]:
+def _serial_warnings(cluster: ClusterBuilder) -> Iterator[str]:
     located = cluster.group.vars.get("etcd_revoked")
     for serial in filter(_DECIMAL.fullmatch, as_list(located.value) if located else ()):
         assert located
@@ -125,16 +130,17 @@ def _of_serials(cluster: ClusterBuilder) -> Iterator[str]:
         )
 
 
-def _of_no_proxy(cluster: ClusterBuilder) -> Iterator[str]:
+def _no_proxy_warnings(cluster: ClusterBuilder) -> Iterator[str]:
     if located := cluster.group.vars.get("etcd_no_proxy"):
         for entry in filter(proxy.is_pattern, proxy.entries(located.value)):
             yield (
-                f"{located.location}: {shown(entry)} is ignored, because a * may only begin a"
+                f"{located.location}: {format_value(entry)} is ignored, because a * may"
+                " only begin a"
                 " domain. Write the whole domain or a network, or delete it"
             )
 
 
-def _of_address(builder: InstanceBuilder) -> Iterator[str]:
+def _address_warnings(builder: InstanceBuilder) -> Iterator[str]:
     """Yield a warning if the member's address seems to be only an alias for Ansible or SSH."""
     instance, node = builder.instance, builder.instance.node
     located = (builder.vars[name] for name in ADDRESSES if name in builder.vars)

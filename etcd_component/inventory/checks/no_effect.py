@@ -17,7 +17,7 @@ from etcd_component.inventory.stack_config import NAMESPACE, SECRETS, StackSetti
 from etcd_component.inventory.values import Located
 from etcd_component.model import EXTERNAL, Settings
 from etcd_component.model.errors import Diagnostics, InvalidValue
-from etcd_component.render.backup import stores
+from etcd_component.render.backup import store_arguments
 from etcd_component.shared.pki import certificates
 
 _OVERRIDDEN_BY: Final = {
@@ -44,7 +44,7 @@ def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
     """Warn of each parameter that has no effect in any of the clusters that have it."""
     idle, used = {}, set()
     for cluster in clusters:
-        reasons = dict(_reasons(cluster))
+        reasons = dict(_find_unused(cluster))
         for vars_ in (cluster.group.vars, *(each.vars for each in cluster.instances)):
             for path in (*vars_, *_KEEP, *_RESTORE_KEYS, cluster.option_path(_TTL)):
                 name, dot, field = path.partition(".")
@@ -119,12 +119,12 @@ _RESTORE_KEYS: Final = ("etcd_restore.passphrase", "etcd_restore.identity")
 _TTL: Final = "auth-token-ttl"
 
 
-def _reasons(cluster: ClusterBuilder) -> Iterator[tuple[str, str]]:
+def _find_unused(cluster: ClusterBuilder) -> Iterator[tuple[str, str]]:
     """Yield each parameter or field that would have no effect in a cluster, with the reason."""
     settings = cluster.settings
-    yield from _of_install(settings)
-    yield from _of_proxy(settings)
-    yield from _of_certificates(cluster)
+    yield from _unused_install_parameters(settings)
+    yield from _unused_proxy_parameters(settings)
+    yield from _unused_certificate_parameters(cluster)
     if settings.auth_token != "jwt" and settings.auth_token_generation > 1:  # noqa: S105
         yield (
             "etcd_auth_token_generation",
@@ -150,7 +150,7 @@ def _reasons(cluster: ClusterBuilder) -> Iterator[tuple[str, str]]:
             yield path, "the data of a member is not encrypted. Delete it"
 
 
-def _of_install(settings: Settings) -> Iterator[tuple[str, str]]:
+def _unused_install_parameters(settings: Settings) -> Iterator[tuple[str, str]]:
     for name, methods in (
         ("etcd_archive_url", ("archive",)),
         ("etcd_archive_file", ("upload",)),
@@ -167,8 +167,8 @@ def _of_install(settings: Settings) -> Iterator[tuple[str, str]]:
             yield name, reason
 
 
-def _of_proxy(settings: Settings) -> Iterator[tuple[str, str]]:
-    targets = stores(settings.backup, settings).values() if settings.backup else ()
+def _unused_proxy_parameters(settings: Settings) -> Iterator[tuple[str, str]]:
+    targets = store_arguments(settings.backup, settings).values() if settings.backup else ()
     if not settings.proxy:
         reason = Text("{etcd_proxy} is not set. Set that, or delete this")
         if settings.proxy_login:
@@ -181,7 +181,7 @@ def _of_proxy(settings: Settings) -> Iterator[tuple[str, str]]:
         yield "etcd_proxy", "nodes download no archive, and no S3 target uses it. Delete it"
 
 
-def _of_certificates(cluster: ClusterBuilder) -> Iterator[tuple[str, str]]:
+def _unused_certificate_parameters(cluster: ClusterBuilder) -> Iterator[tuple[str, str]]:
     settings = cluster.settings
     if EXTERNAL not in settings.authorities:
         reason = Text("{etcd_ca_trusted} lacks {ca}. Add it there, or delete this", ca=EXTERNAL)
@@ -248,7 +248,7 @@ def _why_unused(key: str, settings: StackSettings, clusters: Sequence[ClusterBui
         for located in (vars_.get(name) for vars_ in users):
             if located and _overrides(key, located, settings):
                 reasons.append(f"{located.location} overrides it. Keep only one of them")
-            elif reason := dict(_reasons(cluster)).get(name):
+            elif reason := dict(_find_unused(cluster)).get(name):
                 reasons.append(reason)
             else:
                 return ""

@@ -110,7 +110,7 @@ def warnings(
                 )
     for cause in _start_failures(configured):
         yield Text("etcd does not start with these {etcd_options}: {cause}", cause=cause)
-    yield from _without_switch(configured, path_of)
+    yield from _disabled_feature_warnings(configured, path_of)
     for key in configured.get("socket-options", ()):
         if key.lower() not in options.SOCKET_OPTIONS:
             known = " and ".join(options.SOCKET_OPTIONS)
@@ -118,7 +118,9 @@ def warnings(
             yield Text("{option} is ignored: etcd knows only {known}", option=option, known=known)
 
 
-def _without_switch(configured: Mapping[str, Any], path_of: Callable[[str], str]) -> Iterator[str]:
+def _disabled_feature_warnings(
+    configured: Mapping[str, Any], path_of: Callable[[str], str]
+) -> Iterator[str]:
     """Yield a warning for each option whose feature is off."""
     for key in configured.keys() & _UNUSED.keys():
         option = parameter(path_of(key))
@@ -134,7 +136,7 @@ def _without_switch(configured: Mapping[str, Any], path_of: Callable[[str], str]
                 )
 
 
-def of_cipher_suites(configured: Mapping[str, Any]) -> Iterator[str]:
+def cipher_suite_warnings(configured: Mapping[str, Any]) -> Iterator[str]:
     """Yield a warning if no cipher suite works with a member's ECDSA key.
 
     The review of an update refuses some of these configurations.

@@ -14,7 +14,7 @@ from etcd_component.debug_log.errors import log_ignored
 from etcd_component.inventory.reading import host_ranges, variables
 from etcd_component.inventory.reading.variables import SECTIONS, Vars, reserved_in
 from etcd_component.inventory.values import Located, kind
-from etcd_component.model.errors import ConfigurationError, Diagnostics, shown_key
+from etcd_component.model.errors import ConfigurationError, Diagnostics, redact_key
 
 ALL: Final = "all"
 UNGROUPED: Final = "ungrouped"
@@ -87,23 +87,23 @@ class Graph:
         """Add one definition of a group, with its children."""
         node = self.nodes.setdefault(name, GraphNode(name))
         is_group = body is None or (isinstance(body, Mapping) and body.keys() <= {*SECTIONS})
-        if not is_group and self._has_slipped(name, location, body, "group"):
+        if not is_group and self._report_if_misindented(name, location, body, "group"):
             return
-        body = self._mapping(location, body)
-        for key in (shown_key(key, body[key]) for key in body if key not in SECTIONS):
+        body = self._read_mapping(location, body)
+        for key in (redact_key(key, body[key]) for key in body if key not in SECTIONS):
             fix = "a group has hosts, vars and children; move it below one of them"
             self._diagnostics.error(f"{location}.{key}", "unknown key of a group", fix)
-        hosts = self._names(f"{location}.hosts", body.get("hosts"))
+        hosts = self._read_section(f"{location}.hosts", body.get("hosts"))
         node.first = min((not hosts, location), node.first or (not hosts, location))
         for key, line in hosts.items():
             self._read_line(node, key, f"{location}.hosts.{key}", line)
-        group_vars = self._mapping(f"{location}.vars", body.get("vars"))
+        group_vars = self._read_mapping(f"{location}.vars", body.get("vars"))
         self.merge(node.vars, self._variables.read(f"{location}.vars.", group_vars))
-        for key, child in self._names(f"{location}.children", body.get("children")).items():
+        for key, child in self._read_section(f"{location}.children", body.get("children")).items():
             node.children.setdefault(str(key), f"{location}.children.{key}")
             self.read(str(key), f"{location}.children.{key}", child)
 
-    def _has_slipped(self, name: str, location: str, body: Any, role: str) -> bool:
+    def _report_if_misindented(self, name: str, location: str, body: Any, role: str) -> bool:
         """Report a wrongly indented key, and return whether `name` is such a key.
 
         Such a key is a parameter, or one of `hosts`, `vars` and `children`, at the depth of a group
@@ -131,9 +131,9 @@ class Graph:
         return True
 
     def _read_line(self, node: GraphNode, key: Any, location: str, body: Any) -> None:
-        if self._has_slipped(str(key), location, body, "host"):
+        if self._report_if_misindented(str(key), location, body, "host"):
             return
-        vars_ = self._variables.read(f"{location}.", self._mapping(location, body))
+        vars_ = self._variables.read(f"{location}.", self._read_mapping(location, body))
         keys, position = [key], next(self._positions)
         # The key of an instance must be a plain address, so ports and ranges apply only to other
         # hosts.
@@ -143,11 +143,11 @@ class Graph:
                 vars_.setdefault("ansible_port", Located(match[2], location))
             if vars_ and not host_ranges.count(key):
                 self._diagnostics.warn(f"{location} is ignored: its range has no hosts")
-            keys = host_ranges.expanded(key)
+            keys = host_ranges.expand(key)
         for each in keys:
             self.add_line(node, Line(each, location, vars_, position))
 
-    def _mapping(self, location: str, body: Any) -> Mapping[Any, Any]:
+    def _read_mapping(self, location: str, body: Any) -> Mapping[Any, Any]:
         if body is None or isinstance(body, Mapping):
             return body or {}
         fix = "write it as a mapping, one `key: value` a line"
@@ -156,10 +156,10 @@ class Graph:
         self._diagnostics.error(location, f"it is {kind(body)}, not a mapping", fix)
         return {}
 
-    def _names(self, location: str, body: Any) -> Mapping[Any, Any]:
+    def _read_section(self, location: str, body: Any) -> Mapping[Any, Any]:
         """Return a `hosts` or `children` section. As in Ansible, a single name needs no colon."""
         is_name = isinstance(body, str) and body.split() == [body]
-        return {body: None} if is_name else self._mapping(location, body)
+        return {body: None} if is_name else self._read_mapping(location, body)
 
     def add_line(self, node: GraphNode, line: Line) -> None:
         """Add a host to a group, or variables to its line there."""
@@ -182,7 +182,7 @@ class Graph:
                 fix = "set it once, or to the same value"
                 self._diagnostics.error(second, f"{first} has another value", fix)
 
-    def around(self, hosts: Iterable[str]) -> list[GraphNode]:
+    def groups_above(self, hosts: Iterable[str]) -> list[GraphNode]:
         """Return the groups whose variables may apply to these hosts. Works before `close` too."""
         parents: dict[str, list[str]] = {}
         for node in self.nodes.values():
@@ -200,17 +200,17 @@ class Graph:
 
     def close(self) -> None:
         """Set parents, depths and inherited variables, after all definitions were read."""
-        self.nodes = {node.name: node for node in self._from_the_top()}
+        self.nodes = {node.name: node for node in self._sort_parents_first()}
         for node in self.nodes.values():
             if node.name != ALL and not node.parents:
                 node.parents.append(self.nodes[ALL])
             node.depth = max((parent.depth + 1 for parent in node.parents), default=0)
-            rank = node.rank = node.depth, self._priority(node), node.name
-            node.ranked = _strongest(node.parents)
+            rank = node.rank = node.depth, self._pop_priority(node), node.name
+            node.ranked = _highest_ranked_vars(node.parents)
             for is_file, vars_ in ((False, node.vars), (True, node.file_vars)):
                 node.ranked |= {(is_file, name): (rank, each) for name, each in vars_.items()}
 
-    def _from_the_top(self) -> list[GraphNode]:
+    def _sort_parents_first(self) -> list[GraphNode]:
         """Set each group's parents, and return all groups, parents first.
 
         Each cycle is reported, and the edge that closes it is left out.
@@ -248,7 +248,7 @@ class Graph:
             "delete one of these lines",
         )
 
-    def _priority(self, node: GraphNode) -> int:
+    def _pop_priority(self, node: GraphNode) -> int:
         if (located := node.vars.pop(variables.GROUP_PRIORITY, None)) is None:
             return 1
         try:
@@ -261,12 +261,12 @@ class Graph:
 
     # --- queries
 
-    def containing(self, listing: Iterable[GraphNode]) -> list[GraphNode]:
+    def direct_groups(self, listing: Iterable[GraphNode]) -> list[GraphNode]:
         """Return the groups that a host is directly in, given the groups that list the host."""
         direct = [node for node in listing if node.name not in {ALL, UNGROUPED}]
         return direct or [self.nodes[UNGROUPED]]
 
-    def with_hosts_below(self, top: GraphNode) -> list[GraphNode]:
+    def host_groups_under(self, top: GraphNode) -> list[GraphNode]:
         """Return the groups that list hosts, among `top` and all groups below it."""
         below = {top}
         for node in self.nodes.values():
@@ -279,7 +279,7 @@ class Graph:
 
         A variable from `group_vars` overrides every value in the inventory's `vars`.
         """
-        ranked = _strongest(nodes)
+        ranked = _highest_ranked_vars(nodes)
         vars_ = {name: each for (is_file, name), (_, each) in ranked.items() if not is_file}
         for (is_file, name), (rank, located) in ranked.items():
             if is_file:
@@ -296,7 +296,7 @@ class Graph:
             )
 
 
-def _strongest(nodes: Iterable[GraphNode]) -> _Ranked:
+def _highest_ranked_vars(nodes: Iterable[GraphNode]) -> _Ranked:
     ranked: _Ranked = {}
     for node in nodes:
         for key, candidate in node.ranked.items():

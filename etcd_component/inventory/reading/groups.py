@@ -15,7 +15,7 @@ from etcd_component.inventory.reading.vars_folders import GROUPS, HOSTS, VarsFol
 from etcd_component.inventory.schema import former_variables, parameters
 from etcd_component.inventory.schema.declarations import Level
 from etcd_component.inventory.schema.parameters import PARAMETERS
-from etcd_component.inventory.values import Located, as_list, shown
+from etcd_component.inventory.values import Located, as_list, format_value
 from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidInventory
 from etcd_component.model.words import some_of
 
@@ -57,7 +57,7 @@ def read_groups(
     `source` is the file that locations begin with; empty for the stack's own configuration. Raises
     InvalidInventory if a limit is exceeded.
     """
-    if exceeded := limits.exceeded(tree):
+    if exceeded := limits.find_violation(tree):
         raise InvalidInventory([ConfigurationError(source or "etcd:inventory", *exceeded)])
     graph = Graph(diagnostics)
     for name, body in tree.items():
@@ -74,7 +74,7 @@ def _how_to_begin(graph: Graph) -> str:
     named = (name for name in graph.nodes if "etcd" in name.lower())
     for name in sorted(named, key=lambda name: (name not in {"etcd", "etcd_cluster"}, name)):
         top = graph.nodes[name]
-        if not (groups := [top] if top.hosts else graph.with_hosts_below(top)):
+        if not (groups := [top] if top.hosts else graph.host_groups_under(top)):
             continue
         example = f"such as `{next(iter(groups[0].hosts))}: {{etcd_seq: 1}}`"
         if groups[1:]:
@@ -102,10 +102,10 @@ class _Clusters:
             self._read_files(folders, graph.nodes.values(), graph.listing, only_etcd=True)
         self._move_instances()
         self._place_instances()
-        self._clusters = self._with_instances()
+        self._clusters = self._groups_with_instances()
         if folders:
             members = dict.fromkeys(host for node in self._clusters for host in node.hosts)
-            self._read_files(folders, graph.around(members), members, only_etcd=False)
+            self._read_files(folders, graph.groups_above(members), members, only_etcd=False)
         graph.close()
 
     def _read_files(
@@ -127,7 +127,7 @@ class _Clusters:
             if vars_ := folders.vars_of(HOSTS, host, only_etcd=only_etcd):
                 self._file_vars[host] = vars_
 
-    def _with_instances(self) -> dict[GraphNode, None]:
+    def _groups_with_instances(self) -> dict[GraphNode, None]:
         return dict.fromkeys(
             node
             for node in self._graph.nodes.values()
@@ -145,7 +145,7 @@ class _Clusters:
         graph, default = self._graph, self._only_cluster()
         # If all members have the same etcd_cluster and no group has that name, take the group
         # `etcd` as that cluster.
-        lines = (line for node in self._with_instances() for line in node.hosts.values())
+        lines = (line for node in self._groups_with_instances() for line in node.hosts.values())
         names = (line.vars.get("etcd_cluster") for line in lines if "etcd_seq" in line.vars)
         renamed = default if len({each and str(each.value) for each in names}) == 1 else None
         for node in graph.nodes.values():
@@ -171,7 +171,7 @@ class _Clusters:
         That happens because `ansible-inventory --yaml` writes a host's variables on its first line,
         in whichever group that is.
         """
-        nodes, numbered = self._graph.nodes, self._with_instances()
+        nodes, numbered = self._graph.nodes, self._groups_with_instances()
         named = {n.name for n in nodes.values() if "etcd_cluster" in {*n.vars, *n.file_vars}}
         lines = (line for node in numbered for line in node.hosts.values())
         is_one_cluster = len(numbered) == 1 and all("etcd_seq" in line.vars for line in lines)
@@ -179,7 +179,7 @@ class _Clusters:
 
     def _place_instances(self) -> None:
         """Put each `etcd_seq` that is only in `host_vars` on the host's line in its cluster."""
-        clusters = self._with_instances()
+        clusters = self._groups_with_instances()
         for host, vars_ in self._file_vars.items():
             listing = self._graph.listing[host]
             if "etcd_seq" not in vars_ or any("etcd_seq" in n.hosts[host].vars for n in listing):
@@ -198,7 +198,7 @@ class _Clusters:
             if len(candidates) > 1:
                 self._diagnostics.error(
                     vars_["etcd_seq"].location,
-                    f"its cluster is ambiguous: {host} is in {_listed(candidates)}",
+                    f"its cluster is ambiguous: {host} is in {_join_locations(candidates)}",
                     "move it to the host's line in the group of its cluster",
                 )
             for node in candidates[:1]:
@@ -222,9 +222,9 @@ class _Clusters:
             hosts = []
             for name in node.hosts:
                 others = (each for each in graph.listing[name] if each not in self._clusters)
-                containing = graph.containing([node, *others])
+                containing = graph.direct_groups([node, *others])
                 used.update(containing)
-                host = self._host(node, name, is_shared=len(clusters_of[name]) > 1)
+                host = self._build_host(node, name, is_shared=len(clusters_of[name]) > 1)
                 hosts.append(replace(host, group_vars=graph.vars_of(containing)))
             own = frozenset(v.location for v in (*node.vars.values(), *node.file_vars.values()))
             groups.append(Group(node.location, tuple(hosts), self._cluster_vars(node, hosts), own))
@@ -269,9 +269,9 @@ class _Clusters:
                     f"move it to {node.location}.vars",
                     self._diagnostics,
                 )
-        return {**_of_all(hosts), **vars_}
+        return {**_common_cluster_vars(hosts), **vars_}
 
-    def _host(self, node: GraphNode, name: str, *, is_shared: bool) -> Host:
+    def _build_host(self, node: GraphNode, name: str, *, is_shared: bool) -> Host:
         """Return a host with its variables. As in Ansible, those of any line apply in all groups.
 
         If the machine has several instances (`is_shared`), only the variables of the login and of
@@ -313,7 +313,10 @@ class _Clusters:
         kept, dropped = own.vars[name], other.vars[name]
         if variables.agree(name, kept.value, dropped.value):
             return
-        problem = f"it is {_shown(name, dropped)}, but {kept.location} is {_shown(name, kept)}"
+        problem = (
+            f"it is {_format_value(name, dropped)}, but {kept.location} is"
+            f" {_format_value(name, kept)}"
+        )
         fix = "set it once, or to the same value"
         if name.startswith("etcd_") and other.position > own.position:
             # Ansible takes the later line, so it would deploy a different cluster than this
@@ -329,20 +332,20 @@ class _Clusters:
             if node in used:
                 continue
             reason = f"no host with an etcd_seq is in the group {node.name} or below it"
-            for name, located in _of_etcd(node.vars):
+            for name, located in _etcd_vars(node.vars):
                 self._diagnostics.error(
                     located.location,
                     f"{name} applies to no instance: {reason}",
                     "move it to the vars of the cluster's group or of one above it, or delete it",
                 )
             if not node.hosts and not node.children and node.name != UNGROUPED:
-                for name in node.vars.keys() & variables.NAMES - dict(_of_etcd(node.vars)).keys():
+                for name in node.vars.keys() & variables.NAMES - dict(_etcd_vars(node.vars)).keys():
                     self._diagnostics.warn(
                         f"{node.vars[name].location} is ignored: the group {node.name} has no hosts"
                     )
             # Only warn of variables in files, because another inventory may share the files and use
             # them.
-            for _, located in _of_etcd(node.file_vars):
+            for _, located in _etcd_vars(node.file_vars):
                 self._diagnostics.warn(f"{located.location} applies to no instance: {reason}")
 
     def _report_replaced_mappings(self, used: set[GraphNode], groups: Sequence[Group]) -> None:
@@ -354,11 +357,11 @@ class _Clusters:
         fields: dict[str, set[Any]] = {}
         for name, located in (each for group in groups for each in group.vars.items()):
             if located.value:
-                fields.setdefault(name, set()).update(_entries(name, located.value))
+                fields.setdefault(name, set()).update(_mergeable_entries(name, located.value))
         for node in used:
-            for name, located in (*_of_etcd(node.vars), *_of_etcd(node.file_vars)):
+            for name, located in (*_etcd_vars(node.vars), *_etcd_vars(node.file_vars)):
                 is_replaced = name in fields and located.location not in applied
-                if is_replaced and not _entries(name, located.value) <= fields[name]:
+                if is_replaced and not _mergeable_entries(name, located.value) <= fields[name]:
                     self._diagnostics.warn(
                         f"{located.location} has no effect: another {name} replaces it, and as in"
                         " Ansible, the two are not merged. Move its entries there"
@@ -372,7 +375,7 @@ class _Clusters:
         # copies the variables of `all` to every host.
         copied = dict(groups[0].hosts[0].vars)
         for member in (host for group in groups for host in group.hosts):
-            copied = _shared(copied, member.vars)
+            copied = _common_vars(copied, member.vars)
         for host, listing in self._graph.listing.items():
             clusters = clusters_of.get(host, ())
             if len(clusters) == 1:
@@ -380,13 +383,15 @@ class _Clusters:
             lines = [node.hosts[host].vars for node in listing if node not in self._clusters]
             in_files = self._file_vars.get(host, {})
             if clusters:
-                problem = f"is ambiguous: {host} has an instance in each of {_listed(clusters)}"
+                problem = (
+                    f"is ambiguous: {host} has an instance in each of {_join_locations(clusters)}"
+                )
                 lines.append(in_files)
             else:
                 problem = f"applies to no instance: no line of {host} has an etcd_seq"
-                for _, located in _of_etcd(in_files):
+                for _, located in _etcd_vars(in_files):
                     self._diagnostics.warn(f"{located.location} {problem}")
-            for name, located in (each for vars_ in lines for each in _of_etcd(vars_)):
+            for name, located in (each for vars_ in lines for each in _etcd_vars(vars_)):
                 if name in copied and variables.agree(name, copied[name].value, located.value):
                     continue
                 if located.location not in reported:  # once for a range
@@ -409,7 +414,7 @@ class _Clusters:
                     )
 
 
-def _entries(name: str, value: Any) -> set[str]:
+def _mergeable_entries(name: str, value: Any) -> set[str]:
     """Return the entries that a user may expect to be merged: keys, or revoked serials.
 
     Other lists are choices, which a user expects to be replaced.
@@ -419,12 +424,12 @@ def _entries(name: str, value: Any) -> set[str]:
     return {*map(str, value)} if isinstance(value, Mapping) else set()
 
 
-def _of_all(hosts: Sequence[Host]) -> dict[str, Located]:
+def _common_cluster_vars(hosts: Sequence[Host]) -> dict[str, Located]:
     """Return the cluster-level parameters that all hosts set to the same value."""
     first = hosts[0].vars
     found = {name: first[name] for name in first if parameters.level_of(name) is Level.CLUSTER}
     for host in hosts:
-        found = _shared(found, host.vars)
+        found = _common_vars(found, host.vars)
     return found
 
 
@@ -436,13 +441,13 @@ def _without_copies(group: Group) -> Group:
     whole = {k: v for k, v in group.vars.items() if parameters.level_of(k) is Level.CLUSTER}
 
     def without(host: Host) -> Host:
-        copies = _shared(host.vars, whole)
+        copies = _common_vars(host.vars, whole)
         return replace(host, vars={k: v for k, v in host.vars.items() if k not in copies})
 
     return replace(group, hosts=tuple(map(without, group.hosts)))
 
 
-def _shared(first: Vars, second: Vars) -> dict[str, Located]:
+def _common_vars(first: Vars, second: Vars) -> dict[str, Located]:
     return {
         name: located
         for name, located in first.items()
@@ -450,15 +455,15 @@ def _shared(first: Vars, second: Vars) -> dict[str, Located]:
     }
 
 
-def _of_etcd(vars_: Vars) -> list[tuple[str, Located]]:
+def _etcd_vars(vars_: Vars) -> list[tuple[str, Located]]:
     return [(name, located) for name, located in vars_.items() if name.startswith("etcd_")]
 
 
-def _listed(nodes: Sequence[GraphNode]) -> str:
+def _join_locations(nodes: Sequence[GraphNode]) -> str:
     return " and ".join(sorted(node.location for node in nodes)[:5])
 
 
-def _shown(name: str, located: Located) -> str:
+def _format_value(name: str, located: Located) -> str:
     """Format a value for a message, or hide it if it may hold a secret."""
     is_plain = name in PARAMETERS and PARAMETERS[name].level is not Level.CLUSTER
-    return shown(located.value) if is_plain else "a value of its own"
+    return format_value(located.value) if is_plain else "a value of its own"

@@ -16,7 +16,7 @@ def count(key: Any) -> int:
     return math.prod(len(_members(match)) for match in _RANGE.finditer(str(key)))
 
 
-def expanded(key: Any) -> list[Any]:
+def expand(key: Any) -> list[Any]:
     """Return the hosts of a line; only the key itself if it has no valid range.
 
     The module `limits` bounds the size of the result.
@@ -27,7 +27,7 @@ def expanded(key: Any) -> list[Any]:
         [str(member).zfill(_width(match)) for member in _members(match)]
         for match in _RANGE.finditer(key)
     ]
-    return [_filled(key, members) for members in itertools.product(*ranges)]
+    return [_fill_ranges(key, members) for members in itertools.product(*ranges)]
 
 
 def _width(match: re.Match[str]) -> int:
@@ -47,7 +47,7 @@ def _members(match: re.Match[str]) -> Sequence[int | str]:
     return letters[letters.index(first) : letters.index(last) + 1 : step]
 
 
-def _filled(key: str, members: Iterable[str]) -> str:
+def _fill_ranges(key: str, members: Iterable[str]) -> str:
     """Return the key with each of its ranges replaced by one member."""
     remaining = iter(members)
     return _RANGE.sub(lambda _: next(remaining), key)

@@ -28,8 +28,8 @@ def read_file(path: Path, budget: Budget | None = None) -> dict[Any, Any]:
     try:
         tree = yaml_files.parse_mapping(path, content, example, budget, _is_foreign)
     except InvalidInventory as invalid:
-        raise _other_format(path, content[:_SAMPLE]) or invalid from None
-    if other := _other_subject(path, tree):
+        raise _wrong_format_error(path, content[:_SAMPLE]) or invalid from None
+    if other := _wrong_content_error(path, tree):
         raise other
     return tree
 
@@ -41,7 +41,7 @@ def _is_foreign(keys: Sequence[str]) -> bool:
     return variables.is_foreign(keys[start:])
 
 
-def _convert(source: Path | str, what: str = "it") -> str:
+def _conversion_advice(source: Path | str, what: str = "it") -> str:
     # The empty ANSIBLE_VARS_ENABLED keeps Ansible from copying group_vars and host_vars into the
     # output, with their vaults decrypted. --export keeps it from repeating the variables of groups
     # on each host.
@@ -52,7 +52,7 @@ def _convert(source: Path | str, what: str = "it") -> str:
     )
 
 
-def _other_format(path: Path, content: str) -> InvalidInventory | None:
+def _wrong_format_error(path: Path, content: str) -> InvalidInventory | None:
     """Return an error if the text is an inventory that only Ansible reads, such as INI."""
     stripped = (line.strip() for line in content.splitlines())
     lines = [line for line in stripped if line and line[0] not in "#;"] or [""]
@@ -65,25 +65,29 @@ def _other_format(path: Path, content: str) -> InvalidInventory | None:
         what = "an INI inventory"
     else:
         return None
-    return yaml_files.invalid(path, f"it is {what}, not a YAML inventory", _convert(path))
+    return yaml_files.file_error(
+        path, f"it is {what}, not a YAML inventory", _conversion_advice(path)
+    )
 
 
 def _is_ini(lines: Sequence[str]) -> bool:
     return any(_SECTION.fullmatch(line) or _HOST_WITH_VARIABLES.fullmatch(line) for line in lines)
 
 
-def _other_subject(path: Path, tree: Mapping[str, Any]) -> InvalidInventory | None:
+def _wrong_content_error(path: Path, tree: Mapping[str, Any]) -> InvalidInventory | None:
     """Return an error if the mapping is a known kind of file other than an inventory."""
     meta, config = tree.get("_meta"), tree.get("config")
     if isinstance(tree.get("plugin"), str):
-        return yaml_files.invalid(path, "it configures a plugin of Ansible", _convert(path))
+        return yaml_files.file_error(
+            path, "it configures a plugin of Ansible", _conversion_advice(path)
+        )
     if isinstance(meta, Mapping) and "hostvars" in meta:
         problem = (
             "it is the JSON of `ansible-inventory --list`, which is not an inventory, and may have"
             " the secrets of vaults in plain text"
         )
-        return yaml_files.invalid(path, problem, _convert("ORIGINAL", "the original"))
+        return yaml_files.file_error(path, problem, _conversion_advice("ORIGINAL", "the original"))
     if isinstance(config, Mapping) and any(key.startswith("etcd:") for key in config):
         fix = "use a file with only the groups that are below etcd:inventory"
-        return yaml_files.invalid(path, "it is the file of a stack, not an inventory", fix)
+        return yaml_files.file_error(path, "it is the file of a stack, not an inventory", fix)
     return None

@@ -51,7 +51,7 @@ class Budget:
         return min(self.values, self.expanded) < 0
 
 
-def exceeded(tree: Mapping[Any, Any]) -> tuple[str, str] | None:
+def find_violation(tree: Mapping[Any, Any]) -> tuple[str, str] | None:
     """Return the problem and the fix if the groups of an inventory exceed a limit."""
     if _is_too_deep(tree):
         return TOO_DEEP, "use fewer levels"

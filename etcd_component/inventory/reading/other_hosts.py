@@ -28,14 +28,14 @@ class OtherHosts:
 
     def hosts_of(self, group: str) -> dict[str, str]:
         """Return the hosts of a group and of all groups below it, each with its location."""
-        nodes = self._graph.with_hosts_below(self._graph.nodes[group])
+        nodes = self._graph.host_groups_under(self._graph.nodes[group])
         lines = (line for node in nodes for line in node.hosts.values())
         return {str(each.key): each.location for each in sorted(lines, key=lambda e: e.position)}
 
     def vars_of(self, host: str) -> Vars:
         """Return the variables of a host by Ansible's precedence. Raises InvalidInventory."""
         listing = self._graph.listing[host]
-        above, pending = set[GraphNode](), self._graph.containing(listing)
+        above, pending = set[GraphNode](), self._graph.direct_groups(listing)
         while pending:
             if (node := pending.pop()) not in above:
                 above.add(node)
@@ -44,13 +44,13 @@ class OtherHosts:
         lines = sorted((node.hosts[host] for node in listing), key=lambda line: line.position)
         layers = (
             *(node.vars for node in groups),
-            *(self._in_files(GROUPS, node.name) for node in groups),
+            *(self._file_vars(GROUPS, node.name) for node in groups),
             *(line.vars for line in lines),
-            self._in_files(HOSTS, host),
+            self._file_vars(HOSTS, host),
         )
         return {name: located for layer in layers for name, located in layer.items()}
 
-    def _in_files(self, folder: str, name: str) -> Vars:
+    def _file_vars(self, folder: str, name: str) -> Vars:
         if not self._folders:
             return {}
         vars_ = self._folders.vars_of(folder, name, only_etcd=False)

@@ -19,24 +19,24 @@ _PLAYBOOK_DIR: Final = re.compile(r"^playbook_dir *[=:] *([^;\r\n\0]+)", re.MULT
 _PLAY: Final = re.compile(r"^- +(?:name|hosts|[\w.]*import_playbook):", re.MULTILINE)
 
 
-def around(inventory: Path) -> set[Path]:
+def find_candidates(inventory: Path) -> set[Path]:
     """Return the resolved candidates, from the inventory's directory up to the repository root."""
-    own = _resolved(inventory.parent)
+    own = _resolve(inventory.parent)
     found: set[Path] = set()
-    for start in {own, _resolved(inventory).parent}:
+    for start in {own, _resolve(inventory).parent}:
         for directory in (start, *start.parents):
             is_root = os.path.exists(directory / ".git")  # noqa: PTH110 - Path may raise
             found |= {directory, *(directory / name for name in _USUAL)}
             settings = _text(directory / "ansible.cfg")
             found |= {directory / each.strip() for each in _PLAYBOOK_DIR.findall(settings)}
             if is_root or settings:
-                found.update(_with_playbooks(directory))
+                found.update(_find_playbook_directories(directory))
             if is_root:
                 break
-    return {*map(_resolved, found)} - {own}
+    return {*map(_resolve, found)} - {own}
 
 
-def _with_playbooks(top: Path) -> Iterator[Path]:
+def _find_playbook_directories(top: Path) -> Iterator[Path]:
     """Yield the subdirectories that have both a folder of variables and a playbook.
 
     A folder of variables without a playbook beside it belongs to an inventory.
@@ -46,7 +46,7 @@ def _with_playbooks(top: Path) -> Iterator[Path]:
             yield directory
 
 
-def _resolved(path: Path) -> Path:
+def _resolve(path: Path) -> Path:
     """Resolve links. `Path.resolve` raises for a loop before Python 3.13."""
     return Path(os.path.realpath(path))
 

@@ -23,7 +23,7 @@ from etcd_component.inventory.schema.parameters import (
 )
 from etcd_component.inventory.values import Located, Uncut
 from etcd_component.model import Kind, deprecated
-from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidValue, shown_key
+from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidValue, redact_key
 from etcd_component.model.words import join_words
 
 Vars = Mapping[str, Located]
@@ -82,9 +82,9 @@ class VariableReader:
         vars_: dict[str, Located] = {}
         of_others: list[str] = []
         for before, (key, written) in zip([None, *body], body.items(), strict=False):
-            location = prefix + shown_key(key, written, _SETTINGS)
+            location = prefix + redact_key(key, written, _SETTINGS)
             name = ANSIBLE_ALIASES.get(str(key), str(key))
-            name, value = deprecated.variable(name, written, diagnostics.warn)
+            name, value = deprecated.translate_variable(name, written, diagnostics.warn)
             if name in RETIRED:
                 diagnostics.warn(f"{name} is ignored: {RETIRED[name]}")
             elif name in vars_ and not agree(name, vars_[name].value, value):
@@ -93,7 +93,9 @@ class VariableReader:
                 diagnostics.error(location, problem, "keep only one of them")
             elif name in PARAMETERS or name in IGNORED or name == GROUP_PRIORITY:
                 vars_[name] = Located(value, location)
-            elif not isinstance(body, Uncut) and _is_rest(name, value, before, body.get(before)):
+            elif not isinstance(body, Uncut) and _is_cut_off_value(
+                name, value, before, body.get(before)
+            ):
                 diagnostics.warn(
                     f"{prefix}{before} is followed by a key without a value. In {{ }} a comma ends"
                     f" a value; if that has cut it short, write `{before}: VALUE` in quotes."
@@ -136,14 +138,14 @@ def _report_other_roles(prefix: str, names: Sequence[str], diagnostics: Diagnost
         diagnostics.warn(f"{prefix}{names[0]} is ignored: it counts as a variable of another role")
 
 
-def _is_rest(name: str, value: Any, before: Any, cut: Any) -> bool:
+def _is_cut_off_value(name: str, value: Any, before: Any, cut: Any) -> bool:
     """Return whether a variable may be the `y` of `{PARAMETER: x,y}`, split off by the comma.
 
     Pulumi passes the missing value of such a key as "".
     """
     if value not in (None, "") or before not in PARAMETERS or isinstance(cut, bool):
         return False
-    if not isinstance(cut, str | int) or _meant(name) or parameters.check_name(name):
+    if not isinstance(cut, str | int) or _parameter_in_key(name) or parameters.check_name(name):
         return False
     is_secret = PARAMETERS[before].type.is_secret
     # A name like `prefix_name` is more likely another program's empty variable. Count it only if it
@@ -151,7 +153,7 @@ def _is_rest(name: str, value: Any, before: Any, cut: Any) -> bool:
     return (is_secret and value is None) or not re.fullmatch(r"[a-z]+(_[a-z0-9]+)+", name)
 
 
-def _meant(name: str) -> str | None:
+def _parameter_in_key(name: str) -> str | None:
     """Return the parameter that a malformed key such as `ansible_user=admin` names."""
     match = _IN_KEY.fullmatch(name)
     return match[1] if match and match[1] in NAMES else None
@@ -244,7 +246,7 @@ def _why_ignored(name: str, value: Any, siblings: Mapping[Any, Any]) -> str | No
     """Return why a variable is ignored, if it seems to be meant for this program."""
     if name in _SETTINGS or name.startswith(f"{stack_config.NAMESPACE}:"):
         return "it is a setting of the stack; set it beside etcd:inventory, not inside"
-    if meant := _meant(name):
+    if meant := _parameter_in_key(name):
         return f"write `{meant}: VALUE`, with a space and without other characters"
     for parameter, belongs in _BELONGS_TO.items():
         if parameter in siblings and belongs(name, value):

@@ -65,11 +65,11 @@ class VarsFolders:
         self._names: dict[str, set[str]] = {GROUPS: set(), HOSTS: set()}
         """The groups and hosts of the inventory."""
         for folder in (GROUPS, HOSTS):
-            for entry in self._listed(str(directory / folder)):
+            for entry in self._list_directory(str(directory / folder)):
                 self._count = 0
-                self._entries[folder, entry.name] = [*self._files(entry, (), is_read=True)]
+                self._entries[folder, entry.name] = [*self._walk(entry, (), is_read=True)]
 
-    def _listed(self, directory: str) -> list[os.DirEntry[str]]:
+    def _list_directory(self, directory: str) -> list[os.DirEntry[str]]:
         """Return the sorted entries of a directory, without hidden files and editors' backups."""
         listed = []
         try:
@@ -85,13 +85,13 @@ class VarsFolders:
             self._diagnostics.error(directory, problem, "allow reading it")
         return sorted(listed, key=lambda entry: entry.name)
 
-    def _files(
+    def _walk(
         self, entry: os.DirEntry[str], above: tuple[tuple[int, int], ...], *, is_read: bool
     ) -> Iterator[tuple[str, bool]]:
         # Count the entries, because links to directories can multiply them without end.
         self._count += 1
         if self._count > MAX_FILES:
-            raise self._too_large(f"{MAX_FILES} files for one group or host")
+            raise self._limit_error(f"{MAX_FILES} files for one group or host")
         try:
             status = entry.stat()
         except OSError as error:
@@ -102,15 +102,15 @@ class VarsFolders:
             yield entry.path, is_read
         elif entry.is_dir() and identity not in above:
             if len(above) == MAX_DEPTH:
-                raise self._too_large(f"{MAX_DEPTH} levels of directories")
-            for child in self._listed(entry.path):
+                raise self._limit_error(f"{MAX_DEPTH} levels of directories")
+            for child in self._list_directory(entry.path):
                 allowed = ("",) if os.path.isdir(child.path) else _EXTENSIONS  # noqa: PTH112
                 is_allowed = is_read and os.path.splitext(child.name)[1] in allowed  # noqa: PTH122
-                yield from self._files(child, (*above, identity), is_read=is_allowed)
+                yield from self._walk(child, (*above, identity), is_read=is_allowed)
 
-    def _too_large(self, limit: str) -> InvalidInventory:
+    def _limit_error(self, limit: str) -> InvalidInventory:
         problem = f"{GROUPS} and {HOSTS} exceed the limit of {limit}"
-        return yaml_files.invalid(self._directory, problem, limits.SPLIT)
+        return yaml_files.file_error(self._directory, problem, limits.SPLIT)
 
     def files_of(self, folder: str, name: str) -> list[str]:
         """Return the files that Ansible reads for a group or host, in its order."""
@@ -131,7 +131,7 @@ class VarsFolders:
             if path not in self._parsed_files:
                 if only_etcd and not any(each.startswith("etcd_") for each in _names_in(path)):
                     continue
-                self._parsed_files[path] = self._file_or_nothing(Path(path), unread)
+                self._parsed_files[path] = self._read_file_or_report(Path(path), unread)
             for key, located in self._parsed_files[path].items():
                 if key in vars_ and not variables.agree(key, vars_[key].value, located.value):
                     unread.append(
@@ -141,9 +141,9 @@ class VarsFolders:
                 vars_[key] = located
         return vars_
 
-    def _file_or_nothing(self, path: Path, unread: list[str]) -> dict[str, Located]:
+    def _read_file_or_report(self, path: Path, unread: list[str]) -> dict[str, Located]:
         try:
-            return self._file(path, unread)
+            return self._read_file(path, unread)
         except InvalidInventory as invalid:
             if self._is_exceeded:
                 raise
@@ -154,7 +154,7 @@ class VarsFolders:
     def _is_exceeded(self) -> bool:
         return self._budget.is_exceeded or self._bytes > MAX_FOLDER_BYTES
 
-    def _file(self, path: Path, unread: list[str]) -> dict[str, Located]:
+    def _read_file(self, path: Path, unread: list[str]) -> dict[str, Located]:
         try:
             content = yaml_files.read_text(path, errors="replace")
         except InvalidInventory as invalid:
@@ -172,9 +172,9 @@ class VarsFolders:
             return {}
         self._bytes += len(content)
         if self._bytes > MAX_FOLDER_BYTES:
-            raise self._too_large(f"{MAX_FOLDER_BYTES // 1024**2} MiB")
+            raise self._limit_error(f"{MAX_FOLDER_BYTES // 1024**2} MiB")
         try:
-            body = self._parsed(path, content)
+            body = self._parse(path, content)
         except InvalidInventory as invalid:
             names = _PARAMETER.findall(content)
             if self._budget.is_exceeded or not variables.RESERVED.isdisjoint(names):
@@ -199,7 +199,7 @@ class VarsFolders:
                 variables.report_unusable(unusable, invalid.problem, invalid.fix, self._diagnostics)
         return vars_
 
-    def _parsed(self, path: Path, content: str) -> dict[str, Any]:
+    def _parse(self, path: Path, content: str) -> dict[str, Any]:
         if "\ufffd" in content:
             yaml_files.read_text(path)
         example = "one `name: value` a line"
@@ -283,7 +283,7 @@ def _names_in(path: str) -> list[str]:
     return sorted(variables.NAMES.intersection(_KEY.findall(content)))
 
 
-def with_way_out(error: ConfigurationError, file: Path) -> ConfigurationError:
+def with_opt_out_advice(error: ConfigurationError, file: Path) -> ConfigurationError:
     """Add the advice to turn off `etcd:varsFolders` to an error about those folders.
 
     `file` is the inventory's file. Any other error is returned unchanged.

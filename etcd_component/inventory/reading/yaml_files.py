@@ -27,19 +27,19 @@ def read_text(path: Path, errors: str = "strict") -> str:
             content = file.read(MAX_BYTES + 1)
     except IsADirectoryError:
         fix = "use a file in it, such as pigsty.yml"
-        raise invalid(path, "it is a directory", fix) from None
+        raise file_error(path, "it is a directory", fix) from None
     except OSError as error:
         fix = "allow reading it" if isinstance(error, PermissionError) else "correct the path"
-        raise invalid(path, f"it cannot be read ({error.strerror})", fix) from None
+        raise file_error(path, f"it cannot be read ({error.strerror})", fix) from None
     except ValueError:
-        raise invalid(path, "it is not a valid path", "correct the path") from None
+        raise file_error(path, "it is not a valid path", "correct the path") from None
     if len(content) > MAX_BYTES:
-        raise invalid(path, f"it is larger than the limit of {MAX_BYTES // 1024**2} MiB", SPLIT)
+        raise file_error(path, f"it is larger than the limit of {MAX_BYTES // 1024**2} MiB", SPLIT)
     try:
         return text.decode(content, errors)
     except UnicodeDecodeError as error:
         line = content.count(b"\n", 0, error.start) + 1
-        raise invalid(path, "it is not UTF-8 text", "save it as UTF-8", line) from None
+        raise file_error(path, "it is not UTF-8 text", "save it as UTF-8", line) from None
 
 
 def encrypted_with(content: str) -> str:
@@ -66,20 +66,20 @@ def parse_mapping(
     """
     if program := encrypted_with(content):
         fix = Text("decrypt it, and set its secrets with {pulumi:config set --secret}")
-        raise invalid(path, f"it is encrypted with {program}", fix)
+        raise file_error(path, f"it is encrypted with {program}", fix)
     repeated: yaml_nodes.Duplicates = []
     try:
         node = yaml_nodes.compose(content, budget, is_foreign)
         value = None if node is None else yaml_nodes.value_of(node, repeated)
     except yaml_nodes.Unreadable as error:
-        raise invalid(path, error.problem, error.fix, error.line) from None
+        raise file_error(path, error.problem, error.fix, error.line) from None
     except yaml.YAMLError as error:
-        raise _damage(path, content) or _not_yaml(path, content, error) from None
+        raise _damage_error(path, content) or _syntax_error(path, content, error) from None
     if not isinstance(value, dict | None):
         problem = f"it is {kind(value)}, not a YAML mapping"
-        raise _damage(path, content) or invalid(path, problem, f"write {example}")
+        raise _damage_error(path, content) or file_error(path, problem, f"write {example}")
     # Lines that are indented with other characters than spaces become keys of the top level.
-    if any(map(_ODD_SPACE.match, value or ())) and (damage := _damage(path, content)):
+    if any(map(_ODD_SPACE.match, value or ())) and (damage := _damage_error(path, content)):
         raise damage
     duplicates = [
         ConfigurationError(
@@ -93,7 +93,7 @@ def parse_mapping(
     return value or {}
 
 
-def _damage(path: Path, content: str) -> InvalidInventory | None:
+def _damage_error(path: Path, content: str) -> InvalidInventory | None:
     """Return an error for a merge conflict or a paste mistake, which the parser would not name."""
     if found := _CONFLICT.search(content):
         problem, fix = "it has the markers of a merge conflict", "resolve the conflict"
@@ -104,15 +104,15 @@ def _damage(path: Path, content: str) -> InvalidInventory | None:
         fix = "replace all of them with ordinary spaces"
     else:
         return None
-    return invalid(path, problem, fix, content.count("\n", 0, found.start()) + 1)
+    return file_error(path, problem, fix, content.count("\n", 0, found.start()) + 1)
 
 
-def _not_yaml(path: Path, content: str, error: yaml.YAMLError) -> InvalidInventory:
+def _syntax_error(path: Path, content: str, error: yaml.YAMLError) -> InvalidInventory:
     position = getattr(error, "position", None)
     if position is not None:
         line = content.count("\n", 0, position) + 1
         problem = f"the character {content[position]!r} is not allowed in YAML"
-        return invalid(path, problem, "delete it", line)
+        return file_error(path, problem, "delete it", line)
     mark = getattr(error, "problem_mark", None)
     problem = getattr(error, "problem", None) or "it cannot be parsed"
     fix = "correct the line"
@@ -124,10 +124,10 @@ def _not_yaml(path: Path, content: str, error: yaml.YAMLError) -> InvalidInvento
         problem, fix = "it has an unknown tag", "put a text that begins with ! in quotes"
     elif "mapping values are not allowed" in problem:
         fix = "check the indentation and the colon of the line before, or quote a text with `: `"
-    return invalid(path, f"it is not valid YAML: {problem}", fix, mark and mark.line + 1)
+    return file_error(path, f"it is not valid YAML: {problem}", fix, mark and mark.line + 1)
 
 
-def invalid(path: Path, problem: str, fix: str, line: int | None = None) -> InvalidInventory:
+def file_error(path: Path, problem: str, fix: str, line: int | None = None) -> InvalidInventory:
     """Return an error about a file, or about one of its lines."""
     location = str(path) if line is None else f"{path}, line {line}"
     return InvalidInventory([ConfigurationError(location, problem, fix)])

@@ -167,7 +167,11 @@ class _Composer:
     def _new_node(self, event: Any, events: Iterable[Any], depth: int) -> yaml.Node:
         tag, mark = None if event.tag == "!" else event.tag, event.start_mark
         if isinstance(event, yaml.ScalarEvent):
-            text = event.value if event.value.isascii() else _joined(event.value, _line(event))
+            text = (
+                event.value
+                if event.value.isascii()
+                else _join_surrogates(event.value, _line(event))
+            )
             self._count(event, 1 + len(text) // TEXT_PER_VALUE, depth)
             if not tag and event.implicit[0]:
                 tag = f"{_YAML}int" if _NUMBER.fullmatch(text) else _WORDS.get(text)
@@ -217,7 +221,7 @@ class _Composer:
                 raise Unreadable(_line(event), limits.TOO_DEEP, "use fewer levels")
 
 
-def _joined(text: str, line: int) -> str:
+def _join_surrogates(text: str, line: int) -> str:
     """Join surrogate pairs, which JSON's escapes produce. Raises Unreadable."""
     if not _SURROGATE.search(text):
         return text

@@ -21,7 +21,7 @@ from etcd_component.model.errors import InvalidValue
 from etcd_component.model.etcd_keys import key_of
 from etcd_component.model.login import Login
 from etcd_component.shared.access.permissions import RangePermission
-from etcd_component.shared.adoption.adoption import closed, endpoint, has_room
+from etcd_component.shared.adoption.adoption import endpoint, find_closed_urls, has_room
 from etcd_component.shared.adoption.found import PIGSTY, Access, Found
 from etcd_component.shared.space import quota
 from etcd_component.shared.values.parsing import as_number
@@ -59,15 +59,17 @@ def describe(members: Mapping[str, Found], taken: Collection[str] = ()) -> Descr
     `taken` has the names of other clusters.
     """
     first = next(iter(members.values()))
-    name, numbers = _identity(first, taken)
+    name, numbers = _choose_name_and_numbers(first, taken)
     hosts = {}
     for ssh_host, found in sorted(members.items(), key=lambda each: numbers[each[1].member_id]):
         address = endpoint(found.peer_urls[0])[0]
         usual = Instance(name, numbers[found.member_id], Node(address, Login(ssh_host, 0, "")))
-        hosts[address] = _host(found, usual)
-    version = running_release.proposed(members.values())
+        hosts[address] = _host_vars(found, usual)
+    version = running_release.propose(members.values())
     vars_ = {"etcd_cluster": name, "etcd_adopt": first.cluster_hex, "etcd_version": version}
-    described = Description(name, hosts, vars_ | _hoisted(hosts) | _settings(members.values()))
+    described = Description(
+        name, hosts, vars_ | _pop_common_vars(hosts) | _settings_vars(members.values())
+    )
     described.vars |= _higher_quota(members.values())
     _add_access(described, max(members.values(), key=lambda each: each.access.is_listed).access)
     installed = [each.installed for each in members.values() if each.installed]
@@ -88,7 +90,7 @@ def describe(members: Mapping[str, Found], taken: Collection[str] = ()) -> Descr
     return described
 
 
-def _identity(found: Found, taken: Collection[str]) -> tuple[str, dict[int, int]]:
+def _choose_name_and_numbers(found: Found, taken: Collection[str]) -> tuple[str, dict[int, int]]:
     """Choose the cluster's name, and the number of each member by its ID."""
     ordered = sorted(found.members, key=lambda member: (len(member.name), member.name, member.id))
     numbers = {member.id: number for number, member in enumerate(ordered, 1)}
@@ -107,12 +109,12 @@ def _identity(found: Found, taken: Collection[str]) -> tuple[str, dict[int, int]
     return f"etcd-{found.cluster_hex[:6]}" if "etcd" in taken else "etcd", numbers
 
 
-def _host(found: Found, usual: Instance) -> dict[str, Any]:
+def _host_vars(found: Found, usual: Instance) -> dict[str, Any]:
     """Return the parameters in which a member differs from `usual`, an instance with defaults."""
     ports = endpoint(found.client.listens[0])[1], endpoint(found.peer_urls[0])[1]
     listens = [f"https://{host}:{ports[0]}" for host in usual.client_listen_hosts]
     listens.append(f"https://{usual.listen_host}:{ports[1]}")
-    is_wider = closed(found.client.listens + found.peer.listens, listens)
+    is_wider = find_closed_urls(found.client.listens + found.peer.listens, listens)
     names = {*found.client.names} - {*usual.dns_names, *usual.ip_addresses}
     values: dict[str, tuple[Any, Any]] = {
         "etcd_seq": (usual.seq, None),
@@ -128,7 +130,7 @@ def _host(found: Found, usual: Instance) -> dict[str, Any]:
     return {name: value for name, (value, default) in values.items() if value != default}
 
 
-def _hoisted(hosts: Mapping[str, dict[str, Any]]) -> dict[str, Any]:
+def _pop_common_vars(hosts: Mapping[str, dict[str, Any]]) -> dict[str, Any]:
     """Remove the parameters that all hosts share from the hosts, and return them."""
     first, shared = next(iter(hosts.values())), {}
     for name in [name for name in first if PARAMETERS[name].level is Level.EITHER]:
@@ -138,7 +140,7 @@ def _hoisted(hosts: Mapping[str, dict[str, Any]]) -> dict[str, Any]:
     return shared
 
 
-def _settings(members: Collection[Found]) -> dict[str, Any]:
+def _settings_vars(members: Collection[Found]) -> dict[str, Any]:
     """Return the parameters for the first member's settings.
 
     The preview lists where other members differ.
@@ -164,7 +166,7 @@ def _higher_quota(members: Collection[Found]) -> dict[str, Any]:
     present = as_number(first.settings.get(key_of(Settings, "quota_bytes"), ""))
     if not (largest.installed and largest.is_full) or has_room(largest, present):
         return {}
-    edit = quota.enough_for(largest.database_size)
+    edit = quota.propose_edit(largest.database_size)
     return {edit.parameter: edit.value}
 
 

@@ -13,7 +13,7 @@ from etcd_component.model import releases
 from etcd_component.shared.adoption.found import Found, oldest_version
 
 
-def proposed(members: Collection[Found]) -> str:
+def propose(members: Collection[Found]) -> str:
     """Return the release that the adoption should give all members.
 
     That is the newest running release. Use the newest release of its minor version instead if it is
@@ -31,9 +31,9 @@ def proposed(members: Collection[Found]) -> str:
     return releases.newest(minor_of(newest)) or newest
 
 
-def note(members: Collection[Found]) -> str:
+def upgrade_note(members: Collection[Found]) -> str:
     """Return the inventory comment that announces an upgrade; empty if there is no upgrade."""
-    oldest, version = oldest_version(members), proposed(members)
+    oldest, version = oldest_version(members), propose(members)
     if oldest == version:
         return ""
     text = f"The adoption upgrades etcd from {oldest} to {version}."

@@ -47,19 +47,19 @@ _CHECKS: Final = (
 _GATE: Final = f"{options.GATES} "
 
 
-def effective(settings: Mapping[str, str], minor: str) -> dict[str, str]:
+def normalize(settings: Mapping[str, str], minor: str) -> dict[str, str]:
     """Return the settings that etcd knows, with its defaults added and values normalised.
 
     Each feature gate becomes a setting `feature-gates NAME`. The `initial-cluster*` settings are
     left out.
     """
-    defaults = _DEFAULTS | {_SNAPSHOT_COUNT: str(minors.like(minor).snapshot_count)}
-    values, of_fields = dict(defaults), {row.key for row in options.with_own_field()}
+    defaults = _DEFAULTS | {_SNAPSHOT_COUNT: str(minors.record_or_newest(minor).snapshot_count)}
+    values, of_fields = dict(defaults), {row.key for row in options.parameters_with_own_field()}
     for flag, text in settings.items():
         name = _KEY_OF_FLAG.get(flag, flag)
         is_default = text == "default" or (text == "0" and name in of_fields)
         if not (is_default and name in defaults) and not name.startswith("initial-cluster"):
-            values |= _canonical(name, text, minor)
+            values |= _normalize_setting(name, text, minor)
     if values["auto-compaction-mode"] == "periodic":
         retention = values[_RETENTION]
         length = nanoseconds(f"{retention}h" if retention.isdigit() else retention)
@@ -68,13 +68,13 @@ def effective(settings: Mapping[str, str], minor: str) -> dict[str, str]:
     return values
 
 
-def _canonical(name: str, text: str, minor: str) -> dict[str, str]:
+def _normalize_setting(name: str, text: str, minor: str) -> dict[str, str]:
     if name == _QUOTA and text.isdigit():
         return {name: size_text(int(text))}
     if name == _TOKEN:
         return {name: text.partition(",")[0]}
     if name in NESTED_FLAGS or _DEFAULTS.get(name) in {"true", "false"}:
-        return {name: _switch(text)}
+        return {name: _normalize_boolean(text)}
     try:
         kind = options.kind_of(minor, name)
     except InvalidValue:
@@ -82,17 +82,17 @@ def _canonical(name: str, text: str, minor: str) -> dict[str, str]:
         # that its configuration file lacks.
         return {name: text} if name.startswith("experimental-") else {}
     try:
-        ((name, value),) = options.read(name, _typed(text, kind), minor).items()
+        ((name, value),) = options.read(name, _convert_to_kind(text, kind), minor).items()
     except InvalidValue:
         return {name: text}
     if name == options.GATES:
         return {_GATE + gate: str(on).lower() for gate, on in options.gate_states(value).items()}
     if kind == "duration":
         return {name: _duration(value)}
-    return {name: _switch(text) if kind == "boolean" else text}
+    return {name: _normalize_boolean(text) if kind == "boolean" else text}
 
 
-def _switch(text: str) -> str:
+def _normalize_boolean(text: str) -> str:
     """Convert each of Go's spellings of a boolean to `true` or `false`; keep other text."""
     if text.lower() in {"true", "t", "1"}:
         return "true"
@@ -104,9 +104,9 @@ def _duration(length: int) -> str:
     return next(f"{length // size}{unit}" for unit, size in units.items() if length % size == 0)
 
 
-def _typed(text: str, kind: str) -> Any:
+def _convert_to_kind(text: str, kind: str) -> Any:
     if kind == "boolean":
-        return _switch(text) == "true"
+        return _normalize_boolean(text) == "true"
     if kind == "list":
         return text.split(",")
     return int(text) if kind in {"integer", "duration"} and re.fullmatch(r"-?\d+", text) else text
@@ -117,14 +117,14 @@ def parameters(settings: Mapping[str, str], minor: str) -> dict[str, Any]:
 
     Settings that equal this program's defaults, or that no parameter can express, are left out.
     """
-    values = effective(settings, minor)
+    values = normalize(settings, minor)
     # The data directory is a parameter of each host, not of the cluster.
     values.pop(key_of(Instance, "data_dir"), None)
     if values["auto-compaction-mode"] != "periodic":
         del values[_RETENTION]
     found: dict[str, Any] = {}
-    for row in options.with_own_field():
-        value = _typed(values.get(row.key, ""), "integer")
+    for row in options.parameters_with_own_field():
+        value = _convert_to_kind(values.get(row.key, ""), "integer")
         with contextlib.suppress(InvalidValue):
             if row.type.read(value) != row.type.read(row.default):
                 found[row.name] = value
@@ -151,7 +151,7 @@ def _options(values: Mapping[str, str], minor: str) -> dict[str, Any]:
             # `options.read` refuses a key that this program manages or that has a parameter. Skip
             # those keys.
             with contextlib.suppress(InvalidValue):
-                value = _typed(text, options.kind_of(minor, name))
+                value = _convert_to_kind(text, options.kind_of(minor, name))
                 options.read(name, value, minor)
                 found[name] = value
     nested = {options.GATES: options.gates_text(gates), "socket-options": sockets}

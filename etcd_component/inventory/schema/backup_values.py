@@ -8,7 +8,7 @@ from urllib.parse import SplitResult
 
 from etcd_component.inventory import values
 from etcd_component.inventory.schema import value_types as types
-from etcd_component.inventory.values import files, network, quantities, shown
+from etcd_component.inventory.values import files, format_value, network, quantities
 from etcd_component.inventory.values.characters import require_printable
 from etcd_component.model.backup import METADATA_URL
 from etcd_component.model.errors import InvalidValue
@@ -64,7 +64,7 @@ def command(value: Any) -> str:
 
 
 def _node_command(value: Any) -> str:
-    line = values.short(command(value), values.MAX_LIST_BYTES)
+    line = values.require_short(command(value), values.MAX_LIST_BYTES)
     program = shlex.split(line)[0]
     if re.match(r"~|/(home|root|tmp|var/tmp|run/user)/", program):
         raise InvalidValue(
@@ -97,21 +97,21 @@ def _endpoint(value: Any) -> str:
     if _BUCKET_SCHEME.match(url):
         fields = _bucket_and_prefix(_BUCKET_SCHEME.sub("", url))
         fix = f"write {fields}, and a url such as https://s3.eu-central-1.amazonaws.com"
-        raise InvalidValue(f"{shown(url)} names a bucket, not its server", fix)
+        raise InvalidValue(f"{format_value(url)} names a bucket, not its server", fix)
     if "://" not in url:
         fix = f"write https://{url.partition('/')[0]}, or http:// if the server has no TLS"
-        raise InvalidValue(f"{shown(url)} is not the URL of a server", fix)
+        raise InvalidValue(f"{format_value(url)} is not the URL of a server", fix)
     parts = network.url_parts(url)
     if parts.scheme not in {"http", "https"} or not _is_server(parts):
         fix = "write one such as https://s3.example.com or http://10.0.0.9:9000"
-        raise InvalidValue(f"{shown(url)} is not the URL of a server", fix)
+        raise InvalidValue(f"{format_value(url)} is not the URL of a server", fix)
     if parts.path:
         fix = f"write url: {parts.scheme}://{parts.netloc}"
         if ".console." in f".{parts.hostname}":
             fix = "write the endpoint, not the console: https://s3.eu-central-1.amazonaws.com"
         else:
             fix += f", and the rest as {_bucket_and_prefix(parts.path)}"
-        raise InvalidValue(f"{shown(url)} is not the URL of a server: it has a path", fix)
+        raise InvalidValue(f"{format_value(url)} is not the URL of a server: it has a path", fix)
     return url
 
 
@@ -135,7 +135,7 @@ def _bucket(value: Any) -> str:
         fix = "write the server in url, and only the bucket's name here"
         raise InvalidValue("it is not the name of a bucket", fix)
     if "/" in name:
-        raise InvalidValue(f"{shown(name)} has a path", f"write {_bucket_and_prefix(name)}")
+        raise InvalidValue(f"{format_value(name)} has a path", f"write {_bucket_and_prefix(name)}")
     return name
 
 
@@ -163,7 +163,7 @@ def _sftp_host(value: Any) -> str:
     fields = ", ".join(
         f"{name}: {part.strip('[]')}" for name, part in match.groupdict().items() if part
     )
-    raise InvalidValue(f"{shown(value)} is more than an address", f"write {fields}")
+    raise InvalidValue(f"{format_value(value)} is more than an address", f"write {fields}")
 
 
 def _host_keys(value: Any) -> str:

@@ -6,7 +6,7 @@ from typing import Any, TypeVar
 from etcd_component.inventory import values
 from etcd_component.inventory.schema.declarations import Declaration, readers
 from etcd_component.inventory.values import Located, Reader, rbac
-from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue, shown_key
+from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue, redact_key
 from etcd_component.model.suggestions import hint
 from etcd_component.model.words import join_words
 
@@ -25,7 +25,7 @@ def read_by_name(
         location = f"{located.location}.{key}"
         with diagnostics.at(location):
             name = read_name(key)
-            entries[name] = read(name, Located(values.plain(value), location), diagnostics)
+            entries[name] = read(name, Located(values.require_plain(value), location), diagnostics)
     return tuple(entries[name] for name in sorted(entries))
 
 
@@ -40,11 +40,11 @@ def read_fields(
     values.any_mapping(f"write a mapping with {join_words(known)}")(located.value)
     fields: dict[str, Any] = {}
     for field, value in located.value.items():
-        with diagnostics.at(f"{located.location}.{shown_key(field, value, known)}"):
+        with diagnostics.at(f"{located.location}.{redact_key(field, value, known)}"):
             if field not in known:
                 fix = hint(field, known, f"the fields are {join_words(known)}")
                 raise InvalidValue("unknown field", fix)
-            fields[field] = known[field](values.plain(value))
+            fields[field] = known[field](values.require_plain(value))
     if located.value.keys() - known.keys():
         raise AlreadyReportedError
     return fields

@@ -42,7 +42,7 @@ A value that all members share may mean something else: Pigsty's `region` choose
 """
 
 
-def _of_environment(*names: str) -> tuple[str, ...]:
+def _environment_paths(*names: str) -> tuple[str, ...]:
     places = ("", "proxy_env.", "proxy_environment.", "environment.")
     return tuple(
         place + each for place in places for name in names for each in (name, name.upper())
@@ -55,8 +55,8 @@ OTHER_NAMES: Final = {
         *("node_zone", "placement.availability_zone", "node_labels.topology.kubernetes.io/zone"),
         *PLACES,
     ),
-    "etcd_proxy": (*_of_environment("https_proxy", "http_proxy", "all_proxy"), "proxy_url"),
-    "etcd_no_proxy": (*_of_environment("no_proxy"), "additional_no_proxy"),
+    "etcd_proxy": (*_environment_paths("https_proxy", "http_proxy", "all_proxy"), "proxy_url"),
+    "etcd_no_proxy": (*_environment_paths("no_proxy"), "additional_no_proxy"),
     "etcd_archive_url": ("files_repo", "github_url"),
     "etcd_arch": ("host_architecture", "image_arch"),
     "etcd_cert_days": ("cert_validity", "certificates_duration", "tls_cert_valid_days"),

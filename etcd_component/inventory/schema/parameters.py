@@ -15,7 +15,7 @@ from etcd_component.ssh.sudo import sudoers
 
 def read(parameter: Parameter, value: Any) -> Any:
     """Convert a parameter's value for the model. Raises InvalidValue, also for Jinja."""
-    return parameter.type.read(values.plain(value))
+    return parameter.type.read(values.require_plain(value))
 
 
 PARAMETERS: Final = MappingProxyType(

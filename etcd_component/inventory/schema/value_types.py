@@ -73,7 +73,7 @@ def or_number(value_type: ValueType) -> ValueType:
     return replace(value_type, spellings={"type": "integer", "minimum": 0})
 
 
-def matching(*patterns: str) -> dict[str, Any]:
+def pattern_schema(*patterns: str) -> dict[str, Any]:
     """Return the JSON Schema of a string that fully matches one of the patterns."""
     return {"type": "string", "pattern": rf"^\s*({'|'.join(patterns)})\s*$"}
 
@@ -118,7 +118,7 @@ def choice(*choices: str) -> ValueType:
         values.choice(*choices),
         text,
         {"enum": [*choices]},
-        spellings=matching(*map(values.spellings_of, choices)),
+        spellings=pattern_schema(*map(values.spellings_of, choices)),
     )
 
 
@@ -247,7 +247,7 @@ VERSION: Final = string(
 )
 ARCHIVE_URL: Final = string(archives.archive_url, "a URL")
 ARCHIVE_FILE: Final = replace(PATH, read=archives.template)
-_SHA256: Final = matching(r"(sha256:)?[0-9a-fA-F]{64}([ \t]+\S+)?")
+_SHA256: Final = pattern_schema(r"(sha256:)?[0-9a-fA-F]{64}([ \t]+\S+)?")
 SHA256: Final = ValueType(
     archives.sha256,
     f"64 hex digits, or a mapping from {' and '.join(f'`{a}`' for a in releases.ARCHITECTURES)}",
@@ -293,7 +293,7 @@ CERT_LOGINS: Final = ValueType(
     rbac.cert_logins,
     f"{BOOLEAN.text}, `{PREPARE}`",
     {"anyOf": [*BOOLEAN.schema["anyOf"], {"const": PREPARE}]},
-    spellings=matching(values.spellings_of(PREPARE)),
+    spellings=pattern_schema(values.spellings_of(PREPARE)),
 )
 GENERATIONS: Final = list_of(
     pki.generations, "a list of earlier generations", items=_number({"minimum": 1})
@@ -308,7 +308,7 @@ AUTHORITY: Final = ValueType(
     pki.authority,
     f"a number, or `{EXTERNAL}`",
     _AUTHORITY,
-    spellings=matching(values.spellings_of(EXTERNAL)),
+    spellings=pattern_schema(values.spellings_of(EXTERNAL)),
 )
 AUTHORITIES: Final = list_of(
     pki.authorities, f"a list of numbers and `{EXTERNAL}`", items=_AUTHORITY

@@ -13,7 +13,7 @@ from etcd_component.advice.text import Text, either
 from etcd_component.inventory.values.characters import require_printable
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.suggestions import hint
-from etcd_component.model.text import trimmed
+from etcd_component.model.text import trim
 from etcd_component.model.words import OMIT
 from etcd_component.remote_agent.command_line import command_line
 
@@ -69,7 +69,7 @@ class Uncut(dict[str, Any]):
     """Variables from a file, where no comma can have cut a value short as in `{a: x,y}`."""
 
 
-def shown(value: Any) -> str:
+def format_value(value: Any) -> str:
     """Format a value for a message in at most 60 characters, escaping invisible ones."""
     text = json.dumps(value, ensure_ascii=False, default=str)[:61]
     text = "".join(each if each.isprintable() else json.dumps(each)[1:-1] for each in text)
@@ -104,7 +104,7 @@ def leaves(value: Any, location: str) -> Iterator[Located]:
         yield Located(value, location)
 
 
-def plain(value: Any) -> Any:
+def require_plain(value: Any) -> Any:
     """Return the value. Raises InvalidValue if it is missing, encrypted or a template.
 
     That covers what only Ansible, SOPS or Pulumi can read, such as Jinja and `!vault`.
@@ -131,7 +131,7 @@ def plain(value: Any) -> Any:
         raise InvalidValue("it is encrypted with SOPS", fix)
     if isinstance(value, list | tuple):
         for item in filter(None, value):
-            plain(item)
+            require_plain(item)
     if isinstance(value, str) and ("}}" in value.partition("{{")[2] or _STATEMENT.search(value)):
         problem = "only Ansible can evaluate a Jinja expression"
         raise InvalidValue(problem, "write the value itself")
@@ -143,10 +143,10 @@ def _is_for_pulumi(key: Any, value: Any) -> bool:
     return (key == "secure" and isinstance(value, str)) or str(key).startswith("fn::")
 
 
-def not_text(value: Any) -> InvalidValue:
+def not_text_error(value: Any) -> InvalidValue:
     """Return the error for a value that is not text. It shows the value, so pass no secret."""
     fix = fix_for_text(value, f'write it in quotes: "{value}"')
-    return InvalidValue(f"{shown(value)} is not text", fix)
+    return InvalidValue(f"{format_value(value)} is not text", fix)
 
 
 def fix_for_text(value: Any, quote: str = "write it in quotes") -> str:
@@ -159,26 +159,26 @@ def fix_for_text(value: Any, quote: str = "write it in quotes") -> str:
 def text(value: Any) -> str:
     """Read non-empty text, and trim it."""
     if not isinstance(value, str):
-        raise not_text(value)
-    if not trimmed(value):
+        raise not_text_error(value)
+    if not trim(value):
         raise InvalidValue("it is empty", "set a value, or " + OMIT)
-    return trimmed(value)
+    return trim(value)
 
 
 def digits_as_text(value: Any) -> Any:
     """Convert a name that YAML has read as a number back to text; keep any other value."""
-    number = None if isinstance(value, str) else whole(value)
+    number = None if isinstance(value, str) else as_integer(value)
     return str(number) if number is not None and 0 <= number < _EXACT else value
 
 
-def short(value: str, limit: int = MAX_TEXT_BYTES) -> str:
+def require_short(value: str, limit: int = MAX_TEXT_BYTES) -> str:
     """Return text that fits on a command line, or raise InvalidValue without repeating it."""
     if (size := len(value.encode(errors="replace"))) > limit:
         raise InvalidValue(f"it has {size:,} bytes", f"use at most {limit:,}")
     return value
 
 
-def fitting(flag: str, entries: Iterable[str], fix: str) -> tuple[str, ...]:
+def require_fit_on_command_line(flag: str, entries: Iterable[str], fix: str) -> tuple[str, ...]:
     """Return entries that fit on one command line, each after `flag`, or raise InvalidValue."""
     entries = tuple(entries)
     size = len(command_line([], [(flag, each) for each in entries]).encode())
@@ -188,7 +188,7 @@ def fitting(flag: str, entries: Iterable[str], fix: str) -> tuple[str, ...]:
     return entries
 
 
-def not_from_date(value: str) -> str:
+def require_not_from_date(value: str) -> str:
     """Return the text unchanged. Raises InvalidValue if Pulumi has made it from a date."""
     if re.fullmatch(r"\d{4}-\d\d-\d\d \d\d:\d\d:[\d.]+ [-+]\d{4} \S+", value):
         problem = "Pulumi has read it as a date, and has added a time and a zone"
@@ -198,10 +198,10 @@ def not_from_date(value: str) -> str:
 
 def boolean(value: Any) -> bool:
     """Read true or false; also yes, no, on, off, 1 and 0, as Ansible does."""
-    text_ = trimmed(str(value)).lower()
+    text_ = trim(str(value)).lower()
     if isinstance(value, bool | str | int) and text_ in TRUE_WORDS | FALSE_WORDS:
         return text_ in TRUE_WORDS
-    raise InvalidValue(f"{shown(value)} is neither true nor false", "write true or false")
+    raise InvalidValue(f"{format_value(value)} is neither true nor false", "write true or false")
 
 
 def is_switch(value: Any) -> bool:
@@ -209,7 +209,7 @@ def is_switch(value: Any) -> bool:
 
     A single letter or digit does not count, because it may well be a name.
     """
-    text_ = trimmed(str(value)).lower()
+    text_ = trim(str(value)).lower()
     return len(text_) > 1 and text_ in TRUE_WORDS | FALSE_WORDS
 
 
@@ -222,9 +222,9 @@ def integer(lowest: int, highest: int, unit: str = "") -> Reader:
     fix = f"write a whole number from {lowest} to {highest}{unit}"
 
     def read(value: Any) -> int:
-        number = whole(value)
+        number = as_integer(value)
         if number is None:
-            raise InvalidValue(f"{shown(value)} is not a whole number", fix)
+            raise InvalidValue(f"{format_value(value)} is not a whole number", fix)
         if not lowest <= number <= highest:
             raise InvalidValue(f"{number}{unit} is not between {lowest} and {highest}", fix)
         return number
@@ -236,16 +236,16 @@ generation = integer(1, 999_999)
 """A counter: a higher value creates a new password, key or certificate."""
 
 
-def whole(value: Any) -> int | None:
+def as_integer(value: Any) -> int | None:
     """Return the value as an integer, also from text without leading zeros; else None."""
     if isinstance(value, bool):
         return None
     if isinstance(value, float) and value.is_integer():
         return int(value)
     if isinstance(value, str) and re.fullmatch(
-        r"[-+]?(0|[1-9][0-9]{0,18}|[1-9][0-9]{0,2}(_[0-9]{3}){1,5})", trimmed(value)
+        r"[-+]?(0|[1-9][0-9]{0,18}|[1-9][0-9]{0,2}(_[0-9]{3}){1,5})", trim(value)
     ):
-        return int(trimmed(value))
+        return int(trim(value))
     return value if isinstance(value, int) else None
 
 
@@ -259,9 +259,9 @@ def spellings_of(word_: str) -> str:
     )
 
 
-def means(value: Any, word_: str) -> bool:
+def is_spelling_of(value: Any, word_: str) -> bool:
     """Return whether the value is a spelling of a word."""
-    return isinstance(value, str) and re.fullmatch(spellings_of(word_), trimmed(value)) is not None
+    return isinstance(value, str) and re.fullmatch(spellings_of(word_), trim(value)) is not None
 
 
 def choice(*choices: str) -> Reader:
@@ -269,10 +269,10 @@ def choice(*choices: str) -> Reader:
 
     def read(value: Any) -> str:
         for each in choices:
-            if means(value, each):
+            if is_spelling_of(value, each):
                 return each
         fix = hint(value, choices, f"write one of {', '.join(choices)}")
-        raise InvalidValue(f"{shown(value)} is not one of {', '.join(choices)}", fix)
+        raise InvalidValue(f"{format_value(value)} is not one of {', '.join(choices)}", fix)
 
     return read
 
@@ -282,7 +282,7 @@ def word(value: Any) -> str:
     # The value may be a secret, so no message repeats it.
     if not isinstance(value, str):
         raise InvalidValue(f"it is {kind(value)}, not text", fix_for_text(value))
-    text_ = trimmed(value)
+    text_ = trim(value)
     require_printable(text_)
     if not text_ or " " in text_:
         raise InvalidValue("it is empty or has spaces", "write it as one word")
@@ -300,10 +300,10 @@ def as_list(value: Any) -> list[Any]:
     A whole number gives one entry, and any other value gives none.
     """
     if isinstance(value, str):
-        return [*filter(None, map(trimmed, re.split(r"[,\n]", value)))]
+        return [*filter(None, map(trim, re.split(r"[,\n]", value)))]
     if is_list(value):
         return list(value)
-    return [] if whole(value) is None else [value]
+    return [] if as_integer(value) is None else [value]
 
 
 def items(value: Any, fix: str) -> Sequence[Any]:
@@ -312,7 +312,7 @@ def items(value: Any, fix: str) -> Sequence[Any]:
     An empty string is refused, because Pulumi passes a forgotten value as an empty string.
     """
     if not (found := as_list(value)) and not is_list(value):
-        raise InvalidValue(f"{shown(value)} is not a list", fix)
+        raise InvalidValue(f"{format_value(value)} is not a list", fix)
     return found
 
 
@@ -347,5 +347,6 @@ def switch_or_mapping(value: Any) -> bool | Mapping[Any, Any]:
         return boolean(value)
     except InvalidValue:
         raise InvalidValue(
-            f"{shown(value)} is not a mapping, nor true or false", "write true for the defaults"
+            f"{format_value(value)} is not a mapping, nor true or false",
+            "write true for the defaults",
         ) from None

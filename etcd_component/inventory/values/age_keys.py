@@ -11,7 +11,7 @@ from etcd_component.inventory.values import fix_for_text
 from etcd_component.inventory.values.characters import require_printable
 from etcd_component.model import AgeKey
 from etcd_component.model.errors import InvalidValue
-from etcd_component.model.text import pasted_file
+from etcd_component.model.text import repair_pasted_file
 
 _PUBLIC, _PRIVATE = "age", "age-secret-key-"
 """Prefixes of Bech32, see https://age-encryption.org/v1."""
@@ -54,7 +54,7 @@ def derive(passphrase: str) -> AgeKey:
 def from_identity(value: Any) -> AgeKey:
     """Return the key pair of a private key. Raises InvalidValue, which omits the key."""
     # The file of age-keygen has comments before the key.
-    lines = pasted_file(str(value)).splitlines()
+    lines = repair_pasted_file(str(value)).splitlines()
     prefix, data = bech32_decode("".join(line.strip() for line in lines if line[:1] != "#"))
     secret = convertbits(data, 5, 8, False) if prefix == _PRIVATE and data else None
     if secret is None or len(secret) != _KEY_BYTES:
@@ -67,10 +67,10 @@ def from_identity(value: Any) -> AgeKey:
 
 def _pair(secret: bytes) -> AgeKey:
     public = X25519PrivateKey.from_private_bytes(secret).public_key().public_bytes_raw()
-    return AgeKey(_encoded(_PUBLIC, public), _encoded(_PRIVATE, secret).upper())
+    return AgeKey(_encode(_PUBLIC, public), _encode(_PRIVATE, secret).upper())
 
 
-def _encoded(prefix: str, content: bytes) -> str:
+def _encode(prefix: str, content: bytes) -> str:
     data = convertbits(content, 8, 5)
     assert data is not None
     return bech32_encode(prefix, data)

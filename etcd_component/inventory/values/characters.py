@@ -12,10 +12,10 @@ def require_printable(text: str) -> None:
     """Raise InvalidValue for the first non-printable character, without showing any other."""
     if character := next((each for each in text if not each.isprintable()), None):
         fix = "use printable characters; if you have pasted the value, type it instead"
-        raise InvalidValue(f"it has {_named(character)}", fix)
+        raise InvalidValue(f"it has {_describe(character)}", fix)
 
 
-def _named(character: str) -> str:
+def _describe(character: str) -> str:
     if character in _NAMES:
         return _NAMES[character]
     name = unicodedata.name(character, "").lower()

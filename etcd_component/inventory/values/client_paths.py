@@ -3,7 +3,7 @@
 import re
 from typing import Any, Final
 
-from etcd_component.inventory.values import shown, text
+from etcd_component.inventory.values import format_value, text
 from etcd_component.inventory.values.files import node_path
 from etcd_component.model.errors import InvalidValue
 
@@ -26,9 +26,11 @@ def directory(value: Any) -> str:
     fix = "use a directory of its own, such as /etc/etcd-client/pg-main"
     path = node_path(value, fix)
     if _UNFIT.fullmatch(path):
-        raise InvalidValue(f"{shown(path)} is a system directory, or is emptied at a reboot", fix)
+        raise InvalidValue(
+            f"{format_value(path)} is a system directory, or is emptied at a reboot", fix
+        )
     if _SHARED.fullmatch(path):
-        raise InvalidValue(f"{shown(path)} holds the files of other programs", fix)
+        raise InvalidValue(f"{format_value(path)} holds the files of other programs", fix)
     return path
 
 
@@ -37,10 +39,10 @@ def config(value: Any) -> str:
     fix = "name the file that Patroni is started with, such as /etc/patroni/config.yml"
     path = node_path(value, fix)
     if _UNFIT.fullmatch(path):
-        raise InvalidValue(f"{shown(path)} is a system file, or is deleted at a reboot", fix)
+        raise InvalidValue(f"{format_value(path)} is a system file, or is deleted at a reboot", fix)
     if text(value).endswith("/") or (_SHARED.fullmatch(path) and "." not in path):
         fix += "; if it is started with a directory, omit this field"
-        raise InvalidValue(f"{shown(path)} is a directory", fix)
+        raise InvalidValue(f"{format_value(path)} is a directory", fix)
     return path
 
 
@@ -50,5 +52,5 @@ def unit(value: Any) -> str:
     is_other = name.endswith((".target", ".socket", ".timer", ".mount", ".slice", ".scope", "@"))
     if is_other or not re.fullmatch(r"\w[\w:.@\\-]{0,246}", name, re.ASCII):
         fix = "write it as for systemctl, such as patroni or patroni@16-main.service"
-        raise InvalidValue(f"{shown(value)} is not the name of a service", fix)
+        raise InvalidValue(f"{format_value(value)} is not the name of a service", fix)
     return f"{name}.service"

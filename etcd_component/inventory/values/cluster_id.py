@@ -4,7 +4,7 @@ import re
 from typing import Any, Final
 
 from etcd_component.advice.text import Text
-from etcd_component.inventory.values import shown
+from etcd_component.inventory.values import format_value
 from etcd_component.model.errors import InvalidValue
 
 PATTERN: Final = r"^\s*(0[xX])?[0-9a-fA-F]{1,16}\s*$"
@@ -19,6 +19,6 @@ def cluster_id(value: Any) -> str:
     if isinstance(value, str) and re.fullmatch(PATTERN, value) and (number := int(value, 16)):
         return f"{number:x}"
     raise InvalidValue(
-        Text("{shown} is not a cluster ID", shown=shown(value)),
+        Text("{shown} is not a cluster ID", shown=format_value(value)),
         "write up to 16 hexadecimal digits, " + _SOURCE,
     )

@@ -5,8 +5,8 @@ from pathlib import PurePosixPath
 from typing import Any, Final
 
 from etcd_component.inventory.values import (
-    short,
-    shown,
+    format_value,
+    require_short,
     text,
 )
 from etcd_component.model.errors import InvalidValue
@@ -16,18 +16,21 @@ def path(value: Any) -> str:
     """Read a path on the machine that runs Pulumi."""
     path_ = text(value)
     if not path_.isprintable():
-        raise InvalidValue(f"{shown(path_)} has non-printable characters", "correct the path")
+        raise InvalidValue(
+            f"{format_value(path_)} has non-printable characters", "correct the path"
+        )
     return path_
 
 
 def node_path(value: Any, fix: str = "write the path from / on") -> str:
     """Read an absolute path on a node, without characters that need quoting."""
-    path_ = short(text(value))
+    path_ = require_short(text(value))
     if not path_.startswith("/"):
-        raise InvalidValue(f"{shown(path_)} is not an absolute path", fix)
+        raise InvalidValue(f"{format_value(path_)} is not an absolute path", fix)
     if not re.fullmatch(r"[A-Za-z0-9._/-]+", path_) or ".." in path_.split("/"):
         raise InvalidValue(
-            f"{shown(path_)} contains .. or characters other than letters, digits and . _ -", fix
+            f"{format_value(path_)} contains .. or characters other than letters, digits and . _ -",
+            fix,
         )
     return "/" + "/".join(PurePosixPath(path_).parts[1:])
 
@@ -38,10 +41,10 @@ def data_dir(value: Any) -> str:
     path_ = node_path(value, fix)
     parts = PurePosixPath(path_).parts[1:]
     if len(parts) < 2 or parts in _SHARED:  # noqa: PLR2004
-        problem = f"{shown(path_)} is used by other programs, but would be deleted with etcd"
+        problem = f"{format_value(path_)} is used by other programs, but would be deleted with etcd"
         raise InvalidValue(problem, fix)
     if parts[0] in _SYSTEM or parts[:2] in _TEMPORARY:
-        problem = f"{shown(path_)} is a system directory, or is emptied at a reboot"
+        problem = f"{format_value(path_)} is a system directory, or is emptied at a reboot"
         raise InvalidValue(problem, fix)
     return path_
 

@@ -9,17 +9,17 @@ from etcd_component.advice.text import Text, either
 from etcd_component.inventory.values import (
     MAX_LIST_BYTES,
     digits_as_text,
-    fitting,
+    format_value,
     is_switch,
     items,
     kind,
-    not_from_date,
-    short,
-    shown,
+    require_fit_on_command_line,
+    require_not_from_date,
+    require_short,
     text,
 )
 from etcd_component.model.errors import InvalidValue
-from etcd_component.model.text import trimmed
+from etcd_component.model.text import trim
 from etcd_component.model.words import OMIT
 
 MAX_PORT: Final = 65535
@@ -41,10 +41,10 @@ def may_hold_login(value: Any) -> bool:
 
 def url_parts(url: str) -> SplitResult:
     """Split a URL into its parts. Raises InvalidValue for a URL that no client can use."""
-    for character in short(url, MAX_LIST_BYTES):
+    for character in require_short(url, MAX_LIST_BYTES):
         if not character.isprintable() or character in '"\\':
             encoded = quote(character, errors="replace")
-            problem = f"it is not a URL: it has the character {shown(character)}"
+            problem = f"it is not a URL: it has the character {format_value(character)}"
             raise InvalidValue(problem, f"delete it, or write {encoded}")
     try:
         parts = urlsplit(url)
@@ -60,7 +60,7 @@ def url_parts(url: str) -> SplitResult:
 
 def http_server(value: Any, fix: str) -> str:
     """Read `http://HOST` with an optional port. Errors omit it, since it may hold a password."""
-    url = trimmed(value).rstrip("/") if isinstance(value, str) else ""
+    url = trim(value).rstrip("/") if isinstance(value, str) else ""
     url = re.sub(r"(?i)^http:", "http:", url)
     if not re.fullmatch(r"http://([\w.-]+|\[[0-9a-fA-F:.]+\])(:[1-9]\d*)?", url, re.ASCII):
         raise InvalidValue("it is not an http:// URL without a login and a path", fix)
@@ -80,7 +80,7 @@ def cluster_name(value: Any) -> str:
         raise InvalidValue("localhost is the name of every machine", "use another, such as etcd")
     if len(name) > MAX_NAME:
         raise InvalidValue(
-            f"{shown(name)} has {len(name)} characters",
+            f"{format_value(name)} has {len(name)} characters",
             f"use at most {MAX_NAME}; the limit of certificates is 64, with the instance's number",
         )
     if all(_LABEL.fullmatch(label) for label in name.split(".")):
@@ -88,12 +88,12 @@ def cluster_name(value: Any) -> str:
     suggestion = re.sub(r"[^a-z0-9.]+", "-", name.lower()).strip("-.")
     example = f', such as "{suggestion}"' if suggestion and _LABEL.fullmatch(suggestion) else ""
     raise InvalidValue(
-        f"{shown(name)} is not a DNS name",
+        f"{format_value(name)} is not a DNS name",
         f"use lower-case letters and digits, with hyphens between them{example}",
     )
 
 
-def bare(name: str) -> str:
+def strip_brackets_or_dot(name: str) -> str:
     """Drop the brackets around an IPv6 address, or the dot at the end of a DNS name."""
     if name.count(":") > 1 and name.startswith("[") and name.endswith("]"):
         return name[1:-1]
@@ -103,15 +103,19 @@ def bare(name: str) -> str:
 def address(value: Any) -> str:
     """Read an IP address or a DNS name (RFC 1123), and return its canonical form."""
     if not isinstance(value, str):
-        raise InvalidValue(f"{shown(value)} is not an address", "write the whole address in quotes")
-    name = bare(trimmed(value).lower())
+        raise InvalidValue(
+            f"{format_value(value)} is not an address", "write the whole address in quotes"
+        )
+    name = strip_brackets_or_dot(trim(value).lower())
     if "%" in name:
-        raise InvalidValue(f"{shown(value)} has a zone", "use an address without a zone")
+        raise InvalidValue(f"{format_value(value)} has a zone", "use an address without a zone")
     if name.startswith("[") and name.endswith("]"):
-        raise InvalidValue(f"{shown(value)} has brackets", f'write it without: "{name[1:-1]}"')
+        raise InvalidValue(
+            f"{format_value(value)} has brackets", f'write it without: "{name[1:-1]}"'
+        )
     if re.search(r"\[\w+:\w+\]", name):
         raise InvalidValue(
-            f"{shown(value)} is a range of hosts",
+            f"{format_value(value)} is a range of hosts",
             either("write each machine on its own line", "give each machine a node of its own"),
         )
     try:
@@ -119,7 +123,9 @@ def address(value: Any) -> str:
     except ValueError:
         return _host_name(name)
     if isinstance(ip, ipaddress.IPv6Address) and ip.ipv4_mapped:
-        raise InvalidValue(f"{shown(value)} is an IPv4-mapped address", f'write "{ip.ipv4_mapped}"')
+        raise InvalidValue(
+            f"{format_value(value)} is an IPv4-mapped address", f'write "{ip.ipv4_mapped}"'
+        )
     for is_refused, reason in (
         (ip.is_unspecified, "is the unspecified address"),
         (ip.is_multicast, "is a multicast address"),
@@ -153,10 +159,10 @@ def server(value: Any) -> str:
 def listen_address(value: Any) -> str:
     """Read an IP address to bind to, in canonical form; `0.0.0.0` and `::` stand for all."""
     try:
-        ip = ipaddress.ip_address(bare(text(value)))
+        ip = ipaddress.ip_address(strip_brackets_or_dot(text(value)))
     except ValueError:
         fix = 'write one address of the machine without a port, or "0.0.0.0" for all'
-        raise InvalidValue(f"{shown(value)} is not an IP address", fix) from None
+        raise InvalidValue(f"{format_value(value)} is not an IP address", fix) from None
     return str(ip) if str(ip) in {"0.0.0.0", "::"} else address(value)  # noqa: S104
 
 
@@ -165,43 +171,49 @@ def certificate_names(value: Any) -> tuple[str, ...]:
     fix = 'write a list of DNS names and IP addresses, such as [etcd.example.com, "10.0.0.9"]'
     names = set()
     for item in items(value, fix):
-        name = bare(re.sub(r"^(dns|ip|ip address): ?", "", text(item).lower()))  # as for openssl
+        name = strip_brackets_or_dot(
+            re.sub(r"^(dns|ip|ip address): ?", "", text(item).lower())
+        )  # as for openssl
         try:
             names.add(str(ipaddress.ip_address(name.partition("%")[0])))
         except ValueError:
             # Host names with underscores are not valid in DNS, but certificates have them.
             _host_name(name.removeprefix("*.").replace("_", "x"))
             names.add(name)
-    return fitting("--cert-name", sorted(names), "use fewer, or a wildcard such as *.example.com")
+    return require_fit_on_command_line(
+        "--cert-name", sorted(names), "use fewer, or a wildcard such as *.example.com"
+    )
 
 
 def _host_name(name: str) -> str:
     if re.fullmatch(r"[\d.]+", name):
         raise InvalidValue(
-            f"{shown(name)} is not an IPv4 address", "write four numbers from 0 to 255"
+            f"{format_value(name)} is not an IPv4 address", "write four numbers from 0 to 255"
         )
     if "://" in name:
         # The URL may hold a password, so the message does not repeat it.
         raise InvalidValue("it is a URL", "write its address alone, without scheme and port")
     if re.fullmatch(r"[^:]+:\d+", name):
         fix = Text("write the address alone; {ansible_port} is for SSH, {etcd_port} for clients")
-        raise InvalidValue(f"{shown(name)} has a port", fix)
+        raise InvalidValue(f"{format_value(name)} has a port", fix)
     if ":" in name:
-        raise InvalidValue(f"{shown(name)} is not an IPv6 address", "correct it, without brackets")
+        raise InvalidValue(
+            f"{format_value(name)} is not an IPv6 address", "correct it, without brackets"
+        )
     if len(name) <= 253 and all(_LABEL.fullmatch(label) for label in name.split(".")):  # noqa: PLR2004
         return name
     raise InvalidValue(
-        f"{shown(name)} is neither an IP address nor a DNS name",
+        f"{format_value(name)} is neither an IP address nor a DNS name",
         "use letters, digits and hyphens, with dots between",
     )
 
 
 def user_name(value: Any) -> str:
     """Read the name of a user on a machine, which may have a domain before or after it."""
-    name, part = short(text(digits_as_text(value))), r"[A-Za-z0-9_][A-Za-z0-9_.@+-]*"
+    name, part = require_short(text(digits_as_text(value))), r"[A-Za-z0-9_][A-Za-z0-9_.@+-]*"
     if not re.fullmatch(rf"({part}\\)?{part}\$?", name):
         raise InvalidValue(
-            f"{shown(name)} is not a user name",
+            f"{format_value(name)} is not a user name",
             r"write only the name, such as admin, or 'CORP\jdoe' in single quotes",
         )
     return name
@@ -214,10 +226,10 @@ def zone(value: Any) -> str:
     """
     value = digits_as_text(value)
     is_decimal = isinstance(value, float) and 0 < value % 1 < 1
-    name = not_from_date(text(str(value) if is_decimal else value))
+    name = require_not_from_date(text(str(value) if is_decimal else value))
     if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}", name):
         raise InvalidValue(
-            f"{shown(value)} is not the name of a zone",
+            f"{format_value(value)} is not the name of a zone",
             "use up to 63 letters, digits, dots, underscores and hyphens, such as eu-central-1a",
         )
     return name

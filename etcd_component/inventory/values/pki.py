@@ -6,17 +6,17 @@ from typing import Any, Final
 from etcd_component.advice.text import Text, either
 from etcd_component.inventory.values import (
     Reader,
+    as_integer,
     as_list,
-    fitting,
+    format_value,
     generation,
+    is_spelling_of,
     items,
-    means,
-    shown,
-    whole,
+    require_fit_on_command_line,
 )
 from etcd_component.model import EXTERNAL, Authority
 from etcd_component.model.errors import InvalidValue
-from etcd_component.model.text import pasted_file
+from etcd_component.model.text import repair_pasted_file
 
 MAX_AUTHORITY: Final = 999_999
 
@@ -46,9 +46,11 @@ def serials(value: Any) -> tuple[str, ...]:
         pasted = serial.strip().lower() if isinstance(serial, str) else ""
         digits = re.sub(r"^(serial=|0x)|:", "", pasted).lstrip("0")
         if not re.fullmatch(r"[0-9a-f]{1,40}", digits):
-            raise InvalidValue(f"{shown(serial)} is not a serial number in hex", fix)
+            raise InvalidValue(f"{format_value(serial)} is not a serial number in hex", fix)
         numbers.add(digits)
-    return fitting("--revoked", sorted(numbers), "delete those that have expired, or rotate the CA")
+    return require_fit_on_command_line(
+        "--revoked", sorted(numbers), "delete those that have expired, or rotate the CA"
+    )
 
 
 def pem(kind: str) -> Reader:
@@ -62,7 +64,7 @@ def pem(kind: str) -> Reader:
     def read(value: Any) -> str:
         if not isinstance(value, str) or not value.strip():
             raise InvalidValue("it is not PEM text", fix)
-        value = pasted_file(value)
+        value = repair_pasted_file(value)
         if "ENCRYPTED" in value:
             raise InvalidValue("the key is encrypted", "decrypt it, and set it as a secret")
         lines = "\n".join(line.strip() for line in value.splitlines())
@@ -90,12 +92,12 @@ def pem(kind: str) -> Reader:
 
 def authority(value: Any) -> Authority:
     """Read a CA: its number from 1, or `external` for the CA in `etcd_ca_cert`."""
-    if means(value, EXTERNAL):
+    if is_spelling_of(value, EXTERNAL):
         return EXTERNAL
-    number = whole(value)
+    number = as_integer(value)
     if number is None or not 1 <= number <= MAX_AUTHORITY:
         raise InvalidValue(
-            f"{shown(value)} is neither a number from 1 to {MAX_AUTHORITY} nor {EXTERNAL}",
+            f"{format_value(value)} is neither a number from 1 to {MAX_AUTHORITY} nor {EXTERNAL}",
             Text(
                 "use 1, 2 and so on for CAs that this program creates, and external for the one in"
                 " {etcd_ca_cert}"
@@ -111,5 +113,5 @@ def authorities(value: Any) -> tuple[Authority, ...]:
     if not authorities_:
         raise InvalidValue("it is empty, so no certificate would be trusted", fix)
     if len(set(authorities_)) < len(authorities_):
-        raise InvalidValue(f"{shown(value)} has a duplicate CA", "write each CA once")
+        raise InvalidValue(f"{format_value(value)} has a duplicate CA", "write each CA once")
     return tuple(sorted(authorities_, key=lambda item: (item != EXTERNAL, item)))

@@ -5,7 +5,13 @@ import re
 from typing import Any, Final
 
 from etcd_component.advice.text import Text
-from etcd_component.inventory.values import fitting, items, network, shown, text
+from etcd_component.inventory.values import (
+    format_value,
+    items,
+    network,
+    require_fit_on_command_line,
+    text,
+)
 from etcd_component.inventory.values.characters import require_printable
 from etcd_component.model.errors import InvalidValue
 
@@ -53,12 +59,12 @@ def exempt_hosts(value: Any) -> tuple[str, ...]:
     hosts = set()
     for entry in (each for each in entries(value) if not is_pattern(each)):
         try:
-            hosts.add(str(ipaddress.ip_network(network.bare(entry), strict=False)))
+            hosts.add(str(ipaddress.ip_network(network.strip_brackets_or_dot(entry), strict=False)))
         except ValueError:
             domain = re.fullmatch(r"(?:\*?\.)?((?:[\w-]+\.)*[a-z][\w-]*)\.?", entry, re.ASCII)
             if not domain:
-                problem = f"{shown(entry)} is not a domain, an IP address or a network"
+                problem = f"{format_value(entry)} is not a domain, an IP address or a network"
                 raise InvalidValue(problem, _LIST) from None
             hosts.add(domain[1])
     fix = "name only the mirror and the S3 endpoints, or their domains and networks"
-    return fitting("--no-proxy", sorted(hosts), fix)
+    return require_fit_on_command_line("--no-proxy", sorted(hosts), fix)

@@ -5,9 +5,9 @@ from fractions import Fraction
 from types import MappingProxyType
 from typing import Any, Final
 
-from etcd_component.inventory.values import Reader, integer, shown, whole
+from etcd_component.inventory.values import Reader, as_integer, format_value, integer
 from etcd_component.model.errors import InvalidValue
-from etcd_component.model.text import trimmed
+from etcd_component.model.text import trim
 
 MAX_ELECTION_MS: Final = 50000
 """The limit of etcd (`embed/config.go`)."""
@@ -61,17 +61,20 @@ _SIZES: Final = MappingProxyType({"": 1, "KiB": 1024, "MiB": 1024**2, "GiB": 102
 
 def byte_count(value: Any) -> int:
     """Read bytes from a number, or from text with a binary unit: `8GiB`, `1.5 gib`, `512Mi`."""
-    if (number := whole(value)) is not None and number >= 0:
+    if (number := as_integer(value)) is not None and number >= 0:
         return number
-    match = re.fullmatch(rf"(?i)({_NUMBER})\s?(?:([kmgt])(i?)b?|b|bytes)", trimmed(str(value)))
+    match = re.fullmatch(rf"(?i)({_NUMBER})\s?(?:([kmgt])(i?)b?|b|bytes)", trim(str(value)))
     if not match:
-        raise InvalidValue(f"{shown(value)} is not a size", 'write bytes, or a size such as "8GiB"')
+        raise InvalidValue(
+            f"{format_value(value)} is not a size", 'write bytes, or a size such as "8GiB"'
+        )
     amount, prefix = match[1], (match[2] or "").upper()
     power = " KMGT".index(prefix or " ")
     count = int(Fraction(amount) * 1024**power)
     if prefix and not match[3]:
         raise InvalidValue(
-            f"{shown(value)} is not a size with one meaning: it may count in 1000s or in 1024s",
+            f"{format_value(value)} is not a size with one meaning: it may count in 1000s"
+            " or in 1024s",
             f'write "{amount}{prefix}iB", or {int(Fraction(amount) * 1000**power)} for 1000s',
         )
     return count
@@ -82,9 +85,9 @@ def size(value: Any) -> int:
     size_bytes = byte_count(value)
     if not MIN_SIZE <= size_bytes <= MAX_SIZE:
         limits = f"{size_text(MIN_SIZE)} and {size_text(MAX_SIZE)}"
-        unit = "" if whole(value) is None else " bytes"
+        unit = "" if as_integer(value) is None else " bytes"
         raise InvalidValue(
-            f"{shown(value)}{unit} is not between {limits}", "use a size such as 8GiB"
+            f"{format_value(value)}{unit} is not between {limits}", "use a size such as 8GiB"
         )
     return size_bytes
 
@@ -104,7 +107,7 @@ def nanoseconds(value: str) -> int | None:
     A year has 365 days. `M` is refused, because it is a month for some programs and a minute for
     others.
     """
-    text, total, at = " ".join(trimmed(value).split()), Fraction(), 0
+    text, total, at = " ".join(trim(value).split()), Fraction(), 0
     while match := _PART.match(text, at):
         if match[2] == "M" or match[2].lower() not in _UNITS:
             return None
@@ -115,10 +118,10 @@ def nanoseconds(value: str) -> int | None:
 
 def duration(value: Any, examples: str) -> int:
     """Read a duration with units, or 0, in nanoseconds. Errors suggest the `examples`."""
-    length = 0 if whole(value) == 0 else nanoseconds(str(value))
+    length = 0 if as_integer(value) == 0 else nanoseconds(str(value))
     if length is not None:
         return length
-    text, problem = trimmed(str(value)), f"{shown(value)} is not a duration"
+    text, problem = trim(str(value)), f"{format_value(value)} is not a duration"
     for pattern, cause in (
         (_NUMBER, "it has no unit"),
         (rf"{_NUMBER}\s?M", "M may mean minutes or months"),
@@ -135,9 +138,9 @@ def duration(value: Any, examples: str) -> int:
 
 def retention(value: Any) -> str:
     """Read a duration into Go's syntax. As in etcd, a number without a unit is in hours."""
-    if (hours := whole(value)) is not None and hours >= 0:
+    if (hours := as_integer(value)) is not None and hours >= 0:
         value = f"{hours}h"
-    text, length = trimmed(str(value)), duration(value, '"24h" or "90m"')
+    text, length = trim(str(value)), duration(value, '"24h" or "90m"')
     if _GO_DURATION.fullmatch(text):
         return text
     return f"{length}ns" if length % SECOND else duration_text(length // SECOND)
@@ -150,7 +153,7 @@ def seconds(lowest: int, highest: int) -> Reader:
         length = duration(value, '"15m" or "24h"')
         if not lowest * SECOND <= length <= highest * SECOND:
             raise InvalidValue(
-                f"{shown(value)} is out of range",
+                f"{format_value(value)} is out of range",
                 f"use {duration_text(lowest)} to {duration_text(highest)}",
             )
         return length // SECOND
@@ -163,7 +166,7 @@ def interval(lowest: int, highest: int) -> Reader:
     read_seconds = seconds(lowest, highest)
 
     def read(value: Any) -> Any:
-        meant = _INTERVALS.get(trimmed(str(value)).lower().removeprefix("@"), value)
+        meant = _INTERVALS.get(trim(str(value)).lower().removeprefix("@"), value)
         return read_seconds(value if meant == "0" and lowest else meant)
 
     return read
@@ -171,7 +174,7 @@ def interval(lowest: int, highest: int) -> Reader:
 
 def is_interval(value: str) -> bool:
     """Return whether a text is an interval, such as `daily` or `6h`. False for `never`."""
-    return bool(nanoseconds(_INTERVALS.get(trimmed(value).lower().removeprefix("@"), value)))
+    return bool(nanoseconds(_INTERVALS.get(trim(value).lower().removeprefix("@"), value)))
 
 
 def amount(lowest: int, highest: int, unit: str) -> Reader:
@@ -182,10 +185,10 @@ def amount(lowest: int, highest: int, unit: str) -> Reader:
     read_integer = integer(lowest, highest, unit)
 
     def read(value: Any) -> Any:
-        if isinstance(value, str) and re.fullmatch(r"[0-9][\w\s.]*[^\W\d_]", trimmed(value)):
+        if isinstance(value, str) and re.fullmatch(r"[0-9][\w\s.]*[^\W\d_]", trim(value)):
             count, rest = divmod(duration(value, f'"{lowest or 1} {unit}"'), _UNITS[unit])
             if rest:
-                problem = f"{shown(value)} is not a whole number of {unit}"
+                problem = f"{format_value(value)} is not a whole number of {unit}"
                 raise InvalidValue(problem, f"write {max(count, lowest)}, or another number")
             value = count
         return read_integer(value)

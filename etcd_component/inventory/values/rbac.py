@@ -8,12 +8,12 @@ from etcd_component.inventory.values import (
     boolean,
     digits_as_text,
     fix_for_text,
+    format_value,
     is_list,
+    is_spelling_of,
     items,
-    means,
-    not_from_date,
-    not_text,
-    shown,
+    not_text_error,
+    require_not_from_date,
     text,
 )
 from etcd_component.inventory.values.characters import require_printable
@@ -43,7 +43,7 @@ def password(value: Any) -> str:
     if length > MAX_PASSWORD_BYTES:
         fix = f"use at most {MAX_PASSWORD_BYTES} bytes, the limit of bcrypt"
         raise InvalidValue(f"it has {length} bytes", fix)
-    return not_from_date(value)
+    return require_not_from_date(value)
 
 
 def entry_name(value: Any) -> str:
@@ -54,12 +54,12 @@ def entry_name(value: Any) -> str:
         raise InvalidValue("root always exists and cannot be configured here", fix)
     if not re.fullmatch(r"[A-Za-z0-9_][A-Za-z0-9_.@-]*", name):
         raise InvalidValue(
-            f"{shown(name)} is not a valid name",
+            f"{format_value(name)} is not a valid name",
             "use ASCII letters and digits, with _ . @ - between them",
         )
     if len(name) > MAX_ENTRY_NAME:
         fix = f"use at most {MAX_ENTRY_NAME}, the limit of certificates"
-        raise InvalidValue(f"{shown(name)} has {len(name)} characters", fix)
+        raise InvalidValue(f"{format_value(name)} has {len(name)} characters", fix)
     return name
 
 
@@ -68,9 +68,9 @@ def names(value: Any) -> tuple[str, ...]:
     fix = "write a list, such as [app]"
     value = [*map(digits_as_text, items(value, fix))]
     if not all(isinstance(name, str) for name in value):
-        raise InvalidValue(f"{shown(value)} is not a list of text", fix)
+        raise InvalidValue(f"{format_value(value)} is not a list of text", fix)
     if len(set(value)) < len(value):
-        raise InvalidValue(f"{shown(value)} has a duplicate name", "write each name once")
+        raise InvalidValue(f"{format_value(value)} has a duplicate name", "write each name once")
     return tuple(sorted(value))
 
 
@@ -81,7 +81,7 @@ def scopes(value: Any) -> tuple[str, ...]:
     for entry in entries:
         is_text = isinstance(entry, str) and entry.isprintable()
         if not is_text or "*" in entry or entry.strip("/ ").lower() in {"", "true", "false"}:
-            raise InvalidValue(f"{shown(entry)} is not a scope of Patroni", fix)
+            raise InvalidValue(f"{format_value(entry)} is not a scope of Patroni", fix)
     return tuple(sorted({entry.strip() for entry in entries}))
 
 
@@ -96,20 +96,22 @@ def key(value: Any) -> str:
 def prefix(value: Any) -> str:
     """Read a prefix of keys in etcd; empty for all keys."""
     if not isinstance(value := digits_as_text(value), str):
-        raise not_text(value)
+        raise not_text_error(value)
     if not value.isprintable():
-        raise InvalidValue(f"{shown(value)} has non-printable characters", "use printable ones")
-    return not_from_date(value)
+        raise InvalidValue(
+            f"{format_value(value)} has non-printable characters", "use printable ones"
+        )
+    return require_not_from_date(value)
 
 
 def key_range(value: Any) -> tuple[str, str]:
     """Read the first key of a range, and the first key after it."""
     fix = "write the first key of the range and the first one after it, such as [/a, /b]"
     if not is_list(value) or len(value) != 2:  # noqa: PLR2004
-        raise InvalidValue(f"{shown(value)} is not a list of two keys", fix)
+        raise InvalidValue(f"{format_value(value)} is not a list of two keys", fix)
     first, end = key(value[0]), key(value[1])
     if first.encode() >= end.encode():
-        raise InvalidValue(f"{shown(first)} does not come before {shown(end)}", fix)
+        raise InvalidValue(f"{format_value(first)} does not come before {format_value(end)}", fix)
     return first, end
 
 
@@ -120,12 +122,14 @@ def client_prefix(value: Any) -> str:
         fix: str = Text(
             "write one such as /app/; a role in {etcd_roles} may have permission for all keys"
         )
-        raise InvalidValue(f"{shown(prefix_)} matches the keys of all clients", fix)
+        raise InvalidValue(f"{format_value(prefix_)} matches the keys of all clients", fix)
     if prefix_.endswith("*"):
         fix = f"write {prefix_.rstrip('.*').removesuffix('/')}/"
-        raise InvalidValue(f"{shown(prefix_)} ends with *, but etcd has no wildcards", fix)
+        raise InvalidValue(f"{format_value(prefix_)} ends with *, but etcd has no wildcards", fix)
     if "//" in prefix_:
-        raise InvalidValue(f"{shown(prefix_)} has two slashes in a row", "delete one of them")
+        raise InvalidValue(
+            f"{format_value(prefix_)} has two slashes in a row", "delete one of them"
+        )
     return prefix_
 
 
@@ -134,20 +138,20 @@ def directory(value: Any) -> str:
     prefix_ = client_prefix(value)
     if not prefix_.startswith("/"):
         raise InvalidValue(
-            f"{shown(prefix_)} does not begin with a slash", f"write /{prefix_.strip('/')}/"
+            f"{format_value(prefix_)} does not begin with a slash", f"write /{prefix_.strip('/')}/"
         )
     if not prefix_.endswith("/"):
-        problem = f"{shown(prefix_)} matches {prefix_}2 and {prefix_}-old too"
+        problem = f"{format_value(prefix_)} matches {prefix_}2 and {prefix_}-old too"
         raise InvalidValue(problem, f"end it with a slash: {prefix_}/")
     return prefix_
 
 
 def cert_logins(value: Any) -> bool | str:
     """Read true, false or `prepare`."""
-    if means(value, PREPARE):
+    if is_spelling_of(value, PREPARE):
         return PREPARE
     try:
         return boolean(value)
     except InvalidValue:
-        problem = f"{shown(value)} is not one of true, false, {PREPARE}"
+        problem = f"{format_value(value)} is not one of true, false, {PREPARE}"
         raise InvalidValue(problem, f"write true, false or {PREPARE}") from None

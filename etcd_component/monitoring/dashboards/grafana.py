@@ -186,7 +186,7 @@ def _panel(panel: Panel, matchers: str) -> dict[str, Any]:
             "overrides": list(_columns(panel)) if table else [],
         },
         "options": _STYLES[panel.kind].options,
-        **({"transformations": _joined(panel)} if table else {}),
+        **({"transformations": _join_transformations(panel)} if table else {}),
     }
 
 
@@ -246,7 +246,7 @@ def _override(column: str, properties: dict[str, Any]) -> dict[str, Any]:
     }
 
 
-def _joined(panel: Panel) -> list[dict[str, Any]]:
+def _join_transformations(panel: Panel) -> list[dict[str, Any]]:
     """Return the transformations that join the tables of all queries by their labels."""
     named = {f"Value #{chr(ord('A') + n)}": query.legend for n, query in enumerate(panel.queries)}
     return [

@@ -36,7 +36,7 @@ def _low_is_bad(*, warning: float, critical: float) -> Colours:
     return Colours(Colour.CRITICAL, ((critical, Colour.WARNING), (warning, Colour.OK)))
 
 
-def _of_members(metric: str) -> str:
+def _per_member(metric: str) -> str:
     """Return an expression with one series for each member, without other labels."""
     return f"max by (cls, ins) ({metric}{{$selector}})"
 
@@ -46,7 +46,7 @@ _ZERO = "sum by (cls, ins) (etcd_up{$selector} == 1) * 0"
 
 def _while_up(rule: str) -> str:
     """Return an expression for a recent percentile, without the members that are down now."""
-    return f"{_of_members(rule)} and on (cls, ins) etcd_up{{$selector}} == 1"
+    return f"{_per_member(rule)} and on (cls, ins) etcd_up{{$selector}} == 1"
 
 
 def _or_zero(rule: str) -> str:
@@ -189,22 +189,22 @@ DIFFERS = _panel(
         "1 - min by (cls, ins) (etcd_node_unit_active{$selector})",
         "{{ins}} is not running",
     ),
-    PanelQuery(_of_members("etcd_node_files_changed_by_hand"), "{{ins}} has modified files"),
-    PanelQuery(_of_members("etcd_node_restart_pending"), "{{ins}} needs a restart"),
+    PanelQuery(_per_member("etcd_node_files_changed_by_hand"), "{{ins}} has modified files"),
+    PanelQuery(_per_member("etcd_node_restart_pending"), "{{ins}} needs a restart"),
 )._replace(needs=Needs.EXPORTER)
 
 MEMBERS = _panel(
     "Members",
     "One row for each instance. Its name links to its dashboard.",
-    PanelQuery(_of_members("etcd_up"), "up", value_names=_YES),
-    PanelQuery(_of_members("etcd_server_is_leader"), "leader", value_names=_YES),
-    PanelQuery(_of_members("etcd_server_is_learner"), "learner", value_names=_YES),
+    PanelQuery(_per_member("etcd_up"), "up", value_names=_YES),
+    PanelQuery(_per_member("etcd_server_is_leader"), "leader", value_names=_YES),
+    PanelQuery(_per_member("etcd_server_is_learner"), "learner", value_names=_YES),
     PanelQuery(f"max by (cls, ins) ({LAG.queries[0].expr})", "lag (entries)"),
-    PanelQuery(_of_members("etcd:ins:age"), "uptime", PanelUnit.AGE),
-    PanelQuery(_of_members("etcd:ins:wal_fsync_rt_p95_5m"), "WAL fsync (p95)", PanelUnit.SECONDS),
-    PanelQuery(_of_members("etcd:ins:quota_usage"), "quota used", PanelUnit.SHARE),
+    PanelQuery(_per_member("etcd:ins:age"), "uptime", PanelUnit.AGE),
+    PanelQuery(_per_member("etcd:ins:wal_fsync_rt_p95_5m"), "WAL fsync (p95)", PanelUnit.SECONDS),
+    PanelQuery(_per_member("etcd:ins:quota_usage"), "quota used", PanelUnit.SHARE),
     PanelQuery(
-        _of_members("etcd:ins:certificate_days_left"), "certificate expires in", PanelUnit.DAYS
+        _per_member("etcd:ins:certificate_days_left"), "certificate expires in", PanelUnit.DAYS
     ),
 )._replace(kind=PanelKind.TABLE)
 

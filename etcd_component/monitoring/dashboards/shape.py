@@ -24,7 +24,7 @@ class Colours(NamedTuple):
     thresholds: tuple[tuple[float, Colour], ...] = ()
     """Lower bounds and their colours, ascending."""
 
-    def of(self, value: float) -> Colour:
+    def for_value(self, value: float) -> Colour:
         """Return the colour of a value."""
         return [self.base, *(colour for at, colour in self.thresholds if at <= value)][-1]
 

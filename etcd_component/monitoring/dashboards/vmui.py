@@ -63,14 +63,14 @@ def _board(
     rows = [
         {
             "title": subject,
-            "panels": [_panel(panel, width, matchers) for panel, width in _fitted(row, is_met)],
+            "panels": [_panel(panel, width, matchers) for panel, width in _lay_out(row, is_met)],
         }
         for subject, row in board.rows.items()
     ]
     return {"title": title, "rows": rows}
 
 
-def _fitted(row: Row, is_met: dict[Needs | None, bool]) -> Iterator[tuple[Panel, int]]:
+def _lay_out(row: Row, is_met: dict[Needs | None, bool]) -> Iterator[tuple[Panel, int]]:
     """Yield the panels that can show data, with widths that fill every line."""
     left = [
         (panel, _WIDTH // len(line))
@@ -87,7 +87,7 @@ def _fitted(row: Row, is_met: dict[Needs | None, bool]) -> Iterator[tuple[Panel,
 def _panel(panel: Panel, width: int, matchers: str) -> dict[str, Any]:
     factor = panel.unit.factor
     queries = [
-        query if panel.kind is PanelKind.GRAPH else _by_state(panel, query)
+        query if panel.kind is PanelKind.GRAPH else _split_by_state(panel, query)
         for query in panel.queries
     ]
     expressions = (query.select(matchers) for query in queries)
@@ -102,14 +102,14 @@ def _panel(panel: Panel, width: int, matchers: str) -> dict[str, Any]:
     }
 
 
-def _by_state(panel: Panel, query: PanelQuery) -> PanelQuery:
+def _split_by_state(panel: Panel, query: PanelQuery) -> PanelQuery:
     """Split a query into one series for each range of values, since a line has one colour."""
     bounds = [at for at, _ in panel.colours.thresholds]
     names = query.range_names or query.value_names
     parts = []
     for number, (low, high) in enumerate(pairwise([None, *bounds, None])):
         tests = (f" {sign} {at}" for sign, at in ((">=", low), ("<", high)) if at is not None)
-        colour = panel.colours.base if low is None else panel.colours.of(low)
+        colour = panel.colours.base if low is None else panel.colours.for_value(low)
         series = "shown" + "".join(tests)
         shows_health = panel.kind is PanelKind.TIMELINE and panel.colours.base is Colour.CRITICAL
         if shows_health and colour is Colour.OK:

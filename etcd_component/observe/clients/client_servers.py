@@ -27,7 +27,7 @@ def observe(stack: StackPlan) -> Seen:
     """Inspect the servers of the clusters whose edit may invalidate what those servers use."""
     if stack.configuration.unknown:
         return {}
-    look = _Look(filter(early_edits.needs_look, stack.clusters), tries_login=True)
+    look = _Look(filter(early_edits.needs_inspection, stack.clusters), tries_login=True)
     for_each(look.visit, look.servers)
     return look.seen
 
@@ -55,7 +55,7 @@ class PreviewLook:
         for thread in self._threads:
             thread.start()
 
-    def seen(self) -> Seen:
+    def wait_for_reports(self) -> Seen:
         """Wait until all servers have answered or the time is up, and return the reports.
 
         Raises WorkstationError.

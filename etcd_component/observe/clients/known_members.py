@@ -16,7 +16,7 @@ from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.endpoint import Endpoint
 
 
-def for_preview(
+def observe_for_preview(
     stack: StackPlan, patroni: Mapping[str, PatroniView]
 ) -> dict[str, dict[str, Endpoint]]:
     """Query the members in a preview, in each cluster where a scope may require a wait.
@@ -26,7 +26,7 @@ def for_preview(
     found = {}
     for plan in stack.clusters if stack.run.is_preview else ():
         view = patroni.get(plan.cluster.name)
-        if plan.departures and view and known_members.exposed(plan, view.reading):
+        if plan.departures and view and known_members.scopes_to_wait_for(plan, view.reading):
             present = {
                 name: node
                 for each in plan.departures
@@ -37,7 +37,7 @@ def for_preview(
     return found
 
 
-def wait_now(
+def find_wait(
     plan: ClusterPlan, before: Future[ScopesReading], departures: Sequence[Departure]
 ) -> Wait | None:
     """Return how long to wait for Patroni to discover the remaining members; None for no wait.
@@ -48,7 +48,7 @@ def wait_now(
     reading = before.result()
     if reading.error and not any(each.delays_recovery for each in departures):
         reading = scopes.read(plan.previous, plan.cluster, leases=False)
-    if not (exposed := known_members.exposed(plan, reading)):
+    if not (exposed := known_members.scopes_to_wait_for(plan, reading)):
         return None
     others = {name: node for each in departures for name, node in each.others.items()}
     return known_members.longest_wait(departures, exposed, ask_members(plan, others))
@@ -62,7 +62,7 @@ def ask_members(plan: ClusterPlan, members: Mapping[str, Node | None]) -> dict[s
             return None
         agent = Agent(node.login, plan.cluster.name, name, plan.previous.owner)
         try:
-            return agent.call("endpoint").decoded(Endpoint)
+            return agent.call("endpoint").decode(Endpoint)
         except CallError:
             log_ignored()
             return None

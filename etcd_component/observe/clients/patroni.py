@@ -28,13 +28,13 @@ def observe(stack: StackPlan) -> dict[str, PatroniView]:
         for plan in stack.clusters
         if not plan.adopting and plan.cluster.name not in seen and _needs_keys(stack, plan)
     ]
-    views = for_each(partial(_view, stack), plans)
+    views = for_each(partial(_read_view, stack), plans)
     seen |= zip((each.cluster.name for each in plans), views, strict=True)
     deleted = (each for each in demotions.deleted_clusters(stack) if each.name not in seen)
-    return seen | {each.name: scopes.view(each) for each in deleted}
+    return seen | {each.name: scopes.read_view(each) for each in deleted}
 
 
-def before_adoption(cluster: Cluster, waiting: Mapping[str, Found]) -> PatroniView:
+def read_before_adoption(cluster: Cluster, waiting: Mapping[str, Found]) -> PatroniView:
     """Read a cluster through the node of a member that is still to be adopted."""
     instance = min(
         (each for each in cluster.present if each.name in waiting), key=lambda each: each.learner
@@ -55,7 +55,7 @@ def before_adoption(cluster: Cluster, waiting: Mapping[str, Found]) -> PatroniVi
 def _find_learners(waiting: Mapping[str, Found]) -> list[ObservedMember]:
     """Return the learners among the running members that are still to be adopted."""
     return [
-        replace(ObservedMember.of(found.member), error="", version=found.version)
+        replace(ObservedMember.from_entry(found.member), error="", version=found.version)
         for found in waiting.values()
         if found.member and is_visible_learner(found.member)
     ]
@@ -71,8 +71,8 @@ def _needs_keys(stack: StackPlan, plan: ClusterPlan) -> bool:
     )
 
 
-def _view(stack: StackPlan, plan: ClusterPlan) -> PatroniView:
-    return scopes.view(
+def _read_view(stack: StackPlan, plan: ClusterPlan) -> PatroniView:
+    return scopes.read_view(
         plan.previous,
         plan.cluster,
         with_users=logins.may_change(plan),

@@ -12,7 +12,7 @@ from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.collect import desired, scopes
 
 
-def before_update(stack: StackPlan, plan: ClusterPlan) -> ScopesReading:
+def read_before_update(stack: StackPlan, plan: ClusterPlan) -> ScopesReading:
     """Return the scopes that the checks have seen, also in an adoption, or else read them now."""
     seen = stack.observed.patroni.get(plan.cluster.name)
     return seen.reading if seen else read(plan.previous, plan.cluster)
@@ -25,10 +25,10 @@ def read(
 
     The SSH logins of `declared` replace those in the state.
     """
-    return view(record, declared, leases=leases).reading
+    return read_view(record, declared, leases=leases).reading
 
 
-def view(
+def read_view(
     record: ClusterRecord,
     declared: Cluster | None = None,
     *,
@@ -42,14 +42,14 @@ def view(
     `with_users` adds etcd's users and roles only if a scope is in use.
     """
     try:
-        cluster = desired.formed(record)
+        cluster = desired.build_if_formed(record)
     except ReportedError as error:
         return PatroniView(ScopesReading(error=str(error)))
     if cluster is None:
         return PatroniView(ScopesReading(error="the state has no credentials for it"))
     logins = {each.name: each.node.login for each in declared.present} if declared else {}
     with scopes.ScopeReader(cluster, logins) as reader:
-        seen = PatroniView(reader.read(scopes.hints(cluster), leases=leases))
+        seen = PatroniView(reader.read(scopes.declared_prefixes(cluster), leases=leases))
         if with_alarms and seen.reading.scopes:
             seen = replace(seen, alarms=reader.alarms())
         if with_learners:
@@ -57,7 +57,7 @@ def view(
         if not (with_users and seen.in_use):
             return seen
         try:
-            access = reader.users_and_roles()
+            access = reader.fetch_users_and_roles()
         except ApiError as refusal:
             return PatroniView(ScopesReading(error=f"its users cannot be listed ({refusal})"))
         return replace(seen, users=access.users, roles=access.roles)

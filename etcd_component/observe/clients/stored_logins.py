@@ -36,16 +36,16 @@ def observe(stack: StackPlan) -> dict[str, LoginsView]:
     """Test the logins in clusters whose update may invalidate the token of a Patroni in `hosts`."""
     plans = [
         plan
-        for plan in _with_patroni(stack)
+        for plan in _plans_with_patroni(stack)
         if tokens.recovers_cluster(plan) or tokens.may_end(stack, plan)
     ]
-    views = for_each(lambda plan: _view(stack, plan), plans)
+    views = for_each(lambda plan: _observe_cluster(stack, plan), plans)
     return {plan.cluster.name: view for plan, view in zip(plans, views, strict=True)}
 
 
-def restart_pending(stack: StackPlan) -> list[str]:
+def find_pending_restarts(stack: StackPlan) -> list[str]:
     """Return the members that will restart because of a manual edit or an unrecorded join."""
-    plans = {plan.cluster.name: plan for plan in _with_patroni(stack)}
+    plans = {plan.cluster.name: plan for plan in _plans_with_patroni(stack)}
 
     def is_pending(member: MemberPlan) -> bool:
         instance = member.instance
@@ -65,7 +65,7 @@ def restart_pending(stack: StackPlan) -> list[str]:
     return [each.name for each in compress(asked, for_each(is_pending, asked))]
 
 
-def _with_patroni(stack: StackPlan) -> list[ClusterPlan]:
+def _plans_with_patroni(stack: StackPlan) -> list[ClusterPlan]:
     return [
         plan
         for plan in stack.clusters
@@ -75,23 +75,25 @@ def _with_patroni(stack: StackPlan) -> list[ClusterPlan]:
     ]
 
 
-def visitor(seen: LoginsView) -> Visit:
+def make_visitor(seen: LoginsView) -> Visit:
     """Return the function that visits servers.
 
     In an update that fixes an alarm, its time limit starts with this call.
     """
     end = time.monotonic() + _CURE_SECONDS
 
-    def in_time(login: Login, requests: Sequence[DeliveryRequest]) -> list[DeliveryReport]:
+    def visit_with_deadline(
+        login: Login, requests: Sequence[DeliveryRequest]
+    ) -> list[DeliveryReport]:
         if (seconds := int(end - time.monotonic())) > 0:
             return visit(login, requests, min(seconds, _CURE_VISIT_SECONDS))
         late = "The update could not wait for this server"
         return [DeliveryReport(each.client, late, has_answered=False) for each in requests]
 
-    return in_time if seen.is_cure else visit
+    return visit_with_deadline if seen.is_cure else visit
 
 
-def reports(
+def collect_reports(
     plan: ClusterPlan, seen: LoginsView, clients: Iterable[Client], send: Visit
 ) -> dict[str, dict[str, DeliveryReport]]:
     """Have the servers of clients try the logins. Return the reports by client and address."""
@@ -125,34 +127,38 @@ def _request(plan: ClusterPlan, seen: LoginsView, client: Client, address: str) 
     )
 
 
-def _view(stack: StackPlan, plan: ClusterPlan) -> LoginsView:
+def _observe_cluster(stack: StackPlan, plan: ClusterPlan) -> LoginsView:
     if tokens.recovers_cluster(plan):
         return LoginsView(skipped="a recovery waits for no database server")
     if stack.configuration.unknown:
         return LoginsView(skipped="only the update knows all arguments, and may then reload it")
     # During an adoption, the state has no credentials for the members yet.
     inspected = stack.observed.patroni.get(plan.cluster.name) if plan.adopting else None
-    keys = inspected or scopes.view(plan.previous, plan.cluster, with_alarms=True)
+    keys = inspected or scopes.read_view(plan.previous, plan.cluster, with_alarms=True)
     if keys.reading.error or keys.reading.is_stale:
         return LoginsView(skipped=keys.reading.doubt)
     if not login_verdicts.members_below(keys.reading, *login_verdicts.prefixes(plan)):
         return LoginsView()
-    down = frozenset(stack.observed.stopped_in_adoption) if plan.adopting else _down(plan)
+    down = (
+        frozenset(stack.observed.stopped_in_adoption) if plan.adopting else _find_down_voters(plan)
+    )
     if not tokens.may_end(stack, plan, down):
         return LoginsView()
     clients = login_verdicts.patroni_clients(plan)
     bundles = {e.name: client_servers.recorded_bundle(plan, e) for e in plan.delivery.clients}
     working = {each.name: found for each in clients if (found := _working_bundle(plan, each))}
     is_cure = tokens.is_cure(plan, keys.alarms, ())
-    if is_cure and not all(plan.previous.of(each.name).is_rolled_out for each in plan.staying):
+    if is_cure and not all(
+        plan.previous.instance(each.name).is_rolled_out for each in plan.staying
+    ):
         is_cure = tokens.is_cure(plan, keys.alarms, listed_members(plan))
     seen = LoginsView(keys.reading, down, is_cure, bundles | working, frozenset(working))
-    return replace(seen, reports=reports(plan, seen, clients, visitor(seen)))
+    return replace(seen, reports=collect_reports(plan, seen, clients, make_visitor(seen)))
 
 
-def _down(plan: ClusterPlan) -> frozenset[str]:
+def _find_down_voters(plan: ClusterPlan) -> frozenset[str]:
     """Return the voters that do not serve."""
-    cluster = desired.formed(plan.previous)
+    cluster = desired.build_if_formed(plan.previous)
     assert cluster
 
     def is_down(member: DesiredMember) -> bool:
@@ -184,7 +190,7 @@ def _is_rejected(plan: ClusterPlan, user: str, password: str) -> bool:
     it.
     """
     with ignoring(ApiError, ReportedError):
-        if cluster := desired.formed(plan.previous):
+        if cluster := desired.build_if_formed(plan.previous):
             with ScopeReader(cluster, _logins(plan)) as reader:
                 return not reader.accepts(user, password)
     return False

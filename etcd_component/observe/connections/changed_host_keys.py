@@ -16,17 +16,17 @@ from etcd_component.ssh.errors import InspectionError
 def trusted_keys(known: Iterable[Login], trusted: Collection[str]) -> dict[tuple[str, int], str]:
     """Return the host keys whose fingerprints are `trusted`, by the offering host and port."""
     machines = [*dict.fromkeys(known)]
-    keys = _offered([*{each.bastion for each in machines if each.bastion}], trusted)
+    keys = _find_trusted_keys([*{each.bastion for each in machines if each.bastion}], trusted)
 
     def through_trusted_bastion(login: Login) -> Login:
         if login.bastion and (key := keys.get((login.bastion.host, login.bastion.port))):
             return replace(login, bastion=replace(login.bastion, host_key=key))
         return login
 
-    return keys | _offered([*map(through_trusted_bastion, machines)], trusted)
+    return keys | _find_trusted_keys([*map(through_trusted_bastion, machines)], trusted)
 
 
-def _offered(hops: list[Login], trusted: Collection[str]) -> dict[tuple[str, int], str]:
+def _find_trusted_keys(hops: list[Login], trusted: Collection[str]) -> dict[tuple[str, int], str]:
     keys = zip(hops, for_each(_current_key, hops), strict=True)
     return {(hop.host, hop.port): key for hop, key in keys if key and fingerprint(key) in trusted}
 

@@ -44,7 +44,7 @@ def problem(login: Login) -> str:
         return "no SSH server answers" if dial.lacks_server(login) else ""
 
 
-def went_away(login: Login, since: float) -> bool:
+def has_gone_away(login: Login, since: float) -> bool:
     """Return whether a machine has gone silent or rebooted since the monotonic time `since`."""
     try:
         status, output, log = client.run_once(login, "cat /proc/uptime /proc/1/stat", b"", SECONDS)
@@ -54,7 +54,7 @@ def went_away(login: Login, since: float) -> bool:
     # With `hidepid`, that process is not shown, and the uptime alone is used.
     if times := re.search(r"(?s)(\d+\.\d+) \d+\.\d+\n(?:.*?\) (?:\S+ ){19}(\d+))?", output):
         return float(times[1]) - int(times[2] or 0) / _TICKS < time.monotonic() - since
-    return status == client.UNREACHABLE and not failures.of_login(login, log)
+    return status == client.UNREACHABLE and not failures.diagnose_login(login, log)
 
 
 def candidates(recorded: Login, today: Iterable[Login], state: Collection[Login]) -> list[Login]:
@@ -79,25 +79,27 @@ def candidates(recorded: Login, today: Iterable[Login], state: Collection[Login]
     return [login for login in dict.fromkeys(found) if not login.lacks_host_key]
 
 
-def successor(recorded: Login, today: Iterable[Login], state: Collection[Login]) -> Login | None:
+def find_successor(
+    recorded: Login, today: Iterable[Login], state: Collection[Login]
+) -> Login | None:
     """Return the first of the `candidates` that differs from the recorded login and works."""
     others = (login for login in candidates(recorded, today, state) if login != recorded)
     return next((login for login in others if not problem(login)), None)
 
 
-def outdated(recorded: Login, today: Iterable[Login], state: Collection[Login]) -> str:
+def explain_outdated(recorded: Login, today: Iterable[Login], state: Collection[Login]) -> str:
     """Return why a recorded login fails although its machine is up; empty otherwise.
 
     The result is a `Failure` if that failure's remedy applies, and a plain text if the state needs
     another login.
     """
     reason = problem(recorded)
-    if sudoers.is_of_password(reason):
+    if sudoers.is_password_failure(reason):
         return reason
     kind = failures.kind_of(reason)
     # With OpenSSH, users fix a denial with their own keys, unless the stack's settings have
     # changed.
     has_wrong_key = kind is Kind.DENIED and not recorded.uses_openssh
-    if has_wrong_key or (reason and successor(recorded, today, state)):
+    if has_wrong_key or (reason and find_successor(recorded, today, state)):
         return reason.problem if isinstance(reason, failures.Failure) else reason
     return reason if kind in {Kind.DENIED, Kind.HOST_KEY, Kind.SUDO} else ""

@@ -10,7 +10,7 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh.sudo import sudo_password
 
 
-def of_deletions(plan: StackPlan) -> list[OutdatedLogin]:
+def find_for_deletions(plan: StackPlan) -> list[OutdatedLogin]:
     """Try the logins of the Commands that the program has not registered again.
 
     A machine that is off does not count: it may be back when Pulumi connects.
@@ -23,12 +23,12 @@ def of_deletions(plan: StackPlan) -> list[OutdatedLogin]:
     ]
     needed = {
         login: [each.name for each in deleted if each.login == login]
-        for login in sudo_password.distinct(each.login for each in deleted)
+        for login in sudo_password.distinct_logins(each.login for each in deleted)
     }
-    return _outdated(plan, needed)
+    return _find_outdated(plan, needed)
 
 
-def of_leaving_members(stack: StackPlan) -> list[OutdatedLogin]:
+def find_for_leaving_members(stack: StackPlan) -> list[OutdatedLogin]:
     """Try the logins of the members that leave in an update which takes back a destroy."""
     leaving = (
         each for plan in stack.clusters if plan.unfinished_destroy for each in plan.undeclared
@@ -37,12 +37,14 @@ def of_leaving_members(stack: StackPlan) -> list[OutdatedLogin]:
     for each in leaving:
         if each.node:
             needed.setdefault(each.node.login, []).append(each.name)
-    return _outdated(stack, needed)
+    return _find_outdated(stack, needed)
 
 
-def _outdated(plan: StackPlan, needed: Mapping[Login, Sequence[str]]) -> list[OutdatedLogin]:
+def _find_outdated(plan: StackPlan, needed: Mapping[Login, Sequence[str]]) -> list[OutdatedLogin]:
     today = [node.login for node in plan.configuration.nodes.values()]
-    reasons = for_each(lambda login: logins.outdated(login, today, plan.previous.logins), needed)
+    reasons = for_each(
+        lambda login: logins.explain_outdated(login, today, plan.previous.logins), needed
+    )
     return [
         OutdatedLogin(login, tuple(sorted(names)), reason)
         for (login, names), reason in zip(needed.items(), reasons, strict=True)

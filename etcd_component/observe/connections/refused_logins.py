@@ -31,7 +31,10 @@ def observe(plan: StackPlan, names: Collection[str]) -> StackPlan:
         if isinstance(failed, Failure) and failed.remedy and failed.kind is not Kind.SLOW
         # If another login works, the proxy probably works too, and this machine is probably down.
         if failed.kind is not Kind.UNCLEAR or all(reasons)
-        if not any(each.name == name and _may_boot(each, failed) for each in machines.to_ask(plan))
+        if not any(
+            each.name == name and _may_be_booting(each, failed)
+            for each in machines.list_to_ask(plan)
+        )
     }
     unanswered = {
         name: reason.problem if isinstance(reason, Failure) else reason
@@ -42,7 +45,7 @@ def observe(plan: StackPlan, names: Collection[str]) -> StackPlan:
     return replace(plan, observed=seen)
 
 
-def _may_boot(machine: HostingMachine, failed: Failure) -> bool:
+def _may_be_booting(machine: HostingMachine, failed: Failure) -> bool:
     """Return whether the failure may end by itself, once cloud-init sets up keys and sudo."""
     login = machine.node.login
     if not (machine.is_replaced or (machine.is_new and login.boot_seconds)):

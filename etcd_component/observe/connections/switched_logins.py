@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from etcd_component.observe.connections.logins import SECONDS
-from etcd_component.remote_agent.command_line import labelled, with_sudo
+from etcd_component.remote_agent.command_line import labelled_value, with_sudo
 from etcd_component.ssh import Login, client
 from etcd_component.ssh.diagnosis.command_failures import failure_reason
 from etcd_component.ssh.errors import InspectionError
@@ -29,33 +29,33 @@ class Comparison:
     """Whether the recorded login works."""
 
 
-def compared(recorded: Login, new: Login, *, is_server: bool = False) -> Comparison:
+def compare(recorded: Login, new: Login, *, is_server: bool = False) -> Comparison:
     """Try both logins, and check that they reach the same machine, the new one as root."""
     if is_server:
-        recorded, new = sudo_password.on_server(recorded), sudo_password.on_server(new)
+        recorded, new = sudo_password.for_server(recorded), sudo_password.for_server(new)
     # If the new login has a sudo password, try the recorded login without sudo. The built-in
     # transport cannot pass that password, which may be the reason for the switch.
-    before, _ = _machine(recorded, as_root=not sudo_password.is_usable(new))
-    after, problem = _machine(new, as_root=True)
-    if is_server and sudoers.is_of_password(problem):
+    before, _ = _identify_machine(recorded, as_root=not sudo_password.is_usable(new))
+    after, problem = _identify_machine(new, as_root=True)
+    if is_server and sudoers.is_password_failure(problem):
         return Comparison(problem, has_worked=False)
     if before and after and before != after:
         problem = "it reaches another machine than the login in the state"
     return Comparison(problem, has_worked=bool(before))
 
 
-def _machine(login: Login, *, as_root: bool) -> tuple[str, str]:
+def _identify_machine(login: Login, *, as_root: bool) -> tuple[str, str]:
     """Return what identifies the running machine, or else why the login fails."""
     line = with_sudo("sh -s", sudo=login.sudo and as_root)
     try:
         status, printed, log = client.run_once(login, line, _SCRIPT, SECONDS)
     except InspectionError as error:
         return "", str(error)
-    uid, _, identity = labelled(printed, "etcd-machine").partition(" ")
+    uid, _, identity = labelled_value(printed, "etcd-machine").partition(" ")
     if status:
         return "", failure_reason(login, status, log, printed)
     if not uid.isdecimal():
         return "", "the login runs no commands"
     if as_root and int(uid):
-        return "", sudoers.not_root(route.effective(login))
+        return "", sudoers.not_root_failure(route.effective_login(login))
     return identity, ""

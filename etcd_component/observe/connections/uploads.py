@@ -50,25 +50,29 @@ def observe(stack: StackPlan) -> dict[str, UploadTrial]:
     """
     uploads = {
         name: upload
-        for name, record, upload in _planned(stack)
+        for name, record, upload in _list_uploads(stack)
         if upload.size and (record.is_claimed or not stack.run.is_preview)
     }
-    return dict(zip(uploads, for_each(trial, uploads.values()), strict=True))
+    return dict(zip(uploads, for_each(try_upload, uploads.values()), strict=True))
 
 
-def _planned(stack: StackPlan) -> Iterator[tuple[str, MachineRecord, Upload]]:
+def _list_uploads(stack: StackPlan) -> Iterator[tuple[str, MachineRecord, Upload]]:
     for plan in stack.clusters:
         for member in (each for each in plan.present if not each.instance.is_absent):
-            yield member.name, plan.previous.of(member.name), predict(plan, member)
+            yield member.name, plan.previous.instance(member.name), predict(plan, member)
     if node := stack.configuration.nodes.get(resource_names.MONITOR):
-        machine = stack.previous.monitor.of(resource_names.monitor_on(node.address))
+        machine = stack.previous.monitor.machine(resource_names.monitor_on(node.address))
         size = len(agent_file.agent()) if _lacks_agent(machine) else 0
         yield resource_names.MONITOR, machine, Upload(node.login, size)
 
 
 def predict(plan: ClusterPlan, member: MemberPlan) -> Upload:
     """Return what the update copies to the machine of an instance."""
-    record, settings, restore = plan.previous.of(member.name), plan.cluster.settings, plan.restore
+    record, settings, restore = (
+        plan.previous.instance(member.name),
+        plan.cluster.settings,
+        plan.restore,
+    )
     is_afresh = member.node.is_reinstalled
     private = len(agent_file.agent()) if is_afresh or _lacks_agent(record) else 0
     if is_afresh and restore and restore.wanted.file and restore.seed == member.name:
@@ -89,18 +93,18 @@ def _size(file: str) -> int:
     return 0
 
 
-def trial(upload: Upload) -> UploadTrial:
+def try_upload(upload: Upload) -> UploadTrial:
     """Find out why an upload would fail. A failed login does not count: other checks report it."""
     try:
-        with client.prepared(upload.login, dial_seconds=_DIAL_SECONDS) as node:
-            return _trial(node, upload)
+        with client.open_temporary(upload.login, dial_seconds=_DIAL_SECONDS) as node:
+            return _try_on_node(node, upload)
     except InspectionError:
         log_ignored()
         return UploadTrial()
 
 
-def _trial(node: SshClient, upload: Upload) -> UploadTrial:
-    printed, seen = _look(node, upload)
+def _try_on_node(node: SshClient, upload: Upload) -> UploadTrial:
+    printed, seen = _inspect_home(node, upload)
     if seen["home"] and node.login.sudo and kind_of(logins.problem(node.login)) is Kind.SUDO:
         return UploadTrial()  # sudo fails, so the write was not tested as root.
     found = UploadTrial(seen["home"], seen["cure"]) if seen["home"] else UploadTrial()
@@ -113,11 +117,15 @@ def _trial(node: SshClient, upload: Upload) -> UploadTrial:
     works, printed = client.try_sftp(node, _SECONDS)
     if printed:
         line = printed.strip().partition("\n")[0][:80]
-        return replace(found, greeting=line, greeting_source=_look(node, upload, line)[1]["source"])
+        return replace(
+            found, greeting=line, greeting_source=_inspect_home(node, upload, line)[1]["source"]
+        )
     return found if works else replace(found, sftp_fault=seen["sftp"])
 
 
-def _look(node: SshClient, upload: Upload, printed: str = "") -> tuple[str, dict[str, str]]:
+def _inspect_home(node: SshClient, upload: Upload, printed: str = "") -> tuple[str, dict[str, str]]:
     """Return what the login's startup files print, and the answer of `first_contact/uploads.py`."""
-    greeting, answer = calls.uploads(node, [upload.private, upload.archive], json.dumps(printed))
+    greeting, answer = calls.run_uploads_script(
+        node, [upload.private, upload.archive], json.dumps(printed)
+    )
     return greeting, answer.document

@@ -10,7 +10,7 @@ from etcd_component.model import Cluster, Instance, releases
 from etcd_component.model.errors import ConfigurationError, InvalidInventory, InvalidValue
 from etcd_component.plan.access.root_password import recorded as recorded_password
 from etcd_component.plan.adoption import adopted_cluster, patch_upgrade
-from etcd_component.plan.adoption.wanted_member import passwords, wanted
+from etcd_component.plan.adoption.wanted_member import from_instance, passwords
 from etcd_component.plan.settings import etcd_bugs
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.adoption.adoption import NOTHING_RUNS, choose, mismatches, obstacles
@@ -50,7 +50,7 @@ class Inspected:
     """The instances whose machines answer, and run no etcd."""
 
 
-def inspected(plan: ClusterPlan, checksums: releases.Checksums) -> Inspected:
+def inspect_cluster(plan: ClusterPlan, checksums: releases.Checksums) -> Inspected:
     """Inspect all nodes of a cluster with a pending adoption. Raises InvalidInventory."""
     cluster, settings = plan.cluster, plan.cluster.settings
     has_begun = plan.adoption is not None and plan.adoption.has_begun
@@ -66,11 +66,11 @@ def inspected(plan: ClusterPlan, checksums: releases.Checksums) -> Inspected:
     answers = inspect([instance.node for instance in cluster.present], request)
     by_instance = dict(zip(cluster.present, answers, strict=True))
     if has_begun:
-        return _resumed(plan, by_instance)
-    return _first(cluster, by_instance, checksums)
+        return _inspect_resumed(plan, by_instance)
+    return _inspect_new(cluster, by_instance, checksums)
 
 
-def _first(
+def _inspect_new(
     cluster: Cluster, answers: Mapping[Instance, Inspection], checksums: releases.Checksums
 ) -> Inspected:
     if not any(answer.running or answer.error for answer in answers.values()):
@@ -81,7 +81,7 @@ def _first(
             _refuse(
                 (each, [broken.finding]) for each in answers if answers[each] in broken.machines
             )
-    chosen = {each: _member(cluster, each, answer) for each, answer in answers.items()}
+    chosen = {each: _choose_member(cluster, each, answer) for each, answer in answers.items()}
     _refuse(
         (each, obstacles(found) if isinstance(found, Found) else [found])
         for each, found in chosen.items()
@@ -92,18 +92,18 @@ def _first(
         cluster = patch_upgrade.with_upgrade(cluster, members.values())
         cluster = adopted_cluster.with_version(cluster, oldest_version(members.values()), checksums)
         if is_changing := adopted_cluster.is_changing_version(members.values()):
-            cluster = adopted_cluster.ending_version_change(cluster, members.values())
+            cluster = adopted_cluster.with_version_change_finished(cluster, members.values())
         etcd_bugs.check_adoption(cluster.settings)
     except InvalidValue as invalid:
         raise InvalidInventory([invalid.at(f"cluster {cluster.name}")]) from None
-    wishes = {each: wanted(cluster, each) for each in answers}
+    wishes = {each: from_instance(cluster, each) for each in answers}
     if is_changing:
         wishes = {each: replace(wish, version=None) for each, wish in wishes.items()}
     _refuse((each, _problems(cluster, members[each.name], wish)) for each, wish in wishes.items())
     return Inspected(cluster, members)
 
 
-def _resumed(plan: ClusterPlan, answers: Mapping[Instance, Inspection]) -> Inspected:
+def _inspect_resumed(plan: ClusterPlan, answers: Mapping[Instance, Inspection]) -> Inspected:
     """Compare the inventory with the members that have not been taken over yet.
 
     An interrupted update may have left a member down, which only the next update starts. So nothing
@@ -114,12 +114,13 @@ def _resumed(plan: ClusterPlan, answers: Mapping[Instance, Inspection]) -> Inspe
         each: found
         for each, answer in answers.items()
         if each in to_adopt
-        and isinstance(found := _member(cluster, each, answer), Found)
+        and isinstance(found := _choose_member(cluster, each, answer), Found)
         and found.origin != OURS
         and not obstacles(found)
     }
     _refuse(
-        (each, _problems(cluster, found, wanted(cluster, each))) for each, found in waiting.items()
+        (each, _problems(cluster, found, from_instance(cluster, each)))
+        for each, found in waiting.items()
     )
     stopped = tuple(each.name for each, seen in answers.items() if not (seen.running or seen.error))
     return Inspected(cluster, {each.name: found for each, found in waiting.items()}, stopped)
@@ -129,13 +130,15 @@ def _problems(cluster: Cluster, found: Found, wish: Wanted) -> list[MachineFindi
     return [*mismatches(found, wish), *patch_upgrade.problems(cluster.settings, found)]
 
 
-def _member(cluster: Cluster, instance: Instance, answer: Inspection) -> Found | MachineFinding:
+def _choose_member(
+    cluster: Cluster, instance: Instance, answer: Inspection
+) -> Found | MachineFinding:
     if answer.error:
         return MachineFinding(
             Text("the machine cannot be inspected: {error}", error=answer.error),
             by_hand(Action.LOOK, "check its address and login; an adoption needs all members"),
         )
-    chosen = choose(answer.running, wanted(cluster, instance))
+    chosen = choose(answer.running, from_instance(cluster, instance))
     return _MEMBER_IS_DOWN if chosen is NOTHING_RUNS else chosen
 
 

@@ -23,7 +23,9 @@ def observe(plan: ClusterPlan) -> list[str]:
     if plan.cluster.settings.adopt or not plan.previous.available or plan.previous.instances:
         return []
     present = plan.cluster.present
-    asked = [each for each, may in zip(present, for_each(_may_run, present), strict=True) if may]
+    asked = [
+        each for each, may in zip(present, for_each(_may_run_etcd, present), strict=True) if may
+    ]
     answers = inspect([each.node for each in asked], InspectionRequest(), _INSPECT_SECONDS)
     return [
         instance.name
@@ -32,7 +34,7 @@ def observe(plan: ClusterPlan) -> list[str]:
     ]
 
 
-def _may_run(instance: Instance) -> bool:
+def _may_run_etcd(instance: Instance) -> bool:
     """Return whether an etcd may run on the machine, so that an SSH login is worth the time.
 
     On a new machine, the client port refuses the connection at once.

@@ -9,7 +9,7 @@ from etcd_component.shared.protocol.facts import Facts
 from etcd_component.state.records.stack import StackRecord
 
 
-def harmed(previous: StackRecord, reachable: Collection[str]) -> Iterator[tuple[str, Facts]]:
+def observe(previous: StackRecord, reachable: Collection[str]) -> Iterator[tuple[str, Facts]]:
     """Yield the name and facts of each reachable instance.
 
     The facts' `dependents` are reduced to the units that need etcd's unit.

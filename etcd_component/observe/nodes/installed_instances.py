@@ -27,7 +27,7 @@ def observe(plan: StackPlan) -> Occupants:
         facts = nodes.inspect(instance.cluster, instance.data_dir, instance.node.login)
         return facts.instance if isinstance(facts, Facts) and facts.owner == owner else ""
 
-    asked = removals.contested(plan)
+    asked = removals.find_contested(plan)
     return {
         (instance.cluster, instance.node.address): name
         for instance, name in zip(asked, for_each(occupant, asked), strict=True)
@@ -35,7 +35,7 @@ def observe(plan: StackPlan) -> Occupants:
     }
 
 
-def among(previous: StackRecord, facts: Mapping[str, Facts]) -> Occupants:
+def from_facts(previous: StackRecord, facts: Mapping[str, Facts]) -> Occupants:
     """Return the instance that each recorded machine holds, from `facts` by instance name."""
     return {
         (each.cluster, each.address): facts[name].instance

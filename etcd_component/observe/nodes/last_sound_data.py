@@ -39,7 +39,7 @@ def _damaged_voters(plan: ClusterPlan) -> Iterator[str]:
 
 
 def _sound_leavers(plan: ClusterPlan) -> Iterator[str]:
-    for each in (plan.previous.of(member.name) for member in plan.undeclared):
+    for each in (plan.previous.instance(member.name) for member in plan.undeclared):
         facts = _facts(plan.cluster, each.data_dir, each.claimed_with)
         if facts and facts.stage == "joined" and not _is_damaged(facts):
             yield each.name

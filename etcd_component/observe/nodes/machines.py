@@ -26,7 +26,7 @@ from etcd_component.ssh.errors import InspectionError
 _PAUSE_SECONDS = 2.0
 
 
-def to_ask(plan: StackPlan) -> list[HostingMachine]:
+def list_to_ask(plan: StackPlan) -> list[HostingMachine]:
     """Return the machines to query before an update.
 
     They are those that may be booting, have moved, have a host key that is trusted on first use, or
@@ -62,7 +62,7 @@ def ask(
     while True:
         answers |= zip(asked, for_each(partial(_ask, directory), asked), strict=True)
         waited = time.monotonic() - began
-        delays = {each: each.delay(answers[each]) for each in asked}
+        delays = {each: each.reason_to_wait(answers[each]) for each in asked}
         asked = [each for each in asked if delays[each] and waited < each.node.login.boot_seconds]
         if not asked or stop.is_set():
             return answers
@@ -94,7 +94,7 @@ def _ask(directory: Path, machine: HostingMachine) -> Answer:
 def with_nodes(configuration: Configuration, nodes: Mapping[str, Node]) -> Configuration:
     """Return the configuration with nodes replaced, by the name of an instance or the monitor."""
 
-    def moved(instance: Instance) -> Instance:
+    def with_new_node(instance: Instance) -> Instance:
         return replace(instance, node=nodes.get(instance.name, instance.node))
 
     if configuration.monitor and resource_names.MONITOR in nodes:
@@ -103,6 +103,7 @@ def with_nodes(configuration: Configuration, nodes: Mapping[str, Node]) -> Confi
             monitor=replace(configuration.monitor, node=nodes[resource_names.MONITOR]),
         )
     clusters = (
-        replace(each, instances=(*map(moved, each.instances),)) for each in configuration.clusters
+        replace(each, instances=(*map(with_new_node, each.instances),))
+        for each in configuration.clusters
     )
     return replace(configuration, clusters=tuple(clusters))

@@ -24,7 +24,7 @@ def script(instance: Instance) -> str:
 
 def former_address(previous: StackRecord, monitor: Monitor, directory: Path) -> str:
     """Return the monitor's recorded address if the machine at its new address has the monitor."""
-    former, login = previous.monitor.displaced_by(monitor), monitor.node.login
+    former, login = previous.monitor.address_displaced_by(monitor), monitor.node.login
     if not former:
         return ""
     command = with_sudo("sh -s", sudo=login.sudo)

@@ -20,7 +20,7 @@ _NO_LOGIN = '{"name": "root"}\n'
 """A placeholder for the login, because the command `space` does not log in."""
 
 
-def with_absent_marked(plan: ClusterPlan) -> tuple[Cluster, Sequence[ObservedMember]]:
+def mark_absent(plan: ClusterPlan) -> tuple[Cluster, Sequence[ObservedMember]]:
     """Return the cluster, with each instance that the update leaves out marked as absent.
 
     If the other members must restart without the absent ones, the second value lists all members as
@@ -28,19 +28,21 @@ def with_absent_marked(plan: ClusterPlan) -> tuple[Cluster, Sequence[ObservedMem
     """
     previous, cluster = plan.previous, plan.cluster
     if operations.only_removes_clients(plan):
-        reached = _those(_is_up, cluster.present)
+        reached = _filter_in_parallel(_is_up, cluster.present)
         down = [each for each in cluster.present if each not in reached]
         # The first voter deletes the users, so it cannot be left out. If it seems down, mark no
         # instance, because the fault may be in this machine's `ssh`.
-        return (unreachable.without(cluster, down) if cluster.voters[0] in reached else cluster), ()
-    asked = unreachable.to_ask(plan)
-    reached = _those(_is_up, asked)
-    usable = _those(_has_its_disks, reached)
+        return (
+            unreachable.mark_absent(cluster, down) if cluster.voters[0] in reached else cluster
+        ), ()
+    asked = unreachable.instances_to_probe(plan)
+    reached = _filter_in_parallel(_is_up, asked)
+    usable = _filter_in_parallel(_has_its_disks, reached)
     if usable == asked:
         return cluster, ()
-    members = _members(previous.owner, usable)
+    members = _query_members(previous.owner, usable)
     silent = [each.name for each in asked if each not in usable]
-    marked = unreachable.left_out(plan, silent, members) if members else cluster
+    marked = unreachable.leave_out_silent(plan, silent, members) if members else cluster
     if marked is cluster:
         return cluster, ()
     if reached == asked and unreachable.restart_decision(cluster, members).is_refused:
@@ -48,10 +50,10 @@ def with_absent_marked(plan: ClusterPlan) -> tuple[Cluster, Sequence[ObservedMem
     return marked, members
 
 
-def with_kept_preferences(plan: ClusterPlan, cluster: Cluster) -> Cluster:
+def mark_kept_preferences(plan: ClusterPlan, cluster: Cluster) -> Cluster:
     """Mark the members that are down, and so keep their old list of preferred leaders.
 
-    Call this after `with_absent_marked`.
+    Call this after `mark_absent`.
     """
     joined = {each.name for each in plan.staying}
     members = [each for each in cluster.present if each.name in joined and not each.is_absent]
@@ -71,10 +73,12 @@ def with_kept_preferences(plan: ClusterPlan, cluster: Cluster) -> Cluster:
 def listed_members(plan: ClusterPlan) -> list[ObservedMember]:
     """Return the members that etcd lists; empty if no node answers."""
     reached = [each.instance for each in plan.staying if not each.instance.is_absent]
-    return _members(plan.previous.owner, reached)
+    return _query_members(plan.previous.owner, reached)
 
 
-def _those(passes: Callable[[Instance], bool], instances: Sequence[Instance]) -> list[Instance]:
+def _filter_in_parallel(
+    passes: Callable[[Instance], bool], instances: Sequence[Instance]
+) -> list[Instance]:
     answers = for_each(passes, instances)
     return [each for each, answer in zip(instances, answers, strict=True) if answer]
 
@@ -98,13 +102,13 @@ def _is_up(instance: Instance) -> bool:
     except InspectionError:
         log_ignored()
         return False
-    return not reason or sudoers.is_of_password(reason)
+    return not reason or sudoers.is_password_failure(reason)
 
 
-def _members(owner: str, instances: Sequence[Instance]) -> list[ObservedMember]:
+def _query_members(owner: str, instances: Sequence[Instance]) -> list[ObservedMember]:
     """Return all members as the first answering instance sees them; empty if none answers."""
     for instance in instances:
         with ignoring(CallError):
-            answer = Agent.of(instance, owner).call("space", stdin=_NO_LOGIN)
+            answer = Agent.from_instance(instance, owner).call("space", stdin=_NO_LOGIN)
             return [decode_member(each) for each in answer.document["space"]]
     return []

@@ -12,7 +12,7 @@ from etcd_component.model import Cluster, Instance, Restore
 from etcd_component.observe.restore.restore_source import FoundBackup
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.remote_agent.calls import Agent, CallError
-from etcd_component.render.backup import stores
+from etcd_component.render.backup import store_arguments
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.restore import patroni_keys
 from etcd_component.shared.values.sizes import MIB
@@ -32,12 +32,14 @@ def with_scopes(plan: ClusterPlan, backup: FoundBackup | None) -> Cluster:
     if not wanted or wanted.done_on:
         return cluster
     found = patroni_keys.prefixes_in(Path(wanted.file)) if wanted.file else set()
-    found.update(*for_each(lambda each: _ask(cluster, wanted, each, backup), cluster.present))
+    found.update(
+        *for_each(lambda each: _read_scopes(cluster, wanted, each, backup), cluster.present)
+    )
     known = replace(wanted, scopes=tuple(sorted(found)))
     return replace(cluster, settings=replace(cluster.settings, restore=known))
 
 
-def _ask(
+def _read_scopes(
     cluster: Cluster, wanted: Restore, instance: Instance, backup: FoundBackup | None
 ) -> list[str]:
     options = ["--data", instance.data_dir]
@@ -46,10 +48,12 @@ def _ask(
     is_seed = backup is not None and backup.instance == instance.name
     if backup and is_seed and (wanted.kept or backup.entry.size <= _LARGEST):
         options += ["--source", backup.entry.name]
-        known["targets"] = stores(settings.backup, settings) if settings.backup else {}
+        known["targets"] = store_arguments(settings.backup, settings) if settings.backup else {}
         known["identities"] = [key.identity for key in wanted.keys]
     try:
-        answer = Agent.of(instance).call("restore-scopes", *options, stdin=json.dumps(known))
+        answer = Agent.from_instance(instance).call(
+            "restore-scopes", *options, stdin=json.dumps(known)
+        )
         return [*map(str, answer.document["scopes"])]
     except CallError:
         log_ignored()

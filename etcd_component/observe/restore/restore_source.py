@@ -17,13 +17,13 @@ from etcd_component.model.errors import InvalidInventory, InvalidValue
 from etcd_component.plan.restore import latest_backup
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.remote_agent.calls import Agent
-from etcd_component.render.backup import stack_id, stores
+from etcd_component.render.backup import stack_id, store_arguments
 from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.restore.kept_data import TIME_SUFFIX
-from etcd_component.shared.restore.restoring import over_quota
-from etcd_component.shared.restore.sources import LATEST, Entry, unreadable
-from etcd_component.shared.values.times import agreed_time, how_old, utc
+from etcd_component.shared.restore.restoring import find_quota_problem
+from etcd_component.shared.restore.sources import LATEST, Entry, explain_unreadable
+from etcd_component.shared.values.times import agreed_time, format_utc, how_old
 from etcd_component.ssh import client
 from etcd_component.ssh.diagnosis.failures import Failure
 from etcd_component.ssh.errors import InspectionError
@@ -47,7 +47,7 @@ class FoundBackup:
         version = f", written by etcd {entry.version}" if entry.version else ""
         # The name of a backup has its revision and its time, and the summary spells them out.
         is_backup = BackupName.parse(entry.name) is not None
-        state = "" if is_backup else f"revision {entry.revision:,} of {utc(entry.taken)}, "
+        state = "" if is_backup else f"revision {entry.revision:,} of {format_utc(entry.taken)}, "
         place = f"{entry.name} in {entry.where}, found by {self.instance}"
         return f"{place}: {state}{age}{keys}{version}"
 
@@ -90,8 +90,8 @@ def locate(plan: ClusterPlan, directory: Path) -> tuple[Cluster, FoundBackup] | 
         return None
     answers = for_each(lambda voter: _ask(cluster, wanted, voter, directory), cluster.voters)
     try:
-        copies = _copies(plan.previous, cluster, wanted, answers)
-        chosen = _on_seed(copies, plan.restore.begun_at, wanted.number)
+        copies = _find_copies(plan.previous, cluster, wanted, answers)
+        chosen = _choose_copy(copies, plan.restore.begun_at, wanted.number)
         _require_usable(cluster, wanted, chosen.entry)
     except InvalidValue as invalid:
         error = InvalidValue(
@@ -111,33 +111,35 @@ def locate(plan: ClusterPlan, directory: Path) -> tuple[Cluster, FoundBackup] | 
 
 def _ask(cluster: Cluster, wanted: Restore, voter: Instance, directory: Path) -> _Answer:
     backup = cluster.settings.backup
-    targets = stores(backup, cluster.settings) if backup and wanted.backup else {}
+    targets = store_arguments(backup, cluster.settings) if backup and wanted.backup else {}
     stdin = json.dumps({"targets": targets})
     options = "--data", voter.data_dir, "--source", wanted.backup or wanted.kept
     try:
         agent = Agent(client.prepare(voter.node.login, directory / voter.name), cluster.name)
-        found = agent.call("restore-source", *options, stdin=stdin).decoded(_Catalog)
+        found = agent.call("restore-source", *options, stdin=stdin).decode(_Catalog)
     except InspectionError as error:
         return _Answer(voter.name, failure=str(error))
     return _Answer(voter.name, found.entries, found.errors, lead=found.now - time.time())
 
 
-def _copies(
+def _find_copies(
     previous: ClusterRecord, cluster: Cluster, wanted: Restore, answers: Sequence[_Answer]
 ) -> list[FoundBackup]:
     """Return all intact copies of the backup that `from` names. Raises InvalidValue if none."""
-    if isinstance(failed := sudoers.first_of_password(each.failure for each in answers), Failure):
+    if isinstance(
+        failed := sudoers.first_password_failure(each.failure for each in answers), Failure
+    ):
         raise InvalidValue(failed.problem, failed.remedy)
     now = agreed_time(time.time(), (answer.lead for answer in answers if not answer.failure))
     found = [
         FoundBackup(answer.instance, entry, now) for answer in answers for entry in answer.entries
     ]
-    gaps = _gaps(cluster, answers)
+    gaps = _describe_gaps(cluster, answers)
     if wanted.kept:
         return _newest_kept(wanted.kept, found, gaps)
     name = wanted.backup
     if name == LATEST and found:
-        name = _latest(previous, cluster, found, gaps)
+        name = _latest_backup_name(previous, cluster, found, gaps)
     copies = [each for each in found if each.entry.name == name]
     if whole := [each for each in copies if not each.entry.fault]:
         return whole
@@ -154,7 +156,7 @@ def _faults(copies: Sequence[FoundBackup]) -> list[str]:
     return sorted(f"{instance}: {fault}" for fault, instance in by_fault.items())
 
 
-def _gaps(cluster: Cluster, answers: Sequence[_Answer]) -> list[str]:
+def _describe_gaps(cluster: Cluster, answers: Sequence[_Answer]) -> list[str]:
     """Describe the places that could not be searched.
 
     A remote target counts as searched if any one node has read it.
@@ -184,7 +186,7 @@ def _gaps(cluster: Cluster, answers: Sequence[_Answer]) -> list[str]:
     return gaps
 
 
-def _latest(
+def _latest_backup_name(
     previous: ClusterRecord, cluster: Cluster, found: Sequence[FoundBackup], gaps: Sequence[str]
 ) -> str:
     owner = previous.owner
@@ -214,20 +216,20 @@ def _newest_kept(name: str, found: Sequence[FoundBackup], gaps: Sequence[str]) -
         reasons = join("; ", doubts) or "no voter has kept it"
         raise InvalidValue(
             Text("no node can restore {name} ({reasons})", name=name, reasons=reasons),
-            _other_kept(found),
+            _advise_other_source(found),
         )
     if len({each.entry.cluster_id for each in whole} - {""}) > 1:
         doubts.append("the copies are of different clusters")
     if doubts and whole[0].entry.name != name:
         raise InvalidValue(
             Text("{name} is ambiguous: {doubts}", name=name, doubts=join("; ", doubts)),
-            _other_kept(whole),
+            _advise_other_source(whole),
         )
     highest = max(each.entry.revision for each in whole)
     return [each for each in whole if each.entry.revision == highest]
 
 
-def _other_kept(found: Sequence[FoundBackup]) -> str:
+def _advise_other_source(found: Sequence[FoundBackup]) -> str:
     listed = ", ".join(
         f"{each.entry.name} (on {each.instance}, revision {each.entry.revision})"
         for each in found
@@ -238,7 +240,7 @@ def _other_kept(found: Sequence[FoundBackup]) -> str:
     return Text("set `from` to a backup; {etcd-cluster:backups} lists them")
 
 
-def _on_seed(copies: Sequence[FoundBackup], seed: str, number: int) -> FoundBackup:
+def _choose_copy(copies: Sequence[FoundBackup], seed: str, number: int) -> FoundBackup:
     """Return the first copy, or the seed's copy if the restore has begun. Raises InvalidValue.
 
     A restore that has begun must stay on its node, which may already have switched to the restored
@@ -254,11 +256,11 @@ def _on_seed(copies: Sequence[FoundBackup], seed: str, number: int) -> FoundBack
 
 
 def _require_usable(cluster: Cluster, wanted: Restore, backup: Entry) -> None:
-    if reason := unreadable(backup.name, backup.version, cluster.settings.version):
+    if reason := explain_unreadable(backup.name, backup.version, cluster.settings.version):
         raise InvalidValue(
             reason, Text("set {etcd_version} to {version} or newer", version=backup.version)
         )
-    if excess := over_quota(backup.name, backup.size, cluster.settings.quota_bytes):
+    if excess := find_quota_problem(backup.name, backup.size, cluster.settings.quota_bytes):
         raise InvalidValue(excess.problem, excess.fix)
     known = {key.recipient for key in wanted.keys}
     if backup.recipients and known.isdisjoint(backup.recipients):

@@ -45,30 +45,30 @@ def build_plan(previous: ClusterRecord, cluster: Cluster, trust: TrustPlan) -> C
     )
 
 
-def ordinary_ca(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_ordinary_ca(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse an update in which a member could take an ordinary certificate for a login."""
     settings, ordinary = plan.cluster.settings, plan.pki.trust.ordinary
     runs = bool(plan.previous.members or settings.adopt)
     if plan.access.cert_logins.turns_on and runs:
-        if ordinary or not all(map(are_for_logins, _installed(plan))):
-            yield _not_yet(plan)
+        if ordinary or not all(map(are_for_logins, _installed_cas(plan))):
+            yield _rotate_first_problem(plan)
     elif ordinary and settings.allows_cert_logins:
-        yield _unfit(plan, ordinary[0])
+        yield _unfit_ca_problem(plan, ordinary[0])
 
 
-def shared_ca(stack: StackPlan) -> Iterator[Problem]:
+def refuse_shared_ca(stack: StackPlan) -> Iterator[Problem]:
     """Refuse a CA with which another cluster of the configuration issues logins."""
     for plan in stack.clusters:
-        yield from _shared_with(plan, stack.configuration.clusters)
+        yield from _refuse_ca_shared_with(plan, stack.configuration.clusters)
 
 
-def ca_of_other_calls(stack: StackPlan) -> Iterator[Problem]:
+def refuse_ca_of_other_calls(stack: StackPlan) -> Iterator[Problem]:
     """Refuse a CA that also issues logins for a separately loaded cluster of the program."""
     for plan in stack.clusters:
-        yield from _shared_with(plan, stack.run.declared)
+        yield from _refuse_ca_shared_with(plan, stack.run.declared)
 
 
-def _shared_with(plan: ClusterPlan, clusters: Iterable[Cluster]) -> Iterator[Problem]:
+def _refuse_ca_shared_with(plan: ClusterPlan, clusters: Iterable[Cluster]) -> Iterator[Problem]:
     settings = plan.cluster.settings
     if not (settings.allows_cert_logins and EXTERNAL in settings.authorities):
         return
@@ -91,7 +91,7 @@ def _shared_with(plan: ClusterPlan, clusters: Iterable[Cluster]) -> Iterator[Pro
             )
 
 
-def only_prepared(plan: ClusterPlan) -> Iterator[Problem]:
+def warn_if_only_prepared(plan: ClusterPlan) -> Iterator[Problem]:
     """Name the next step while the setting is `prepare`, which by itself changes nothing."""
     if plan.cluster.settings.cert_logins == PREPARE:
         step = by_hand(Action.OTHER, _next_step(plan))
@@ -117,14 +117,14 @@ def _next_step(plan: ClusterPlan) -> str:
     )
 
 
-def _installed(plan: ClusterPlan) -> set[str]:
+def _installed_cas(plan: ClusterPlan) -> set[str]:
     """Return the PEM of the CAs that a member may have on its disk before the update."""
     previous = plan.previous
-    on_nodes = {previous.of(each.name).pki.get("ca.crt", "") for each in plan.present}
+    on_nodes = {previous.instance(each.name).pki.get("ca.crt", "") for each in plan.present}
     return {*on_nodes, previous.pki.bundle, *previous.pki.signers} - {""}
 
 
-def _not_yet(plan: ClusterPlan) -> Problem:
+def _rotate_first_problem(plan: ClusterPlan) -> Problem:
     problem = Coded(
         "cert-logins-before-ca-rotation",
         "{etcd_cert_logins} cannot be true while members trust a CA that was made without it:"
@@ -151,7 +151,7 @@ def _not_yet(plan: ClusterPlan) -> Problem:
     return Problem(plan.place, problem, fix)
 
 
-def _unfit(plan: ClusterPlan, authority: Authority) -> Problem:
+def _unfit_ca_problem(plan: ClusterPlan, authority: Authority) -> Problem:
     if authority == EXTERNAL:
         return Problem(
             plan.place,

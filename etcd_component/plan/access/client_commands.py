@@ -32,38 +32,38 @@ class ClientCommands:
     """The cluster's name; empty for the only cluster of a stack."""
 
     @classmethod
-    def of(cls, stack: StackPlan, plan: ClusterPlan) -> Self:
+    def from_plan(cls, stack: StackPlan, plan: ClusterPlan) -> Self:
         """Return the commands for one cluster of an update."""
         names = {each.cluster for each in stack.previous.instances.values()}
         names |= {each.name for each in (*stack.run.declared, *stack.configuration.clusters)}
         return cls(stack.run.stack, plan.cluster.name if names - {plan.cluster.name} else "")
 
-    def write(self, client: str, kind: str) -> str:
+    def write_command(self, client: str, kind: str) -> str:
         """Return the command line that writes the files of a client."""
         words = [*filter(None, [self.stack]), client, f"./{client}"]
         words += ["--at", _DIRECTORIES[kind]] if kind in _DIRECTORIES else []
         words += ["--cluster", self.cluster] if self.cluster else []
         return shlex.join(["etcd-cluster", "client", *words])
 
-    def confirm(self, client: str) -> str:
+    def confirm_command(self, client: str) -> str:
         """Return the command line by which the user reports a client's files as replaced."""
         words = [*filter(None, [self.stack]), client]
         words += ["--cluster", self.cluster] if self.cluster else []
         return shlex.join(["etcd-cluster", "client-replaced", *words])
 
-    def install(self, clients: Sequence[str]) -> str:
+    def install_advice(self, clients: Sequence[str]) -> str:
         """Return advice to give each Patroni its client's files. `clients` must not be empty."""
         first, *others = clients
         likewise = f"; likewise for {some_of(others)}" if others else ""
         return Text(
             "write its files with {write} (keep any other `--at` that you use{likewise}),"
             " {install}",
-            write=mention(self.write(first, PATRONI)),
+            write=mention(self.write_command(first, PATRONI)),
             likewise=likewise,
             install=INSTALL,
         )
 
-    def renew(self, plan: ClusterPlan, scopes: Sequence[Scope]) -> str:
+    def renewal_advice(self, plan: ClusterPlan, scopes: Sequence[Scope]) -> str:
         """Return advice to replace the certificates on the database servers of `scopes`."""
         clients = [
             each.name
@@ -73,15 +73,19 @@ class ClientCommands:
             and any(s.prefix.startswith(each.permission.key) for s in scopes)
         ]
         own = "replace the files that `cacert`, `cert` and `key` name on each database server"
-        by_hand = self.install(clients) if clients else own
-        steps = (_REDELIVER if coverage.delivering(plan, s.prefix) else by_hand for s in scopes)
+        by_hand = self.install_advice(clients) if clients else own
+        steps = (
+            _REDELIVER if coverage.delivering_clients(plan, s.prefix) else by_hand for s in scopes
+        )
         words = "for Patroni, " + join("; also ", dict.fromkeys(steps))
-        if subject := vip_manager(plan, scopes, only_by_hand=True):
+        if subject := name_vip_manager(plan, scopes, only_by_hand=True):
             words += f". {subject} needs its current files too, and a restart, {AFTER_LEADER}"
         return words
 
 
-def vip_manager(plan: ClusterPlan, scopes: Sequence[Scope], *, only_by_hand: bool = False) -> str:
+def name_vip_manager(
+    plan: ClusterPlan, scopes: Sequence[Scope], *, only_by_hand: bool = False
+) -> str:
     """Return the subject of a sentence on vip-manager; empty if these scopes have none."""
     settings = plan.cluster.settings
     prefixes = tuple(each.prefix for each in scopes)

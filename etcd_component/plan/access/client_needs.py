@@ -24,7 +24,7 @@ def build_plan(plan: ClusterPlan) -> Iterator[ClientNeed]:
     # These are signs of programs whose kind the inventory does not name.
     has_others = bool(settings.users or settings.pigsty_paths or plan.adoption)
     unknown = _KINDS | {table.VIP_MANAGER} if may_have_vip_manager(plan) else _KINDS
-    found = [*_needs(plan), *_of_cert_logins(plan)]
+    found = [*_needs(plan), *_cert_login_needs(plan)]
     if _takes_access(plan, {need for need, _ in found}):
         found.append((table.LOST_ACCESS, ()))
     for need, logins in found:
@@ -78,15 +78,15 @@ def _needs(plan: ClusterPlan) -> Iterator[_Found]:
         elif settings.requires_login and not adopting.auth:
             yield table.AUTHENTICATION, ()
     else:
-        yield from ((need, ()) for need in _of_members(plan))
-        yield from _of_certificates(plan)
-        yield from _of_revocations(plan)
-        yield from _of_users(plan)
+        yield from ((need, ()) for need in _member_needs(plan))
+        yield from _certificate_needs(plan)
+        yield from _revocation_needs(plan)
+        yield from _user_needs(plan)
     if settings.unmanaged_access == "remove" and plan.access.switches_pruning:
         yield table.PRUNING, ()
 
 
-def _of_members(plan: ClusterPlan) -> Iterator[table.Need]:
+def _member_needs(plan: ClusterPlan) -> Iterator[table.Need]:
     previous, cluster, settings = plan.previous, plan.cluster, plan.cluster.settings
     if plan.access.turns_on_auth:
         yield table.AUTHENTICATION
@@ -94,7 +94,7 @@ def _of_members(plan: ClusterPlan) -> Iterator[table.Need]:
         running = filter(None, (previous.version_of(each) for each in cluster.present))
         if any(map(lists_members_without_login, running)):
             yield table.STRICTER_LOGINS
-    voters = (each for each in map(previous.of, previous.members) if not each.is_learner)
+    voters = (each for each in map(previous.instance, previous.members) if not each.is_learner)
     former = {each.client_url for each in voters if not each.is_removed_as_lost} - {""}
     # A destroy that is taken back has deleted the records of members that still serve.
     if former and not plan.unfinished_destroy and former != {*cluster.client_urls}:
@@ -105,7 +105,7 @@ def _of_members(plan: ClusterPlan) -> Iterator[table.Need]:
         yield table.NARROWER_TLS
 
 
-def _of_certificates(plan: ClusterPlan) -> Iterator[_Found]:
+def _certificate_needs(plan: ClusterPlan) -> Iterator[_Found]:
     if plan.pki.replaces_expired_ca:
         yield table.EXPIRED_CA, ()
         return
@@ -127,18 +127,20 @@ def _of_certificates(plan: ClusterPlan) -> Iterator[_Found]:
 
 def _reissued_clients(plan: ClusterPlan) -> list[str]:
     """Return the clients that get a new certificate, while the former one keeps working."""
-    cut_off = {*plan.pki.revocations.locked_out, *_switching(plan)}
+    cut_off = {*plan.pki.revocations.locked_out, *_switching_clients(plan)}
     clients = plan.pki.certificates.clients
     return [name for name, each in clients.items() if each.reissue and name not in cut_off]
 
 
-def _switching(plan: ClusterPlan) -> list[str]:
+def _switching_clients(plan: ClusterPlan) -> list[str]:
     return [client.name for client in plan.access.switching_clients]
 
 
-def _of_revocations(plan: ClusterPlan) -> Iterator[_Found]:
+def _revocation_needs(plan: ClusterPlan) -> Iterator[_Found]:
     revocations = plan.pki.revocations
-    if with_same_login := [name for name in revocations.locked_out if name not in _switching(plan)]:
+    if with_same_login := [
+        name for name in revocations.locked_out if name not in _switching_clients(plan)
+    ]:
         yield table.LOCKOUT, with_same_login
     if revocations.ending:
         yield table.ENDED_CERTIFICATES, revocations.ending
@@ -147,11 +149,11 @@ def _of_revocations(plan: ClusterPlan) -> Iterator[_Found]:
         yield table.REVOCATION, ()
 
 
-def _of_users(plan: ClusterPlan) -> Iterator[_Found]:
+def _user_needs(plan: ClusterPlan) -> Iterator[_Found]:
     access, timers = plan.access, {backup.USER, defrag.USER}
     if users := [name for name in access.password_changes if name not in timers]:
         yield table.PASSWORD, users
-    if switching := _switching(plan):
+    if switching := _switching_clients(plan):
         yield table.OTHER_LOGIN, switching
     if access.root.changes:
         yield table.ROOT_PASSWORD, ()
@@ -163,7 +165,7 @@ def _of_users(plan: ClusterPlan) -> Iterator[_Found]:
         yield table.REMOVED_USER, removed
 
 
-def _of_cert_logins(plan: ClusterPlan) -> Iterator[_Found]:
+def _cert_login_needs(plan: ClusterPlan) -> Iterator[_Found]:
     """Find the ways in which a former certificate may log in despite the revocation list."""
     logins, revocations = plan.access.cert_logins, plan.pki.revocations
     ended_before = plan.previous.pki.revocations.ended

@@ -8,7 +8,7 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy
 from etcd_component.model import Cluster, resource_names
-from etcd_component.model.expiry import described_end, expires_soon
+from etcd_component.model.expiry import describe_expiry, expires_soon
 from etcd_component.model.words import some_of
 from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.pki.revocations import serials_of
@@ -53,7 +53,7 @@ def build_plan(previous: ClusterRecord, cluster: Cluster, issued: Certificates) 
         if client.delivery or not has_files:
             continue
         known = pki.former_files.get(client.name, FormerFiles())
-        reissued = _current(previous, client.name) if certificate.reissue else ()
+        reissued = _current_certificate(previous, client.name) if certificate.reissue else ()
         files = FormerFiles(
             tuple(dict.fromkeys((*known.endpoints, *replaced))),
             tuple(dict.fromkeys((*known.certificates, *reissued))),
@@ -63,24 +63,24 @@ def build_plan(previous: ClusterRecord, cluster: Cluster, issued: Certificates) 
     return FormerFilesPlan(by_client, changes=by_client != pki.former_files)
 
 
-def recorded(record: ClusterRecord) -> Mapping[str, OutdatedFiles]:
+def find_outdated(record: ClusterRecord) -> Mapping[str, OutdatedFiles]:
     """Return the clients that may have other files than those of the state."""
     pki, found = record.pki, {}
     for name, files in pki.former_files.items():
-        current = pki.issued(name).current
+        current = pki.issued_to(name).current
         former = tuple(each for each in files.certificates if each.serial != current)
-        outdated = _compared(
+        outdated = _compare(
             FormerFiles(files.endpoints, former),
             _installed_endpoints(record) or record.endpoints,
             pki.bundle,
-            _revoked(pki, pki.revocations),
+            _revoked_serials(pki, pki.revocations),
         )
         if outdated.endpoints or former:
             found[name] = outdated
     return found
 
 
-def about_to_fail(stack: StackPlan) -> Iterator[Problem]:
+def warn_of_failing_files(stack: StackPlan) -> Iterator[Problem]:
     """Warn of former files that have no endpoint left, or whose certificate ends soon."""
     for plan in stack.clusters:
         alike: dict[tuple[str, bool], list[str]] = {}
@@ -97,7 +97,7 @@ def about_to_fail(stack: StackPlan) -> Iterator[Problem]:
                     clients=subject,
                     files=text,
                 ),
-                _remedy(ClientCommands.of(stack, plan), plan, names),
+                _remedy(ClientCommands.from_plan(stack, plan), plan, names),
                 is_warning=True,
                 rank=Rank.MINOR if is_minor else Rank.URGENT,
                 separator=". Fix: ",
@@ -111,7 +111,9 @@ def _dangers(plan: ClusterPlan, files: FormerFiles) -> Iterator[tuple[str, bool]
     # same subject and key.
     renewed = (pki.ca(each.number).pem for each in trust.generated if each.is_renewed)
     bundle = "\n".join([*trust.pems.values(), *renewed])
-    after = _compared(files, plan.cluster.endpoints, bundle, _revoked(pki, plan.pki.revocations))
+    after = _compare(
+        files, plan.cluster.endpoints, bundle, _revoked_serials(pki, plan.pki.revocations)
+    )
     if after.is_stranded:
         is_now = any({*each} & {*after.endpoints} for each in _endpoints_before(plan.previous))
         fate = "this update removes the last of them" if is_now else "none of them is left"
@@ -128,7 +130,7 @@ def _dangers(plan: ClusterPlan, files: FormerFiles) -> Iterator[tuple[str, bool]
             Coded(
                 "former-certificate-expiring",
                 "a former certificate that {ends}",
-                ends=described_end(after.end, plan.now),
+                ends=describe_expiry(after.end, plan.now),
             ),
             False,
         )
@@ -138,14 +140,14 @@ def _remedy(commands: ClientCommands, plan: ClusterPlan, names: list[str]) -> Re
     first = next(each for each in plan.cluster.settings.clients if each.name == names[0])
     return Remedy(
         "after this update, run {write}, {copy}, and then run {confirm}{others}",
-        write=Command(commands.write(first.name, first.kind)),
+        write=Command(commands.write_command(first.name, first.kind)),
         copy=Manual(Action.OTHER, "replace the files on each machine of the client"),
-        confirm=Command(commands.confirm(first.name)),
+        confirm=Command(commands.confirm_command(first.name)),
         others="; likewise for the others" if names[1:] else "",
     )
 
 
-def _compared(
+def _compare(
     files: FormerFiles, endpoints: Collection[str], bundle: str, revoked: Collection[str]
 ) -> OutdatedFiles:
     others = [each for each in files.endpoints if {*each} != {*endpoints}]
@@ -175,11 +177,11 @@ def _endpoints_before(previous: ClusterRecord) -> list[tuple[str, ...]]:
 
 def _installed_endpoints(record: ClusterRecord) -> tuple[str, ...]:
     """Return the voters' endpoints, or none if a destroy has deleted any voter's record."""
-    urls = [each.client_url for each in map(record.of, record.present) if not each.is_learner]
+    urls = [each.client_url for each in map(record.instance, record.present) if not each.is_learner]
     return tuple(url.removeprefix("https://") for url in urls) if all(urls) else ()
 
 
-def _current(record: ClusterRecord, client: str) -> Iterator[FormerCertificate]:
+def _current_certificate(record: ClusterRecord, client: str) -> Iterator[FormerCertificate]:
     issued = record.pki.certificate(resource_names.client(record.name, client))
     if own := certificates.first(issued.pem):
         cas = certificates.parse(issued.chain or record.pki.bundle)
@@ -188,7 +190,7 @@ def _current(record: ClusterRecord, client: str) -> Iterator[FormerCertificate]:
         yield FormerCertificate(f"{own.serial:x}", end, _digest(ca) if ca else "")
 
 
-def _revoked(pki: PkiRecord, revocations: Revocations | RevocationPlan) -> set[str]:
+def _revoked_serials(pki: PkiRecord, revocations: Revocations | RevocationPlan) -> set[str]:
     listed = {serial for entry in revocations.labels for serial in serials_of(pki, entry)}
     return listed.union(*revocations.ended.values())
 

@@ -15,7 +15,7 @@ _TIMERS: Final = {backup.USER: Text("{etcd_backup}"), defrag.USER: Text("{etcd_d
 """The parameter that declares each timer's user."""
 
 
-def lowered(plan: ClusterPlan) -> Iterator[Problem]:
+def warn_if_lowered(plan: ClusterPlan) -> Iterator[Problem]:
     """Warn of each generation that is lower than in the state."""
     for counter, number, recorded in _counters(plan):
         if number < recorded:

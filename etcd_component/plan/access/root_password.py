@@ -33,7 +33,7 @@ def build_plan(previous: ClusterRecord, cluster: Cluster) -> RootPasswordPlan:
     )
 
 
-def unknown_password(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_unknown_password(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse an update that would not know root's current password."""
     previous, cluster = plan.previous, plan.cluster
     if adopted_cluster.is_undecided(previous, cluster):
@@ -41,9 +41,9 @@ def unknown_password(plan: ClusterPlan) -> Iterator[Problem]:
         return
     number = cluster.settings.root_password_generation
     if previous.is_formed and max(number - 1, 1) not in previous.access.root_passwords:
-        yield unknown_former(cluster)
+        yield unknown_former_problem(cluster)
     current = recorded(previous, cluster)
-    if current and (problem := unannounced_change(cluster, current)):
+    if current and (problem := check_against_current(cluster, current)):
         yield problem
 
 
@@ -52,7 +52,7 @@ def recorded(previous: ClusterRecord, cluster: Cluster) -> str:
     return previous.access.root_passwords.get(cluster.settings.root_password_generation, "")
 
 
-def unknown_former(cluster: Cluster) -> Problem:
+def unknown_former_problem(cluster: Cluster) -> Problem:
     """Return the refusal for a cluster whose root never had the previous generation's password."""
     number = cluster.settings.root_password_generation
     return Problem(
@@ -74,7 +74,7 @@ def unknown_former(cluster: Cluster) -> Problem:
     )
 
 
-def unchanged(cluster: Cluster, *, is_recorded: bool) -> Problem:
+def unchanged_warning(cluster: Cluster, *, is_recorded: bool) -> Problem:
     """Return the warning that a generation has the same password as the previous one.
 
     If the state has the generation already (`is_recorded`), its password is fixed, so the advice is
@@ -98,7 +98,7 @@ def unchanged(cluster: Cluster, *, is_recorded: bool) -> Problem:
     )
 
 
-def unannounced_change(cluster: Cluster, current: str) -> Problem | None:
+def check_against_current(cluster: Cluster, current: str) -> Problem | None:
     """Return a refusal if the configured password differs from its generation's `current` one."""
     settings, number = cluster.settings, cluster.settings.root_password_generation
     if settings.root_password not in (None, current):

@@ -33,7 +33,7 @@ def build_plan(
     switches_pruning = previous.access.prunes != (cluster.settings.unmanaged_access == "remove")
     differs = any(before.get(kind, {}) != after[kind] for kind in ("users", "roles"))
     differs = differs or _has_other_grants(previous, cluster)
-    dropped = tuple(_dropped(previous, after))
+    dropped = tuple(_find_dropped(previous, after))
     former = (
         AccessEntry(kind, declared_name(name) if kind == "user" else name) for kind, name in dropped
     )
@@ -41,16 +41,18 @@ def build_plan(
         root=root,
         cert_logins=logins,
         turns_on_auth=cluster.settings.requires_login and previous.adoption.is_auth_off,
-        created=_grouped((each for each in new if each not in old), clients),
-        changed=_grouped((each for each in new if each in old and old[each] != new[each]), clients),
-        removed=_grouped((each for each in former if each not in new), _clients(before)),
+        created=_group_by_client((each for each in new if each not in old), clients),
+        changed=_group_by_client(
+            (each for each in new if each in old and old[each] != new[each]), clients
+        ),
+        removed=_group_by_client((each for each in former if each not in new), _clients(before)),
         dropped=dropped,
         switching_clients=tuple(_switching_clients(before, cluster)),
         password_changes=(*generated, *edited),
         has_uncompared_passwords=any(given.get(name) is None for name in configured),
         restricted_users=tuple(_restricted_users(before, after)),
         restricts_roles=any(
-            _loses(_permissions(before, [role]), _permissions(after, [role]))
+            _loses_permissions(_permissions(before, [role]), _permissions(after, [role]))
             for role in before.get("roles", ())
         ),
         switches_pruning=switches_pruning,
@@ -98,7 +100,9 @@ def _clients(document: _Document) -> set[str]:
     return alike.union(document.get("clients", ()))
 
 
-def _grouped(entries: Iterable[AccessEntry], clients: Collection[str]) -> tuple[AccessEntry, ...]:
+def _group_by_client(
+    entries: Iterable[AccessEntry], clients: Collection[str]
+) -> tuple[AccessEntry, ...]:
     """Replace the user and the role of each client with that client, and sort by kind."""
     merged = (
         AccessEntry("client", each.name) if each.name in clients else each for each in entries
@@ -106,7 +110,7 @@ def _grouped(entries: Iterable[AccessEntry], clients: Collection[str]) -> tuple[
     return tuple(sorted(dict.fromkeys(merged), key=lambda each: each.kind))
 
 
-def _dropped(previous: ClusterRecord, after: _Document) -> Iterator[AccessEntry]:
+def _find_dropped(previous: ClusterRecord, after: _Document) -> Iterator[AccessEntry]:
     for kind in ("user", "role"):
         listed = previous.declared.get(f"{kind}s", ())
         for name in dict.fromkeys((*listed, *previous.access.managed.get(kind, ()))):
@@ -150,11 +154,13 @@ def _newly_generated(previous: ClusterRecord, cluster: Cluster) -> list[str]:
 def _restricted_users(before: _Document, after: _Document) -> Iterator[str]:
     for user, former in before.get("users", {}).items():
         roles = after["users"].get(user)
-        if roles is not None and _loses(_permissions(before, former), _permissions(after, roles)):
+        if roles is not None and _loses_permissions(
+            _permissions(before, former), _permissions(after, roles)
+        ):
             yield user
 
 
-def _loses(before: Iterable[Permission], after: Iterable[Permission]) -> bool:
+def _loses_permissions(before: Iterable[Permission], after: Iterable[Permission]) -> bool:
     new = [*after]
     return not all(any(_includes(each, former) for each in new) for former in {*before} - {*new})
 

@@ -55,7 +55,7 @@ def from_record(previous: ClusterRecord, cluster: Cluster) -> Cluster:
     adoption = previous.adoption.found
     if adoption is None or not previous.adoption.has_begun:
         return cluster
-    return _completed(cluster, adoption, has_auth=not previous.adoption.is_auth_off)
+    return _with_adoption(cluster, adoption, has_auth=not previous.adoption.is_auth_off)
 
 
 def from_inspection(cluster: Cluster, members: Sequence[Found]) -> Cluster:
@@ -78,10 +78,10 @@ def from_inspection(cluster: Cluster, members: Sequence[Found]) -> Cluster:
     revealed = (found.access.root_password for found in members)
     password = settings.root_password or next(filter(None, revealed), None)
     cluster = replace(cluster, settings=replace(settings, root_password=password))
-    return _completed(cluster, adoption, has_auth=adoption.auth)
+    return _with_adoption(cluster, adoption, has_auth=adoption.auth)
 
 
-def _completed(cluster: Cluster, adoption: Adoption, *, has_auth: bool) -> Cluster:
+def _with_adoption(cluster: Cluster, adoption: Adoption, *, has_auth: bool) -> Cluster:
     settings = cluster.settings
     is_pigsty = adoption.origin == PIGSTY
     settings = replace(
@@ -133,7 +133,7 @@ def is_changing_version(members: Collection[Found]) -> bool:
     return differs and all(found.installed for found in members)
 
 
-def ending_version_change(cluster: Cluster, members: Collection[Found]) -> Cluster:
+def with_version_change_finished(cluster: Cluster, members: Collection[Found]) -> Cluster:
     """Return the cluster for an adoption that brings all members to the declared version.
 
     Raises InvalidValue unless etcd's cluster version is the declared minor version. A change to
@@ -142,11 +142,11 @@ def ending_version_change(cluster: Cluster, members: Collection[Found]) -> Clust
     settings, oldest = cluster.settings, oldest_version(members)
     known = [*filter(None, (found.cluster_version for found in members)), oldest]
     minor = minor_of(min(known, key=numbers))
-    decision = table.during(Operation.ADOPTION, minor_change(minor, settings.minor))
+    decision = table.decide_during(Operation.ADOPTION, minor_change(minor, settings.minor))
     if settings.minor != minor and decision.is_refused:
         raise InvalidValue(
             f"a change of its version is half done, and the cluster is at etcd {minor}",
-            decision.named(
+            decision.append_rule(
                 Text(
                     "set {etcd_version} to {release}, and change it after the adoption",
                     release=oldest if minor_of(oldest) == minor else f"a release of {minor}",

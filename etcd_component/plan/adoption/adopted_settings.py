@@ -13,15 +13,15 @@ from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.pki import certificates
 
 
-def unsupported_edits(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_unsupported_edits(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse edits that turn authentication off, or need a certificate that cannot be issued."""
     # When an adoption begins, its inspection compares the inventory with the members.
     if not plan.cluster.settings.adopt or plan.previous.adoption.has_begun:
-        yield from _auth(plan)
-        yield from _certificates(plan)
+        yield from _refuse_auth_off(plan)
+        yield from _refuse_missing_ca_key(plan)
 
 
-def _auth(plan: ClusterPlan) -> Iterator[Problem]:
+def _refuse_auth_off(plan: ClusterPlan) -> Iterator[Problem]:
     if not (plan.cluster.settings.requires_login or plan.previous.adoption.is_auth_off):
         yield Problem(
             plan.place,
@@ -38,7 +38,7 @@ def _auth(plan: ClusterPlan) -> Iterator[Problem]:
         )
 
 
-def _certificates(plan: ClusterPlan) -> Iterator[Problem]:
+def _refuse_missing_ca_key(plan: ClusterPlan) -> Iterator[Problem]:
     cluster = plan.cluster
     if not cluster.settings.keeps_certificates:
         return
@@ -61,11 +61,14 @@ def _certificates(plan: ClusterPlan) -> Iterator[Problem]:
                 "no certificate can be issued for {new} without {etcd_ca_key}",
                 new=join_words(new),
             ),
-            by_hand(Action.OTHER, Text("set it as a secret, or {rotate}", rotate=_rotate(cluster))),
+            by_hand(
+                Action.OTHER,
+                Text("set it as a secret, or {rotate}", rotate=_rotation_advice(cluster)),
+            ),
         )
 
 
-def authentication_is_off(plan: ClusterPlan) -> Iterator[Problem]:
+def warn_if_auth_is_off(plan: ClusterPlan) -> Iterator[Problem]:
     """Warn in every preview and update until authentication is on."""
     if not plan.cluster.settings.requires_login:
         text = Coded(
@@ -81,7 +84,7 @@ def authentication_is_off(plan: ClusterPlan) -> Iterator[Problem]:
         yield Problem(plan.place, text, remedy, is_warning=True, separator=". ")
 
 
-def expiring_certificates(plan: ClusterPlan) -> Iterator[Problem]:
+def warn_of_expiring_certificates(plan: ClusterPlan) -> Iterator[Problem]:
     """Warn of kept certificates that are due for a renewal, which needs the key of their CA."""
     settings = plan.cluster.settings
     kept = plan.previous.pki.kept_certificates if settings.keeps_certificates else {}
@@ -101,12 +104,12 @@ def expiring_certificates(plan: ClusterPlan) -> Iterator[Problem]:
         remedy = Remedy(
             "set {key}, or {rotate}",
             key=Edit("etcd_ca_key", EditKind.SET),
-            rotate=_rotate(plan.cluster),
+            rotate=_rotation_advice(plan.cluster),
         )
         yield Problem(plan.place, text, remedy, is_warning=True, separator=". Fix: ")
 
 
-def _rotate(cluster: Cluster) -> str:
+def _rotation_advice(cluster: Cluster) -> str:
     issuer = cluster.settings.issuer
     return Text(
         "let all clients trust CA {issuer} (the output ca_cert) and set {etcd_ca_signing:{issuer}}",

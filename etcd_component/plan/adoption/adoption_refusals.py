@@ -15,20 +15,20 @@ from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
 
 
-def ruled_out(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_from_state(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse the edits that the state alone rules out, without observing the nodes."""
     previous = plan.previous
     recorded = previous.adoption.found
     if recorded and previous.adoption.is_finished:
-        yield from _finished(plan, recorded)
+        yield from _refuse_after_adoption(plan, recorded)
         return
     if plan.cluster.settings.adopt and not recorded:
-        yield from _own_cluster(plan)
+        yield from _refuse_own_cluster(plan)
     if adopted_cluster.is_undecided(previous, plan.cluster):
-        yield from _lost(plan)
+        yield from _refuse_lost_members(plan)
 
 
-def _own_cluster(plan: ClusterPlan) -> Iterator[Problem]:
+def _refuse_own_cluster(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse to adopt a cluster that this stack has created, or has begun to create."""
     if plan.previous.members or plan.unfinished_destroy:
         yield Problem(
@@ -44,7 +44,7 @@ def _own_cluster(plan: ClusterPlan) -> Iterator[Problem]:
             ),
         )
     elif claimed := [
-        each.name for each in plan.cluster.present if plan.previous.of(each.name).claim
+        each.name for each in plan.cluster.present if plan.previous.instance(each.name).claim
     ]:
         yield Problem(
             plan.place,
@@ -61,9 +61,12 @@ def _own_cluster(plan: ClusterPlan) -> Iterator[Problem]:
         )
 
 
-def _lost(plan: ClusterPlan) -> Iterator[Problem]:
+def _refuse_lost_members(plan: ClusterPlan) -> Iterator[Problem]:
     lost = [each.name for each in plan.cluster.instances if each.lost]
-    if lost and (decision := table.during(Operation.ADOPTION, Operation.REMOVE_LOST)).is_refused:
+    if (
+        lost
+        and (decision := table.decide_during(Operation.ADOPTION, Operation.REMOVE_LOST)).is_refused
+    ):
         yield Problem(
             plan.place,
             Coded(
@@ -71,7 +74,7 @@ def _lost(plan: ClusterPlan) -> Iterator[Problem]:
                 "only running members can be adopted, but {etcd_lost} is set for {names}",
                 names=join_words(lost),
             ),
-            decision.named(
+            decision.append_rule(
                 by_hand(
                     Action.OTHER,
                     Text(
@@ -82,7 +85,7 @@ def _lost(plan: ClusterPlan) -> Iterator[Problem]:
         )
 
 
-def _finished(plan: ClusterPlan, recorded: Adoption) -> Iterator[Problem]:
+def _refuse_after_adoption(plan: ClusterPlan, recorded: Adoption) -> Iterator[Problem]:
     settings = plan.cluster.settings
     if settings.adopt not in (None, recorded.cluster_id):
         yield Problem(
@@ -98,7 +101,9 @@ def _finished(plan: ClusterPlan, recorded: Adoption) -> Iterator[Problem]:
                 edit=Edit("etcd_adopt", EditKind.DELETE),
             ),
         )
-    new = [each.name for each in plan.cluster.present if not plan.previous.of(each.name).binary]
+    new = [
+        each.name for each in plan.cluster.present if not plan.previous.instance(each.name).binary
+    ]
     if new and settings.install in {"archive", "upload"} and not settings.archive_sha256:
         yield Problem(
             plan.place,
@@ -108,5 +113,5 @@ def _finished(plan: ClusterPlan, recorded: Adoption) -> Iterator[Problem]:
                 version=settings.version,
                 names=join_words(new),
             ),
-            releases.how_to_add(settings.version),
+            releases.missing_checksums_remedy(settings.version),
         )

@@ -30,7 +30,7 @@ def with_upgrade(cluster: Cluster, members: Collection[Found]) -> Cluster:
         former = "" if oldest == settings.version else oldest
         adoption = replace(settings.adoption, version=settings.version, upgraded_from=former)
         return replace(cluster, settings=replace(settings, adoption=adoption))
-    proposed = running_release.proposed(members)
+    proposed = running_release.propose(members)
     if proposed == oldest:
         return cluster
     first = f", but {clients.BEFORE_UPGRADE}" if lists_members_without_login(oldest) else ""
@@ -60,4 +60,4 @@ def problems(settings: Settings, found: Found) -> Iterator[MachineFinding]:
         )
     elif not settings.archive_sha256:
         problem = f"the adoption upgrades etcd to {version}, whose checksum is unknown"
-        yield MachineFinding(problem, releases.how_to_add(version))
+        yield MachineFinding(problem, releases.missing_checksums_remedy(version))

@@ -9,7 +9,7 @@ from etcd_component.model import Cluster, Instance
 from etcd_component.render import yaml_text
 from etcd_component.render.configuration import etcd_config
 from etcd_component.shared.adoption import settings as flags
-from etcd_component.shared.adoption.adoption import listener
+from etcd_component.shared.adoption.adoption import bind_address
 from etcd_component.shared.adoption.found import Found
 
 UNSET: Final = "unset"
@@ -27,10 +27,10 @@ def changes(found: Found, cluster: Cluster, instance: Instance) -> dict[str, str
     the same value is no change, nor is a default of etcd that becomes explicit.
     """
     minor = minor_of(found.version)
-    rendered = flags.of_file(yaml_text.load(etcd_config(cluster, instance)))
+    rendered = flags.from_file(yaml_text.load(etcd_config(cluster, instance)))
     running = {**found.settings, "name": found.name, "data-dir": found.data_dir}
     running["initial-advertise-peer-urls"] = ",".join(found.peer_urls)
-    before, after = (_comparable(settings, minor) for settings in (running, rendered))
+    before, after = (_normalize(settings, minor) for settings in (running, rendered))
     return {
         name: f"{before.get(name, UNSET)} -> {after.get(name, UNSET)}"
         for name in sorted(before.keys() | after.keys())
@@ -38,11 +38,11 @@ def changes(found: Found, cluster: Cluster, instance: Instance) -> dict[str, str
     }
 
 
-def _comparable(settings: Mapping[str, str], minor: str) -> dict[str, str]:
-    values = running_settings.effective(settings, minor)
+def _normalize(settings: Mapping[str, str], minor: str) -> dict[str, str]:
+    values = running_settings.normalize(settings, minor)
     for name in ("listen-client-urls", "listen-peer-urls"):
         if name in values:
-            addresses = sorted(set(map(listener, values[name].split(","))))
+            addresses = sorted(set(map(bind_address, values[name].split(","))))
             values[name] = ",".join(
                 f"[{host}]:{port}" if ":" in host else f"{host}:{port}" for host, port in addresses
             )

@@ -1,12 +1,12 @@
 """An instance of the model, converted for the comparison with a running member."""
 
 from etcd_component.model import EXTERNAL, Cluster, Instance, Permission, Settings, User
-from etcd_component.render.backup import keep
+from etcd_component.render.backup import retention_counts
 from etcd_component.shared.access import permissions
 from etcd_component.shared.adoption.found import Wanted, WantedServices, certificates_in
 
 
-def wanted(cluster: Cluster, instance: Instance) -> Wanted:
+def from_instance(cluster: Cluster, instance: Instance) -> Wanted:
     """Return the expected member, which an adoption compares with the running one."""
     settings = cluster.settings
     metrics = str(settings.options.get("listen-metrics-urls", ""))
@@ -37,7 +37,10 @@ def wanted(cluster: Cluster, instance: Instance) -> Wanted:
         },
         removes_unmanaged=settings.unmanaged_access == "remove",
         user_roles={user.name: user.roles for user in _users(cluster)},
-        roles={role.name: tuple(map(_found, role.permissions)) for role in cluster.all_roles},
+        roles={
+            role.name: tuple(map(_to_range_permission, role.permissions))
+            for role in cluster.all_roles
+        },
         cert_logins=settings.allows_cert_logins,
         services=_services(settings, instance),
     )
@@ -54,7 +57,7 @@ def _services(settings: Settings, instance: Instance) -> WantedServices:
     return WantedServices(
         instance.exporter_port,
         targets=tuple(target.name for target in targets),
-        keep=keep(backup) if backup else {},
+        keep=retention_counts(backup) if backup else {},
         encrypts=bool(backup and backup.encrypted_for),
         pigsty_paths=bool(settings.pigsty_paths),
         unpruned=tuple(each.name for each in targets if not each.options.get("prune", True)),
@@ -69,8 +72,8 @@ def _signer(settings: Settings) -> str | None:
     return "".join(certificates_in(own or "")[:1])
 
 
-def _found(permission: Permission) -> permissions.RangePermission:
-    return permissions.RangePermission.of(permission.access, *permission.span)
+def _to_range_permission(permission: Permission) -> permissions.RangePermission:
+    return permissions.RangePermission.from_bytes(permission.access, *permission.span)
 
 
 def _users(cluster: Cluster) -> tuple[User, ...]:

@@ -9,7 +9,7 @@ from etcd_component.plan.pki.revocations import serials_of
 from etcd_component.plan.types import ClusterPlan
 
 
-def delivering(plan: ClusterPlan, prefix: str) -> list[Client]:
+def delivering_clients(plan: ClusterPlan, prefix: str) -> list[Client]:
     """Return the clients with `hosts` whose keys cover a scope.
 
     Return none if a client without `hosts` covers the scope with a longer prefix.
@@ -22,7 +22,7 @@ def delivering(plan: ClusterPlan, prefix: str) -> list[Client]:
 
 def successors(plan: ClusterPlan, name: str) -> list[Client]:
     """Return the clients with `hosts` that have this name, or replace the client that had it."""
-    rotation = plan.delivery.rotations.of(name)
+    rotation = plan.delivery.rotations.for_client(name)
     names = {name, *(rotation.successors if rotation else ())}
     return [each for each in plan.delivery.clients if each.name in names]
 
@@ -30,7 +30,7 @@ def successors(plan: ClusterPlan, name: str) -> list[Client]:
 def kept_certificates(plan: ClusterPlan) -> dict[str, str]:
     """Return the clients with `hosts` that keep their certificate, by its serial number."""
     return {
-        plan.previous.pki.issued(each.name).current: each.name
+        plan.previous.pki.issued_to(each.name).current: each.name
         for each in plan.delivery.clients
         if not plan.pki.certificates.clients[each.name].reissue
     }
@@ -45,7 +45,7 @@ def unprotected_serials(plan: ClusterPlan, label: str) -> list[str]:
     return [each for each in serials if each not in protected]
 
 
-def revoked_at_once(plan: ClusterPlan) -> dict[str, str]:
+def serials_revoked_at_once(plan: ClusterPlan) -> dict[str, str]:
     """Return the serial numbers that the new entries revoke without waiting for a successor.
 
     Each maps to the name of its client, which is empty if unknown.

@@ -14,7 +14,7 @@ from etcd_component.plan.delivery import coverage, invalidations, lockouts, veri
 from etcd_component.plan.delivery.invalidations import Invalidation
 from etcd_component.plan.delivery.verification import Reason, Reports, ServerObstacle, Successor
 from etcd_component.plan.observations import PatroniView
-from etcd_component.plan.patroni.instructions import accepting, without_edit
+from etcd_component.plan.patroni.instructions import note_blocked_recovery, setting_to_accept
 from etcd_component.plan.patroni.risk import RESUME
 from etcd_component.plan.pki import trust_change
 from etcd_component.plan.problem import Problem
@@ -34,7 +34,7 @@ _HELD = frozenset({table.PASSWORD, table.REMOVED_USER})
 _END_LOGINS = _HELD | {table.ROOT_PASSWORD, table.LOST_PERMISSIONS, table.PRUNING}
 
 
-def needs_look(plan: ClusterPlan) -> bool:
+def needs_inspection(plan: ClusterPlan) -> bool:
     """Return whether the review must inspect the servers of clients.
 
     It must if the edit ends a login, a certificate or a CA that they may use, and no credential
@@ -46,7 +46,7 @@ def needs_look(plan: ClusterPlan) -> bool:
         and table.PATRONI in (each.by_hand if each.need in _HELD else each.kinds)
         for each in plan.client_needs
     )
-    may_matter = (has_patroni and ends_login) or lockouts.are_foreseen(plan)
+    may_matter = (has_patroni and ends_login) or lockouts.are_predicted(plan)
     return (may_matter and invalidations.may_wait(plan)) or bool(invalidations.find_all(plan))
 
 
@@ -55,14 +55,14 @@ def refusals(stack: StackPlan) -> Iterator[Problem]:
     for plan in stack.clusters:
         seen = Evidence(stack, plan)
         for invalidation in seen.invalidations:
-            if found := seen.blocking(invalidation):
+            if found := seen.blocking_obstacles(invalidation):
                 text = Coded(
                     "client-servers-not-ready",
                     "it is too early for this edit, by which {event}",
                     event=invalidation.event,
                 )
                 lines = join(
-                    _NEXT_LINE, [*map(str, found), *_ways(plan, seen, invalidation, found)]
+                    _NEXT_LINE, [*map(str, found), *_ways_out(plan, seen, invalidation, found)]
                 )
                 yield Problem(
                     plan.place, text, by_hand(Action.DECIDE, "these are not ready:\n  " + lines)
@@ -74,7 +74,7 @@ def warnings(stack: StackPlan) -> Iterator[Problem]:
     for plan in stack.clusters:
         seen = Evidence(stack, plan)
         for invalidation in seen.invalidations:
-            if found := seen.endangered(invalidation):
+            if found := seen.find_obstacles(invalidation):
                 steps = Text(
                     "Correct that, and run {pulumi:up} until it names no server. Until then Patroni"
                     " demotes its primary there unless it is paused. {resume}.",
@@ -101,19 +101,19 @@ class Evidence:
         self.view = stack.observed.patroni.get(plan.cluster.name, _UNREAD)
         self.invalidations = invalidations.find_all(plan) if self._reports else []
 
-    def blocking(self, invalidation: Invalidation) -> list[ServerObstacle]:
+    def blocking_obstacles(self, invalidation: Invalidation) -> list[ServerObstacle]:
         """Return the obstacles for which the edit is refused."""
-        found = [] if invalidation.has_begun else self.endangered(invalidation)
+        found = [] if invalidation.has_begun else self.find_obstacles(invalidation)
         accepted = self._plan.cluster.settings.accept_demotion
         return [each for each in found if not verification.is_waived(each, accepted)]
 
-    def endangered(self, invalidation: Invalidation) -> list[ServerObstacle]:
+    def find_obstacles(self, invalidation: Invalidation) -> list[ServerObstacle]:
         """Return the obstacles of all clients that the edit may cut off."""
         found = {
             each.text: each
             for client in self._plan.delivery.clients
             if client in invalidation.suspects or self._is_cut_off(client, invalidation)
-            for each in self._against(client, invalidation)
+            for each in self._obstacles_of(client, invalidation)
         }
         return [*found.values()]
 
@@ -123,16 +123,16 @@ class Evidence:
             return frozenset()
         clients = self._plan.delivery.clients
         return self._scopes_without(
-            [o for e in self.invalidations for c in clients for o in self._against(c, e)]
+            [o for e in self.invalidations for c in clients for o in self._obstacles_of(c, e)]
         )
 
-    def with_own_login(self) -> frozenset[str]:
+    def scopes_with_own_login(self) -> frozenset[str]:
         """Return the prefixes of the scopes verified to log in as a client with `hosts`."""
-        return self._scopes_without(self._without_own_login()) if self._reports else frozenset()
+        return self._scopes_without(self._login_obstacles()) if self._reports else frozenset()
 
     def unverified_logins(self, prefix: str) -> tuple[str, ...]:
         """Return why servers of a scope are not verified to log in as a client with `hosts`."""
-        found = self._without_own_login() if self._reports else ()
+        found = self._login_obstacles() if self._reports else ()
         return tuple(dict.fromkeys(str(each) for each in found if prefix in each.prefixes))
 
     def logins_in_use(self, prefix: str) -> set[tuple[str, str]]:
@@ -145,49 +145,55 @@ class Evidence:
             if program.is_running and program.prefix == prefix
         }
 
-    def _without_own_login(self) -> list[ServerObstacle]:
+    def _login_obstacles(self) -> list[ServerObstacle]:
         clients = (each for each in self._plan.delivery.clients if each.kind == table.PATRONI)
         return [
-            each for c in clients for each in self._unverified(c, self._reports, Successor.LOGIN)
+            each
+            for c in clients
+            for each in self._find_unverified(c, self._reports, Successor.LOGIN)
         ]
 
     def _scopes_without(self, found: Sequence[ServerObstacle]) -> frozenset[str]:
-        delivered = frozenset(each.prefix for each in self._delivered().scopes)
+        delivered = frozenset(each.prefix for each in self._delivered_scopes().scopes)
         return delivered.difference(*(each.prefixes for each in found))
 
-    def _delivered(self) -> ScopesReading:
+    def _delivered_scopes(self) -> ScopesReading:
         """Return Patroni's keys without the scopes whose files are copied by hand.
 
         Those scopes have a check of their own.
         """
         reading = self.view.reading
-        scopes = (each for each in reading.scopes if coverage.delivering(self._plan, each.prefix))
+        scopes = (
+            each for each in reading.scopes if coverage.delivering_clients(self._plan, each.prefix)
+        )
         return replace(reading, scopes=tuple(scopes))
 
     def _is_cut_off(self, client: Client, invalidation: Invalidation) -> bool:
         programs = verification.own_programs(self._reports[client.name].values())
         return any(p.settings.certificate and not invalidation.spares(p.settings) for p in programs)
 
-    def _against(self, client: Client, invalidation: Invalidation) -> list[ServerObstacle]:
+    def _obstacles_of(self, client: Client, invalidation: Invalidation) -> list[ServerObstacle]:
         judged = {
-            name: {address: _judged(each, invalidation) for address, each in reports.items()}
+            name: {
+                address: _compare_with_edit(each, invalidation) for address, each in reports.items()
+            }
             for name, reports in self._reports.items()
         }
-        return self._unverified(client, judged, invalidation.successor)
+        return self._find_unverified(client, judged, invalidation.successor)
 
-    def _unverified(
+    def _find_unverified(
         self, client: Client, reports: Mapping[str, Reports], successor: Successor
     ) -> list[ServerObstacle]:
-        return verification.unverified(
+        return verification.all_obstacles(
             verification.with_recorded_servers(client),
             reports[client.name],
-            self._delivered() if client.kind == table.PATRONI else self.view.reading,
+            self._delivered_scopes() if client.kind == table.PATRONI else self.view.reading,
             successor,
             others=[report for each in reports.values() for report in each.values()],
         )
 
 
-def _judged(report: DeliveryReport, invalidation: Invalidation) -> DeliveryReport:
+def _compare_with_edit(report: DeliveryReport, invalidation: Invalidation) -> DeliveryReport:
     """Return the report with its certificates compared with the edit instead of the state."""
 
     def compared(seen: FoundSettings) -> FoundSettings:
@@ -199,7 +205,7 @@ def _judged(report: DeliveryReport, invalidation: Invalidation) -> DeliveryRepor
     return replace(report, settings=compared(report.settings), programs=programs)
 
 
-def _ways(
+def _ways_out(
     plan: ClusterPlan, seen: Evidence, invalidation: Invalidation, found: Sequence[ServerObstacle]
 ) -> Iterator[str]:
     """Yield the ways out of a refusal.
@@ -213,9 +219,9 @@ def _ways(
             None, ("take back this edit", invalidation.first_step, Text("run {pulumi:up}"))
         )
         yield "To deliver what they lack, " + join_words(steps) + ". Then repeat the edit"
-    yield from without_edit(plan)
+    yield from note_blocked_recovery(plan)
     if all(each.prefixes for each in found):
         names = {each.prefix: each.name for each in seen.view.reading.scopes}
         scopes = sorted({names.get(prefix, prefix) for each in found for prefix in each.prefixes})
-        accept = accepting(scopes, plan.cluster.settings.accept_demotion)
+        accept = setting_to_accept(scopes, plan.cluster.settings.accept_demotion)
         yield "To lock them out instead, accept a demotion with " + accept

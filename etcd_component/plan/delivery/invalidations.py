@@ -55,7 +55,7 @@ def find_all(plan: ClusterPlan) -> list[Invalidation]:
     # lift.
     if not may_wait(plan) or ca_rotation.skips_steps(plan):
         return []
-    return [*_of_signer(plan), *_of_removed_cas(plan), *_of_revocations(plan)]
+    return [*_find_signer_change(plan), *_find_removed_cas(plan), *_find_revocations(plan)]
 
 
 def pause_suffices(plan: ClusterPlan, prefix: str) -> bool:
@@ -70,11 +70,11 @@ def pause_suffices(plan: ClusterPlan, prefix: str) -> bool:
         if each.name in plan.previous.deliveries
     )
     trust = plan.pki.trust
-    ends_files = trust.changes_signer or trust.removed or coverage.revoked_at_once(plan)
-    return not (ends_files and (had_hosts or coverage.delivering(plan, prefix)))
+    ends_files = trust.changes_signer or trust.removed or coverage.serials_revoked_at_once(plan)
+    return not (ends_files and (had_hosts or coverage.delivering_clients(plan, prefix)))
 
 
-def _in_use(plan: ClusterPlan) -> tuple[Client, ...]:
+def _clients_in_use(plan: ClusterPlan) -> tuple[Client, ...]:
     """Return the clients with `hosts` whose files a server may already use.
 
     A new client counts only if it replaces another or is Patroni's, because Patroni may already run
@@ -82,10 +82,12 @@ def _in_use(plan: ClusterPlan) -> tuple[Client, ...]:
     """
     known, rotations = plan.previous.pki.clients, plan.delivery.rotations
     clients = plan.delivery.clients
-    return tuple(c for c in clients if c.kind == PATRONI or c.name in known or rotations.to(c.name))
+    return tuple(
+        c for c in clients if c.kind == PATRONI or c.name in known or rotations.waiting_for(c.name)
+    )
 
 
-def _of_signer(plan: ClusterPlan) -> Iterator[Invalidation]:
+def _find_signer_change(plan: ClusterPlan) -> Iterator[Invalidation]:
     signer = plan.cluster.settings.signer
     ca = certificates.first(plan.pki.trust.pems[signer])
     installed = (trust_change.installed_certificate(plan, each) for each in plan.staying)
@@ -94,12 +96,12 @@ def _of_signer(plan: ClusterPlan) -> Iterator[Invalidation]:
             f"CA {signer} begins to sign",
             Successor.TRUST,
             lambda seen: any(map(ca.is_same_ca, certificates.parse(seen.ca))),
-            _in_use(plan),
+            _clients_in_use(plan),
             has_begun=any(map(ca.may_have_signed, filter(None, installed))),
         )
 
 
-def _of_removed_cas(plan: ClusterPlan) -> Iterator[Invalidation]:
+def _find_removed_cas(plan: ClusterPlan) -> Iterator[Invalidation]:
     previous, trust = plan.previous, plan.pki.trust
     staying = certificates.parse("\n".join(trust.pems.values()))
 
@@ -112,27 +114,31 @@ def _of_removed_cas(plan: ClusterPlan) -> Iterator[Invalidation]:
         return not all(any(map(ca.is_same_ca, staying)) for ca in cas)
 
     if trust.removed:
-        bundles = filter(None, (previous.of(each.name).pki.get("ca.crt") for each in plan.staying))
+        bundles = filter(
+            None, (previous.instance(each.name).pki.get("ca.crt") for each in plan.staying)
+        )
         yield Invalidation(
             f"CA {join_words(map(str, trust.removed))} is removed",
             Successor.CERTIFICATE,
             spares,
-            _in_use(plan),
+            _clients_in_use(plan),
             has_begun=not all(map(loses_valid_ca, bundles)),
         )
 
 
-def _of_revocations(plan: ClusterPlan) -> Iterator[Invalidation]:
+def _find_revocations(plan: ClusterPlan) -> Iterator[Invalidation]:
     """Yield an invalidation if the update revokes certificates at once.
 
     If the stack has not issued one of them, all of Patroni's clients are suspects, because it may
     be the certificate that Patroni had before.
     """
-    if not (revoked := coverage.revoked_at_once(plan)):
+    if not (revoked := coverage.serials_revoked_at_once(plan)):
         return
     holders, numbers = {*revoked.values()}, {int(each, 16) for each in revoked}
     keeping = [name for each, name in coverage.kept_certificates(plan).items() if each in revoked]
-    labels = {label for each in plan.staying for label in plan.previous.of(each.name).revoked or ()}
+    labels = {
+        label for each in plan.staying for label in plan.previous.instance(each.name).revoked or ()
+    }
     yield Invalidation(
         "certificates are revoked",
         Successor.CERTIFICATE,

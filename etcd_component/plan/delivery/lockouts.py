@@ -31,7 +31,7 @@ from etcd_component.shared.protocol.delivery import (
 _FIXED_LOGIN = "it reads its login from a variable, a flag or a file that updates do not change"
 
 
-def are_foreseen(plan: ClusterPlan) -> bool:
+def are_predicted(plan: ClusterPlan) -> bool:
     """Return whether the review looks for servers that a rotation locks out.
 
     It does not during a recovery, which must not be delayed.
@@ -46,7 +46,7 @@ def are_foreseen(plan: ClusterPlan) -> bool:
 
 def warnings(stack: StackPlan) -> Iterator[Problem]:
     """Warn of the servers that will still have credentials which this update ends."""
-    for plan in filter(are_foreseen, stack.clusters):
+    for plan in filter(are_predicted, stack.clusters):
         view = stack.observed.patroni.get(plan.cluster.name)
         reports = stack.observed.servers.get(plan.cluster.name, {})
         if not view or (plan.delivery.clients and not reports):
@@ -89,19 +89,21 @@ def _obstacles(
     if not (needed := verification.needed_by(plan.delivery, rotation)):
         return
     after = {
-        client.name: {at: _delivered(plan, client, each) for at, each in seen[client.name].items()}
+        client.name: {
+            at: _predict_report(plan, client, each) for at, each in seen[client.name].items()
+        }
         for client in plan.delivery.clients
     }
     others = [report for reports in after.values() for report in reports.values()]
     successors = [each for each in plan.delivery.clients if each.name in rotation.successors]
     for client in map(verification.with_recorded_servers, successors):
-        yield from verification.unverified(
+        yield from verification.all_obstacles(
             client, after[client.name], reading, needed, others=others
         )
-    yield from verification.without_successor(rotation, successors, reading, ())
+    yield from verification.uncovered_scopes(rotation, successors, reading, ())
 
 
-def _delivered(plan: ClusterPlan, client: Client, report: DeliveryReport) -> DeliveryReport:
+def _predict_report(plan: ClusterPlan, client: Client, report: DeliveryReport) -> DeliveryReport:
     """Predict a server's report after the delivery, from its comparison with the last update."""
     new = _new_parts(plan, client)
     current = FoundSettings(client.user.name, certificate="delivered", login_works=True)

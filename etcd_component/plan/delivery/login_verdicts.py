@@ -107,7 +107,7 @@ def members_below(reading: ScopesReading, *key_prefixes: str) -> dict[str, tuple
     }
 
 
-def judged(seen: LoginsView, *key_prefixes: str) -> list[Patroni]:
+def judge_patronis(seen: LoginsView, *key_prefixes: str) -> list[Patroni]:
     """Return the Patronis below these prefixes, each with its verdict."""
     return [
         Patroni(scope, member, trial, _verdict(trial, seen))
@@ -116,15 +116,15 @@ def judged(seen: LoginsView, *key_prefixes: str) -> list[Patroni]:
     ]
 
 
-def having(verdict: Verdict, plan: ClusterPlan, seen: LoginsView) -> list[Patroni]:
+def with_verdict(verdict: Verdict, plan: ClusterPlan, seen: LoginsView) -> list[Patroni]:
     """Return the Patronis of the clients with `hosts` that have this verdict."""
-    return [each for each in judged(seen, *prefixes(plan)) if each.verdict is verdict]
+    return [each for each in judge_patronis(seen, *prefixes(plan)) if each.verdict is verdict]
 
 
-def to_correct(stack: StackPlan, plan: ClusterPlan) -> list[Trial]:
+def trials_to_correct(stack: StackPlan, plan: ClusterPlan) -> list[Trial]:
     """Return the trials of the Patronis that get the recorded files before the steps."""
     seen = stack.observed.logins.get(plan.cluster.name, LoginsView())
-    return trials_of(having(Verdict.TO_CORRECT, plan, seen))
+    return trials_of(with_verdict(Verdict.TO_CORRECT, plan, seen))
 
 
 def trials_of(patronis: list[Patroni]) -> list[Trial]:
@@ -135,23 +135,23 @@ def trials_of(patronis: list[Patroni]) -> list[Trial]:
     return [each.trial for each in patronis if each.trial]
 
 
-def blocking(plan: ClusterPlan, seen: LoginsView) -> list[Patroni]:
+def find_blocking(plan: ClusterPlan, seen: LoginsView) -> list[Patroni]:
     """Return the unsafe Patronis for which the update must end no token."""
     if seen.is_cure:
         return []
     accepted = plan.cluster.settings.accept_demotion
-    unsafe = having(Verdict.UNSAFE, plan, seen)
+    unsafe = with_verdict(Verdict.UNSAFE, plan, seen)
     return [each for each in unsafe if not is_accepted(each.scope.prefix, accepted)]
 
 
-def of_update(stack: StackPlan, plan: ClusterPlan, seen: LoginsView) -> UpdateVerdict:
+def judge_update(stack: StackPlan, plan: ClusterPlan, seen: LoginsView) -> UpdateVerdict:
     """Decide whether the update proceeds, is refused or is deferred.
 
     An unsafe update is refused, unless it has urgent work that no other edit could do alone.
     """
-    if not (trials := trials_of(blocking(plan, seen))):
+    if not (trials := trials_of(find_blocking(plan, seen))):
         return UpdateVerdict.PROCEED
-    is_urgent = tokens.repairs(stack, plan, seen.down) or renewed_clients(plan, trials)
+    is_urgent = tokens.repaired_members(stack, plan, seen.down) or renewed_clients(plan, trials)
     return (
         UpdateVerdict.DEFER
         if is_urgent and not tokens.can_take_back(plan)

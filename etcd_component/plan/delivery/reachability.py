@@ -29,7 +29,7 @@ def find_guarded_removal(stack: StackPlan, plan: ClusterPlan) -> Departure | Non
 
 def endpoints_before(plan: ClusterPlan) -> dict[str, str]:
     """Return the endpoint of each voter before the update, by name."""
-    records = map(plan.previous.of, (*names_of(plan.staying), *names_of(plan.leaving)))
+    records = map(plan.previous.instance, (*names_of(plan.staying), *names_of(plan.leaving)))
     return {
         each.name: each.client_url.partition("://")[2]
         for each in records
@@ -108,7 +108,7 @@ def judge(
     return Reachability(reaches, unchecked, [*errors.items()])
 
 
-def wait_for_reached_voter(removal: Departure, check: RemovalCheck) -> Wait | None:
+def compute_wait_for_reached_voter(removal: Departure, check: RemovalCheck) -> Wait | None:
     """Return the time until each Patroni knows one of the remaining voters that it can reach.
 
     The usual wait ends once Patroni knows any voter that stays, even one behind a firewall.
@@ -118,7 +118,7 @@ def wait_for_reached_voter(removal: Departure, check: RemovalCheck) -> Wait | No
         usable = {name: node for name, node in removal.others.items() if name in reach.reached}
         if usable and reach.failures and not {*removal.going}.isdisjoint(reach.reached):
             narrowed = replace(removal, others=usable)
-            waits.append(known_members.wait_before(narrowed, [reach.scope], check.endpoints))
+            waits.append(known_members.compute_wait(narrowed, [reach.scope], check.endpoints))
     needed = (each for each in waits if each and each.seconds)
     return max(needed, key=lambda each: each.seconds, default=None)
 

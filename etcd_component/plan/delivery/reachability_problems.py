@@ -7,11 +7,11 @@ from etcd_component.advice.database_servers import BEFORE_RESTART
 from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import Text, join
-from etcd_component.model.words import agreeing, join_words, sentence
+from etcd_component.model.words import inflect, join_words, sentence
 from etcd_component.plan.delivery import reachability, tokens
 from etcd_component.plan.delivery.reachability_types import Reach, Reachability, RemovalCheck
 from etcd_component.plan.engine.replace_option import replaced_members
-from etcd_component.plan.patroni.instructions import accepting
+from etcd_component.plan.patroni.instructions import setting_to_accept
 from etcd_component.plan.patroni.types import Departure
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, StackPlan, names_of
@@ -24,7 +24,7 @@ def refusals(stack: StackPlan) -> Iterator[Problem]:
     That member leaves among the steps, so the check before the deletions would come too late.
     """
     replaced = replaced_members(stack)
-    for plan, seen in _observed(stack):
+    for plan, seen in _judge_probes(stack):
         if primaries := _primaries(seen.depending_on(replaced)):
             text = Coded(
                 "replacement-cuts-off-primary",
@@ -37,7 +37,7 @@ def refusals(stack: StackPlan) -> Iterator[Problem]:
 
 def warnings(stack: StackPlan) -> Iterator[Problem]:
     """Warn of the removals, restarts and new addresses that may cut off a primary."""
-    for plan, seen in _observed(stack):
+    for plan, seen in _judge_probes(stack):
         removal = reachability.find_guarded_removal(stack, plan)
         # An update has its own check of a removal, which comes after the joins.
         if removal and stack.run.is_preview:
@@ -104,7 +104,7 @@ def warn_of_new_voters(
                 "{address} cannot reach {missed}, which {has} just joined",
                 address=address,
                 missed=describe_failures(missed),
-                has=agreeing("<has|have>", missed),
+                has=inflect("<has|have>", missed),
             )
             advice = advise_on_failures(address, [*missed.values()])
             remedy = Remedy("unless that is on purpose, {advice}", advice=advice)
@@ -132,11 +132,11 @@ def advise_on_failures(
     words = f"open {join_words(closed)} for {server} in each firewall between them"
     if are_proxies:
         # Only the server has tried the proxies, so nothing shows that they are up.
-        words = agreeing("make sure that the <proxy runs|proxies run>, and ", closed) + words
+        words = inflect("make sure that the <proxy runs|proxies run>, and ", closed) + words
     return by_hand(Action.OPEN_PORT, words)
 
 
-def _observed(stack: StackPlan) -> Iterator[tuple[ClusterPlan, Reachability]]:
+def _judge_probes(stack: StackPlan) -> Iterator[tuple[ClusterPlan, Reachability]]:
     """Judge the probes that the review has made together with its trial of the logins."""
     for name, view in stack.observed.logins.items():
         plan = stack.cluster(name)
@@ -168,7 +168,7 @@ def _warn_of_interruptions(
 
     Members restart one at a time, but all that get a new address restart together.
     """
-    stopping = {*tokens.stopping(stack, plan, ())} - {*names_of(plan.leaving)}
+    stopping = {*tokens.stopping_voters(stack, plan, ())} - {*names_of(plan.leaving)}
     stopping -= replaced_members(stack)
     before = reachability.endpoints_before(plan)
     moving = {
@@ -259,5 +259,7 @@ def _advise_all(reaches: Sequence[Reach]) -> Remedy:
 def _advise_after_refusal(plan: ClusterPlan, primaries: Sequence[Reach]) -> Remedy:
     scopes = sorted({each.scope.name for each in primaries})
     remedy = Remedy("{advice}, and run {up} again", advice=_advise_all(primaries), up=UP)
-    accept = accepting(scopes, plan.cluster.settings.accept_demotion)
-    return remedy.otherwise("to accept that Patroni demotes the primary instead, set " + accept)
+    accept = setting_to_accept(scopes, plan.cluster.settings.accept_demotion)
+    return remedy.with_alternatives(
+        "to accept that Patroni demotes the primary instead, set " + accept
+    )

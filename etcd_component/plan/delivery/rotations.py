@@ -32,9 +32,9 @@ def build_plan(
         # Without a successor, start no rotation. But keep holding a client that is part of an
         # unfinished rotation: its servers may have the former or the new login, so no check could
         # tell whether they are cut off.
-        if not (successors or recorded.of(name) or recorded.to(name)):
+        if not (successors or recorded.for_client(name) or recorded.waiting_for(name)):
             continue
-        serials = Hold(serials=tuple(previous.pki.issued(name).serials & newly_revoked))
+        serials = Hold(serials=tuple(previous.pki.issued_to(name).serials & newly_revoked))
         if hold := former.hold | serials | _retired_login(previous, cluster, name):
             passwords = previous.access.possible_passwords(name) if name in hold.users else ()
             unfinished.append(
@@ -59,7 +59,7 @@ def _former_clients(previous: ClusterRecord, clients: Sequence[Client]) -> list[
     `previous.declared` lacks the clients that an interrupted update has created.
     """
     recorded = previous.access.rotations.unfinished
-    known = dict(_half_created(previous, clients))
+    known = dict(_find_half_created(previous, clients))
     known |= {each.name: (each.kind, each.permission.key) for each in clients}
     known |= {name: (each.kind, each.keys) for each in recorded for name in each.successors}
     known |= recorded_clients(previous)
@@ -70,7 +70,7 @@ def _former_clients(previous: ClusterRecord, clients: Sequence[Client]) -> list[
     return [found[name] for name in sorted(found)]
 
 
-def _half_created(
+def _find_half_created(
     previous: ClusterRecord, clients: Sequence[Client]
 ) -> Iterator[tuple[str, tuple[Kind, str]]]:
     """Yield name, kind and keys of the clients that may be recorded only by their role's step.
@@ -129,7 +129,7 @@ def _retired_login(previous: ClusterRecord, cluster: Cluster, client: str) -> Ho
         *previous.access.applied_passwords,
         *previous.access.managed.get("user", ()),
     }
-    if previous.pki.issued(client).login == "certificate":
+    if previous.pki.issued_to(client).login == "certificate":
         existing.add(client + CERT_SUFFIX)
     users = (existing & {client, client + CERT_SUFFIX}) - {u.name for u in cluster.all_users}
     if _gets_password(previous, cluster, client):
@@ -150,7 +150,7 @@ def _gets_password(previous: ClusterRecord, cluster: Cluster, name: str) -> bool
 
 
 def _revoked_before(previous: ClusterRecord) -> set[str]:
-    lists = [{*(previous.of(name).revoked or ())} for name in previous.present]
+    lists = [{*(previous.instance(name).revoked or ())} for name in previous.present]
     installed = _serials(previous, set.intersection(*lists) if lists else ())
     return installed.union(*previous.pki.revocations.ended.values())
 

@@ -17,9 +17,9 @@ from etcd_component.plan.delivery.login_verdicts import (
     trials_of,
 )
 from etcd_component.plan.delivery.types import Deferral
-from etcd_component.plan.engine.review_scope import other_clusters
+from etcd_component.plan.engine.review_scope import advise_on_other_clusters
 from etcd_component.plan.observations import LoginsView
-from etcd_component.plan.patroni.instructions import accepting
+from etcd_component.plan.patroni.instructions import setting_to_accept
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 
@@ -32,27 +32,30 @@ def refusals(stack: StackPlan) -> Iterator[Problem]:
 
     A deferral changes the dependencies of steps, so the engine would stop it under a saved plan.
     """
-    for plan, seen in _observed(stack):
-        verdict = login_verdicts.of_update(stack, plan, seen)
+    for plan, seen in _observed_logins(stack):
+        verdict = login_verdicts.judge_update(stack, plan, seen)
         is_refused = verdict is UpdateVerdict.REFUSE
         if is_refused or (verdict is UpdateVerdict.DEFER and stack.run.saved_plan):
             text = Coded(
                 "stored-login-unsafe",
                 "this update makes Patroni in {scopes} log in again, and it demotes its primary if"
                 " that fails",
-                scopes=_scopes(login_verdicts.blocking(plan, seen)),
+                scopes=_join_scope_names(login_verdicts.find_blocking(plan, seen)),
             )
-            repairs = tokens.repairs(stack, plan, seen.down)
-            first = _repair_alone(plan, repairs) if is_refused else [_WITHOUT_PLAN]
+            repairs = tokens.repaired_members(stack, plan, seen.down)
+            first = _advise_repair_alone(plan, repairs) if is_refused else [_WITHOUT_PLAN]
             yield Problem(plan.place, text, _ways_out(stack, plan, seen, *first))
 
 
-def deferral(stack: StackPlan, plan: ClusterPlan) -> Deferral | None:
+def find_deferral(stack: StackPlan, plan: ClusterPlan) -> Deferral | None:
     """Return what the update leaves pending for an unsafe Patroni, and the error it ends with."""
     seen = stack.observed.logins.get(plan.cluster.name, LoginsView())
-    if login_verdicts.of_update(stack, plan, seen) is not UpdateVerdict.DEFER:
+    if login_verdicts.judge_update(stack, plan, seen) is not UpdateVerdict.DEFER:
         return None
-    blocking, repairs = login_verdicts.blocking(plan, seen), tokens.repairs(stack, plan, seen.down)
+    blocking, repairs = (
+        login_verdicts.find_blocking(plan, seen),
+        tokens.repaired_members(stack, plan, seen.down),
+    )
     renewed = login_verdicts.renewed_clients(plan, trials_of(blocking))
     work = {"the repair or removal of": repairs, "a new certificate for": renewed}
     text = Coded(
@@ -60,32 +63,32 @@ def deferral(stack: StackPlan, plan: ClusterPlan) -> Deferral | None:
         "this update fails after {work}. Serving voters and users stay as they are, because Patroni"
         " in {scopes} may be unable to log in again",
         work=join_words(f"{what} {join_words(names)}" for what, names in work.items() if names),
-        scopes=_scopes(blocking),
+        scopes=_join_scope_names(blocking),
     )
     # With `--target` or `--exclude`, remove no member here, because only the engine knows which
     # deletions those options allow.
     leaving = [e.name for e in plan.leaving if e.name in repairs and not stack.run.is_limited]
     problem = Problem(plan.place, text, _ways_out(stack, plan, seen))
-    return Deferral(tokens.serving(stack, plan, seen.down), tuple(leaving), problem)
+    return Deferral(tokens.serving_voters(stack, plan, seen.down), tuple(leaving), problem)
 
 
 def warnings(stack: StackPlan) -> Iterator[Problem]:
     """Warn of each Patroni that is unsafe or unknown, and announce a deferral in a preview."""
-    for plan, seen in _observed(stack):
-        if deferred := deferral(stack, plan):
+    for plan, seen in _observed_logins(stack):
+        if deferred := find_deferral(stack, plan):
             if stack.run.is_preview:
                 yield replace(deferred.problem, is_warning=True, rank=Rank.URGENT)
             continue
-        if unsafe := login_verdicts.having(Verdict.UNSAFE, plan, seen):
+        if unsafe := login_verdicts.with_verdict(Verdict.UNSAFE, plan, seen):
             text = Coded(
                 "stored-login-left",
                 "this update goes on, although Patroni demotes its primary in {scopes} if it"
                 " cannot log in again",
-                scopes=_scopes(unsafe),
+                scopes=_join_scope_names(unsafe),
             )
             advice = by_hand(Action.DECIDE, _corrections(seen, unsafe))
             yield Problem(plan.place, text, advice, is_warning=True, rank=Rank.URGENT)
-        unknown = login_verdicts.having(Verdict.UNKNOWN, plan, seen)
+        unknown = login_verdicts.with_verdict(Verdict.UNKNOWN, plan, seen)
         if seen.skipped or unknown:
             text = Coded(
                 "stored-login-unchecked",
@@ -116,28 +119,28 @@ def _is_at_risk(stack: StackPlan, plan: ClusterPlan) -> bool:
     return tokens.may_end(stack, plan) and not (plan.restore or stack.configuration.unknown)
 
 
-def _observed(stack: StackPlan) -> list[tuple[ClusterPlan, LoginsView]]:
+def _observed_logins(stack: StackPlan) -> list[tuple[ClusterPlan, LoginsView]]:
     return [(stack.cluster(name), seen) for name, seen in stack.observed.logins.items()]
 
 
-def _scopes(patronis: list[Patroni]) -> str:
+def _join_scope_names(patronis: list[Patroni]) -> str:
     return join_words(sorted({each.scope.name for each in patronis}))
 
 
 def _ways_out(stack: StackPlan, plan: ClusterPlan, seen: LoginsView, *more: str) -> Remedy:
-    blocking = login_verdicts.blocking(plan, seen)
+    blocking = login_verdicts.find_blocking(plan, seen)
     lines = [_corrections(seen, blocking)]
     trials = trials_of(blocking)
     if seen.is_corrected and any(each.login.is_rejected for each in trials):
-        lines.append(_new_certificate(plan, trials))
+        lines.append(_certificate_advice(plan, trials))
     scopes = sorted({each.scope.name for each in blocking})
-    accept = accepting(scopes, plan.cluster.settings.accept_demotion)
+    accept = setting_to_accept(scopes, plan.cluster.settings.accept_demotion)
     last = "A pause alone only postpones the demotion. To accept the demotion, set " + accept
-    lines += [*more, *other_clusters(stack, plan), last]
+    lines += [*more, *advise_on_other_clusters(stack, plan), last]
     return by_hand(Action.DECIDE, join(_NEXT_LINE, lines))
 
 
-def _new_certificate(plan: ClusterPlan, trials: list[Trial]) -> str:
+def _certificate_advice(plan: ClusterPlan, trials: list[Trial]) -> str:
     """Return advice for a client that may need a new certificate.
 
     Only a certificate that the state has recorded can be delivered before the steps.
@@ -152,7 +155,7 @@ def _new_certificate(plan: ClusterPlan, trials: list[Trial]) -> str:
     )
 
 
-def _repair_alone(plan: ClusterPlan, names: list[str]) -> Iterator[Remedy]:
+def _advise_repair_alone(plan: ClusterPlan, names: list[str]) -> Iterator[Remedy]:
     """Name the edit that repairs these members and ends no token."""
     if names:
         yield Remedy(

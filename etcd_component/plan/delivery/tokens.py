@@ -21,11 +21,11 @@ def may_end(stack: StackPlan, plan: ClusterPlan, down: Collection[str] = ()) -> 
 
     It may if a serving voter stops, an adoption runs, or a user or role changes.
     """
-    voters = _disrupted(stack, plan) & serving(stack, plan, down)
+    voters = _disrupted_members(stack, plan) & serving_voters(stack, plan, down)
     return bool(voters or plan.adopting or _changes_users(stack, plan))
 
 
-def stopping(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -> list[str]:
+def stopping_voters(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -> list[str]:
     """Return the serving voters that are certain to stop, except for a repair or a rejoin."""
     kept = plan.members_to(MemberAction.KEEP)
     names = {
@@ -35,26 +35,30 @@ def stopping(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -> list
         *replaced_members(stack),
         *stack.observed.restart_pending,
     }
-    return sorted(filter(stack.run.may_update, names & serving(stack, plan, down)))
+    return sorted(filter(stack.run.may_update, names & serving_voters(stack, plan, down)))
 
 
-def serving(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -> frozenset[str]:
+def serving_voters(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -> frozenset[str]:
     """Return the members at which a client may have a token. A learner accepts no login."""
     declared = plan.members_to(MemberAction.KEEP, MemberAction.ADOPT)
     declared += [e for e in resumed_joins(plan) if e.name in stack.observed.restart_pending]
     staying = (each.name for each in declared if not (each.instance.learner or each.is_promoted))
-    leaving = (name for name in names_of(plan.leaving) if not plan.previous.of(name).is_learner)
+    leaving = (
+        name for name in names_of(plan.leaving) if not plan.previous.instance(name).is_learner
+    )
     return frozenset({*staying, *leaving}).difference(down)
 
 
-def repairs(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -> list[str]:
+def repaired_members(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -> list[str]:
     """Return the members that serve no client, and that the update starts, rejoins or removes."""
     named = {
         *names_of(each for each in plan.staying if each.rejoins or _is_repaired(plan, each)),
-        *_removed(plan),
+        *_removed_members(plan),
     }
     # A changed setting restarts a learner too, which is no repair.
-    return sorted((_disrupted(stack, plan) - serving(stack, plan, down)) & {*down, *named})
+    return sorted(
+        (_disrupted_members(stack, plan) - serving_voters(stack, plan, down)) & {*down, *named}
+    )
 
 
 def can_take_back(plan: ClusterPlan) -> bool:
@@ -91,7 +95,7 @@ def idle_rollouts(stack: StackPlan, plan: ClusterPlan) -> list[MemberPlan]:
     root, replaced = plan.access.root, {each.name for each in replaced_resources(stack)}
 
     def reruns(member: MemberPlan) -> bool:
-        instance, applied = member.instance, plan.previous.of(member.name)
+        instance, applied = member.instance, plan.previous.instance(member.name)
         counters = Counters(instance.rejoin, instance.repair, plan.restore_number)
         last = applied.rollout
         return (
@@ -109,22 +113,22 @@ def idle_rollouts(stack: StackPlan, plan: ClusterPlan) -> list[MemberPlan]:
 def resumed_joins(plan: ClusterPlan) -> list[MemberPlan]:
     """Return the instances that an interrupted update may have joined without recording that."""
     joining = plan.members_to(MemberAction.JOIN)
-    return [each for each in joining if plan.previous.of(each.name).etcd_config]
+    return [each for each in joining if plan.previous.instance(each.name).etcd_config]
 
 
-def _disrupted(stack: StackPlan, plan: ClusterPlan) -> set[str]:
+def _disrupted_members(stack: StackPlan, plan: ClusterPlan) -> set[str]:
     """Return the members whose etcd the update may stop or start."""
     names = {
         *names_of(each for each in plan.members_to(MemberAction.KEEP) if _may_restart(plan, each)),
         *names_of(plan.members_to(MemberAction.ADOPT)),
-        *_removed(plan),
+        *_removed_members(plan),
         *replaced_members(stack).intersection(plan.previous.instances),
         *(name for name in stack.observed.restart_pending if name in plan.members),
     }
     return {name for name in names if stack.run.may_update(name)}
 
 
-def _removed(plan: ClusterPlan) -> set[str]:
+def _removed_members(plan: ClusterPlan) -> set[str]:
     return {
         *names_of(plan.leaving),
         *names_of(plan.members_to(MemberAction.REMOVE_LOST)),
@@ -139,7 +143,7 @@ def _may_restart(plan: ClusterPlan, member: MemberPlan) -> bool:
     """
     return (
         member.restarts
-        or plan.previous.of(member.name).rollout is None
+        or plan.previous.instance(member.name).rollout is None
         or member.repeats_rollout
         or member.starts_early
         or member.is_moving
@@ -153,7 +157,7 @@ def _is_repaired(plan: ClusterPlan, member: MemberPlan) -> bool:
 
     A repair lasts until the rollout, which restarts a member whose files were edited by hand.
     """
-    rollout = plan.previous.of(member.name).rollout
+    rollout = plan.previous.instance(member.name).rollout
     return member.instance.repair > (rollout.counters.repair if rollout else 0)
 
 

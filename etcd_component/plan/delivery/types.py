@@ -49,7 +49,9 @@ class DeliveryPlan:
 
     def former_names(self, client: str) -> tuple[str, ...]:
         """Return the names of the clients that this client replaces."""
-        return tuple(each.client for each in self.rotations.to(client) if each.client != client)
+        return tuple(
+            each.client for each in self.rotations.waiting_for(client) if each.client != client
+        )
 
     def changes_password(self, client: Client) -> bool:
         """Return whether etcd may keep another password for a client than the declared one."""

@@ -19,7 +19,7 @@ from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol import delivery
 from etcd_component.shared.protocol.delivery import ClientProgram, DeliveryReport, FoundSettings
-from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merged
+from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
 from etcd_component.ssh.diagnosis.failures import Failure, Kind
 
 Reports = Mapping[str, DeliveryReport]
@@ -92,11 +92,11 @@ def obstacles(
     `accepted` is `etcd_accept_demotion`. `others` are the reports of the cluster's other clients,
     whose servers may run members of the same scopes.
     """
-    found = unverified(client, reports, reading, successor, others=others)
+    found = all_obstacles(client, reports, reading, successor, others=others)
     return [each for each in found if not is_waived(each, accepted)]
 
 
-def unverified(
+def all_obstacles(
     client: Client,
     reports: Reports,
     reading: ScopesReading,
@@ -112,19 +112,19 @@ def unverified(
     found = [
         replace(each, prefixes=each.prefixes or _served_by(address, client, scopes))
         for address, report in reports.items()
-        for each in _of_server(client, address, report, successor)
+        for each in _server_obstacles(client, address, report, successor)
     ]
     if client.delivery and not client.delivery.is_complete:
         text = f"some `hosts` of {client.name} are unknown"
         found.append(_obstacle("", Reason.UNKNOWN_SERVERS, text, "let their resources succeed"))
     every = _all_prefixes(client, reports, scopes)
     if client.kind == PATRONI:
-        found += _of_keys(client.permission.key, reading, every)
-        found += _of_members(client, reports, scopes, [*others])
+        found += _key_obstacles(client.permission.key, reading, every)
+        found += _member_obstacles(client, reports, scopes, [*others])
     return [replace(each, prefixes=each.prefixes or every) for each in found]
 
 
-def without_successor(
+def uncovered_scopes(
     rotation: CredentialRotation,
     successors: Sequence[Client],
     reading: ScopesReading,
@@ -134,7 +134,7 @@ def without_successor(
     keys = tuple(each.permission.key for each in successors)
     if rotation.kind != PATRONI or rotation.keys.startswith(keys):
         return []
-    found = [*_of_keys(rotation.keys, reading)]
+    found = [*_key_obstacles(rotation.keys, reading)]
     for scope in scopes_of(PATRONI, rotation.keys, reading):
         if (scope.servers or scope.is_paused) and not scope.prefix.startswith(keys):
             members = join_words(map(member_title, scope.servers)) or "its paused servers"
@@ -184,7 +184,7 @@ def own_programs(reports: Iterable[DeliveryReport]) -> list[ClientProgram]:
     return [each for report in reports for each in report.programs if not each.is_foreign]
 
 
-def of_failed_visit(address: str, error: str) -> ServerObstacle:
+def failed_visit_obstacle(address: str, error: str) -> ServerObstacle:
     """Return the obstacle for a server that could not be inspected.
 
     It says that the server does not answer only if no other cause is known, such as its host key or
@@ -201,7 +201,7 @@ def of_failed_visit(address: str, error: str) -> ServerObstacle:
 
 def merged_lines(lines: Iterable[tuple[str, str]]) -> list[str]:
     """Merge equal lines about several servers into one. `lines` are pairs of address and text."""
-    shared = merged(MachineFailure(address, address, line) for address, line in lines)
+    shared = merge_failures(MachineFailure(address, address, line) for address, line in lines)
     return [each.words + each.likewise for each in shared]
 
 
@@ -235,14 +235,14 @@ def _obstacle(
 # ---- the servers
 
 
-def _of_server(
+def _server_obstacles(
     client: Client, address: str, report: DeliveryReport, successor: Successor
 ) -> Iterator[ServerObstacle]:
     if not report.has_answered:
-        yield of_failed_visit(address, report.error)
+        yield failed_visit_obstacle(address, report.error)
     elif programs := own_programs([report]):
         for program in programs:
-            if found := _of_program(client, address, program, report.error, successor):
+            if found := _judge_program(client, address, program, report.error, successor):
                 prefix = program.prefix if client.kind == PATRONI else ""
                 yield _obstacle(address, *found, prefix)
     elif report.error:
@@ -250,19 +250,19 @@ def _of_server(
     # A Patroni that was not found here shows up by its member key. Another program leaves no such
     # trace, so judge it by the delivered files.
     elif client.kind != PATRONI or report.settings.certificate:
-        if lacks := _lacks(report.settings, successor):
+        if lacks := _describe_missing(report.settings, successor):
             yield _obstacle(address, Reason.OUTDATED, join(" ", [address, lacks]))
         elif client.kind != PATRONI and (error := report.settings.login_error):
             yield _obstacle(address, *_failed_login(address, error))
 
 
-def _of_program(
+def _judge_program(
     client: Client, address: str, program: ClientProgram, error: str, successor: Successor
 ) -> tuple[Reason, str, str] | None:
     """Return the first reason that applies, with its text and its fix."""
     name = _PROGRAMS.get(client.kind, program.unit or client.name)
     who = join(" on ", [name if program.is_running else f"the stopped {name}", address])
-    settings, lacks = program.settings, _lacks(program.settings, successor)
+    settings, lacks = program.settings, _describe_missing(program.settings, successor)
     has_other_paths = client.kind == PATRONI and program.is_running and program.needs_restart
     if lacks and (problem := program.problem or error):
         reason = Reason.OVERRIDDEN if program.overrides else Reason.UNDELIVERABLE
@@ -273,15 +273,15 @@ def _of_program(
         return Reason.UNDELIVERABLE, who + " needs a restart, but first: " + program.problem, ""
     if has_other_paths:
         text = who + " was started with other paths of its certificates"
-        return Reason.NEEDS_RESTART, text, _restart(client, program)
+        return Reason.NEEDS_RESTART, text, _advise_restart(client, program)
     if lacks:
         return Reason.OUTDATED, who + f" {lacks}", ""
     if settings.login_error or (program.is_running and not settings.login_works):
         return _failed_login(who, settings.login_error or program.problem or error)
-    return _of_process(client, who, program, error, successor) if program.is_running else None
+    return _judge_process(client, who, program, error, successor) if program.is_running else None
 
 
-def _of_process(
+def _judge_process(
     client: Client, who: str, program: ClientProgram, error: str, successor: Successor
 ) -> tuple[Reason, str, str] | None:
     """Return why a running program may not have loaded its new files, or None.
@@ -298,12 +298,12 @@ def _of_process(
     if not program.needs_restart or rereads:
         return None
     is_automatic = client.delivery and client.delivery.restart
-    fix = f"turn `restart` on for {client.name}, or {_restart(client, program)}"
+    fix = f"turn `restart` on for {client.name}, or {_advise_restart(client, program)}"
     text = who + " has not restarted with its new files" + cause
     return Reason.NEEDS_RESTART, text, "" if is_automatic else fix
 
 
-def _lacks(settings: FoundSettings, successor: Successor) -> str:
+def _describe_missing(settings: FoundSettings, successor: Successor) -> str:
     parts = [part for part, of in _PARTS.items() if of in successor and part in settings.differs]
     if parts:
         return f"lacks the new {join_words(parts)}"
@@ -323,7 +323,7 @@ def advise_patroni_restart(program: ClientProgram, owner: str = "") -> str:
     return PatroniCommands(program.config, program.unit, owner or "postgres").checked_restart
 
 
-def _restart(client: Client, program: ClientProgram) -> str:
+def _advise_restart(client: Client, program: ClientProgram) -> str:
     if client.kind == PATRONI:
         return advise_patroni_restart(program, client.delivery.owner if client.delivery else "")
     restart = f"run `systemctl restart {program.unit}` there" if program.unit else "restart it"
@@ -333,7 +333,7 @@ def _restart(client: Client, program: ClientProgram) -> str:
 # ---- Patroni's keys
 
 
-def _of_keys(
+def _key_obstacles(
     keys: str, reading: ScopesReading, known: Sequence[str] = ()
 ) -> Iterator[ServerObstacle]:
     """Yield an obstacle if Patroni's keys may not show all servers below the prefix `keys`.
@@ -360,7 +360,7 @@ def _may_hide_scopes(keys: str, reading: ScopesReading) -> bool:
     return not reading.scope(keys) and any(each.startswith(keys) for each in reading.skipped)
 
 
-def _of_members(
+def _member_obstacles(
     client: Client, reports: Reports, scopes: Sequence[Scope], others: Sequence[DeliveryReport]
 ) -> Iterator[ServerObstacle]:
     """Yield an obstacle for each live member whose Patroni was not found on any server.
@@ -378,7 +378,7 @@ def _of_members(
         for member in scope.servers:
             is_found = any(_accounts_for(each, scope, member) for each in programs)
             if not is_found and silent.isdisjoint(member.hosts):
-                yield _unlisted(client, reports, scope, member)
+                yield _unlisted_obstacle(client, reports, scope, member)
 
 
 def _has_foreign_identity(program: ClientProgram) -> bool:
@@ -396,7 +396,9 @@ def _accounts_for(program: ClientProgram, scope: Scope, member: Server) -> bool:
     return is_same and (program.is_running or has_ended)
 
 
-def _unlisted(client: Client, reports: Reports, scope: Scope, member: Server) -> ServerObstacle:
+def _unlisted_obstacle(
+    client: Client, reports: Reports, scope: Scope, member: Server
+) -> ServerObstacle:
     text = f"{member_title(member)} is a live member of scope {scope.name}"
     fix = "add its server there"
     if address := next((each for each in member.hosts if each in reports), ""):

@@ -58,7 +58,7 @@ class Remains:
         }[self.kept]
 
 
-def remains(record: ClusterRecord) -> Remains | None:
+def find_remains(record: ClusterRecord) -> Remains | None:
     """Return what is left, or None unless an unfinished destroy has uninstalled a member.
 
     During an adoption, a destroy hands the members back instead.
@@ -72,10 +72,10 @@ def remains(record: ClusterRecord) -> Remains | None:
     hosts = (urlsplit(f"//{endpoint}").hostname for endpoint in record.endpoints)
     gone += [host for host in hosts if host and host not in known]
     left = {each.name: each.claim.data_dir for each in record.installed if each.claim}
-    return Remains(tuple(gone), left, _kept(record)) if gone else None
+    return Remains(tuple(gone), left, _infer_kept(record)) if gone else None
 
 
-def _kept(record: ClusterRecord) -> Kept:
+def _infer_kept(record: ClusterRecord) -> Kept:
     """Infer how much data the erased members have kept.
 
     Their records are gone, so use those of the remaining members, which have the same settings.
@@ -88,7 +88,7 @@ def _kept(record: ClusterRecord) -> Kept:
     return Kept.FINAL_SNAPSHOT if has_snapshots else Kept.NOTHING
 
 
-def removal(*, shares_stack: bool) -> Remedy:
+def advise_removal(*, shares_stack: bool) -> Remedy:
     """Return the remedy that removes a cluster. A destroy would remove the other clusters too."""
     if not shares_stack:
         return Remedy("run {destroy}", destroy=DESTROY)
@@ -99,13 +99,13 @@ def removal(*, shares_stack: bool) -> Remedy:
     )
 
 
-def data_recovery(found: Remains, *, shares_stack: bool = False) -> Remedy:
+def advise_data_recovery(found: Remains, *, shares_stack: bool = False) -> Remedy:
     """Return the advice to finish the destroy, and restore the newest data into a new cluster."""
     declare = Remedy("{step}, ", step=_by_hand("declare the cluster again"))
     return Remedy(
         "to get the data back, {save}; {declare}set {restore} and run {up}; then {clients}"
         " (see {page})",
-        save=_save(found, removal(shares_stack=shares_stack)),
+        save=_advise_saving(found, advise_removal(shares_stack=shares_stack)),
         declare=declare if shares_stack else "",
         restore=Edit("etcd_restore", {"from": _FILE, "number": 1}),
         up=UP,
@@ -114,7 +114,7 @@ def data_recovery(found: Remains, *, shares_stack: bool = False) -> Remedy:
     )
 
 
-def _save(found: Remains, remove: Remedy) -> Remedy:
+def _advise_saving(found: Remains, remove: Remedy) -> Remedy:
     """Return the steps that free the nodes and save the newest data in one file."""
     names = join_words([*found.left])
     newest = _by_hand(
@@ -147,31 +147,31 @@ def _by_hand(words: str) -> Manual:
 
 def warning(record: ClusterRecord, *, shares_stack: bool) -> str:
     """Return the warning of `etcd-cluster destroy`; empty unless the cluster has lost members."""
-    found = remains(record)
+    found = find_remains(record)
     if found is None:
         return ""
     return Text(
         "cluster {name}: an unfinished destroy {loss}; {way}",
         name=record.name,
         loss=found.loss,
-        way=data_recovery(found, shares_stack=shares_stack),
+        way=advise_data_recovery(found, shares_stack=shares_stack),
     )
 
 
-def lost_credentials(stack: StackPlan) -> Iterator[Problem]:
+def refuse_without_credentials(stack: StackPlan) -> Iterator[Problem]:
     """Refuse to update a cluster whose root password a destroy has deleted from the state."""
-    decision = table.during(Operation.DESTROY, Operation.REVERT, is_irreversible=True)
+    decision = table.decide_during(Operation.DESTROY, Operation.REVERT, is_irreversible=True)
     for plan in stack.clusters:
         if not (plan.previous.has_lost_credentials and decision.is_refused):
             continue
-        if found := remains(plan.previous):
+        if found := find_remains(plan.previous):
             text = Coded(
                 "destroy-erased-members",
                 "{reason}, and {loss}",
                 reason=decision.reason,
                 loss=found.loss,
             )
-            remedy = data_recovery(found, shares_stack=len(stack.previous.clusters) > 1)
+            remedy = advise_data_recovery(found, shares_stack=len(stack.previous.clusters) > 1)
         else:
             names = join_words([each.name for each in plan.previous.installed])
             text = Coded(
@@ -181,4 +181,4 @@ def lost_credentials(stack: StackPlan) -> Iterator[Problem]:
                 names=names,
             )
             remedy = decision.remedy
-        yield Problem(plan.place, text, decision.named(remedy))
+        yield Problem(plan.place, text, decision.append_rule(remedy))

@@ -13,7 +13,7 @@ def build_plan(previous: ClusterRecord, cluster: Cluster) -> UnfinishedDestroy |
     uninstalled = (
         each
         for each in cluster.present
-        if not previous.of(each.name).is_member
+        if not previous.instance(each.name).is_member
         and (each.name in previous.instances or each.endpoint in previous.endpoints)
     )
     return UnfinishedDestroy(tuple(uninstalled), survivors=tuple(previous.present))

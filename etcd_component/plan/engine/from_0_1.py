@@ -18,25 +18,27 @@ from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.stack import StackRecord
 
 
-def pending(previous: StackRecord) -> list[str]:
+def migrating_clusters(previous: StackRecord) -> list[str]:
     """Return the clusters that were converted, and whose first update has not finished."""
     return [name for name, each in previous.clusters.items() if each.is_migrating]
 
 
-def early_removal(plan: StackPlan) -> Iterator[Problem]:
+def refuse_early_removal(plan: StackPlan) -> Iterator[Problem]:
     """Refuse any removal during a migration.
 
     A missing monitor counts as removed only if no other call can declare it.
     """
-    previous, monitor = review_scope.concerned(plan), plan.configuration.monitor
+    previous, monitor = review_scope.records_under_review(plan), plan.configuration.monitor
     declared = {each.cluster.name: each for each in plan.clusters}
-    names = pending(previous)
+    names = migrating_clusters(previous)
     removed = [
-        each for name in names for each in _removed(previous.cluster(name), declared.get(name))
+        each
+        for name in names
+        for each in _find_removals(previous.cluster(name), declared.get(name))
     ]
     if names and plan.run.whole_stack:
         removed += [(each, Operation.DESTROY) for each in _removed_monitors(previous, monitor)]
-    decisions = [(what, table.during(Operation.MIGRATION, asked)) for what, asked in removed]
+    decisions = [(what, table.decide_during(Operation.MIGRATION, asked)) for what, asked in removed]
     if refused := [(what, decision) for what, decision in decisions if decision.is_refused]:
         _, first = refused[0]
         yield Problem(
@@ -46,11 +48,13 @@ def early_removal(plan: StackPlan) -> Iterator[Problem]:
                 "it cannot remove {names}",
                 names=join_words([what for what, _ in refused]),
             ),
-            first.named(first.remedy),
+            first.append_rule(first.remedy),
         )
 
 
-def _removed(previous: ClusterRecord, plan: ClusterPlan | None) -> Iterator[tuple[str, Operation]]:
+def _find_removals(
+    previous: ClusterRecord, plan: ClusterPlan | None
+) -> Iterator[tuple[str, Operation]]:
     if plan is None:
         yield f"cluster {previous.name}", Operation.DESTROY
         return

@@ -28,17 +28,17 @@ class RefusedReplacement(InvalidInventory):
     """The owners of the resources, such as `cluster a`, which may not be under review."""
 
     @classmethod
-    def of(cls, plan: StackPlan) -> Self:
-        """Return the error for a plan that `unsafe` has refused."""
+    def from_plan(cls, plan: StackPlan) -> Self:
+        """Return the error for a plan that `refuse_unsafe` has refused."""
         owned: dict[str, list[ResourceRecord]] = {}
         for resource in replaced_resources(plan):
-            owned.setdefault(_component(resource, plan.previous), []).append(resource)
+            owned.setdefault(_owner_of(resource, plan.previous), []).append(resource)
         error = cls(each.as_error() for each in plan.refusals)
         error.subject = ", ".join(name for name in sorted(owned) if _errors(owned[name]))
         return error
 
 
-def unsafe(plan: StackPlan) -> tuple[Problem, ...]:
+def refuse_unsafe(plan: StackPlan) -> tuple[Problem, ...]:
     """Refuse the resources that are tainted or named by `--replace`, and must not be replaced."""
     return _errors(replaced_resources(plan))
 
@@ -58,7 +58,7 @@ def replaced_resources(plan: StackPlan) -> list[ResourceRecord]:
     ]
 
 
-def _component(resource: ResourceRecord, previous: StackRecord) -> str:
+def _owner_of(resource: ResourceRecord, previous: StackRecord) -> str:
     """Return the monitor or cluster that owns a resource, by the prefix of the resource's name."""
     if resource_types.is_within(resource.urn, resource_types.MONITOR):
         return resource_names.MONITOR
@@ -75,7 +75,7 @@ def _errors(replaced: Sequence[ResourceRecord]) -> tuple[Problem, ...]:
         for resource in replaced
         if (objection := _objection(resource))
     ]
-    return (*errors, *_several_members(replaced))
+    return (*errors, *_refuse_several_members(replaced))
 
 
 def _as_expression(pattern: str) -> str:
@@ -121,30 +121,32 @@ def _objection(resource: ResourceRecord) -> tuple[Coded, Remedy] | None:
             "replacement-forgets-certificates",
             "the stack would forget certificates of this client, and could not revoke them",
         )
-        return problem, _omit(resource) + "; for a new certificate, raise its cert_generation"
+        return problem, _advise_undo(
+            resource
+        ) + "; for a new certificate, raise its cert_generation"
     if resource.only_holds_a_value:
         problem = Coded(
             "replacement-of-permanent-value",
             "this value is permanent: the nodes identify the stack or the cluster by it",
         )
-        return problem, _omit(resource)
+        return problem, _advise_undo(resource)
     if resource.is_ca:
         problem = Coded(
             "replacement-of-ca",
             "with a new CA at once, members and clients would reject each other's certificates",
         )
         fix = "rotate the CA in steps: `etcd-cluster help certificates`"
-        return problem, _omit(resource) + f"; {fix}"
+        return problem, _advise_undo(resource) + f"; {fix}"
     return None
 
 
-def _omit(resource: ResourceRecord) -> Remedy:
+def _advise_undo(resource: ResourceRecord) -> Remedy:
     if resource.tainted:
         return Remedy("run {untaint}", untaint=Command(f"pulumi state untaint '{resource.urn}'"))
     return by_hand(Action.OTHER, "omit the option")
 
 
-def _several_members(replaced: Iterable[ResourceRecord]) -> Iterator[Problem]:
+def _refuse_several_members(replaced: Iterable[ResourceRecord]) -> Iterator[Problem]:
     """Refuse to replace several members of a cluster, which would all leave at the same time."""
     clusters: dict[str, list[str]] = {}
     for resource in replaced:

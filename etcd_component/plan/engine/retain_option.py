@@ -11,7 +11,7 @@ from etcd_component.plan.types import StackPlan
 STATE_ONLY = "removed from the state only (retain_on_delete)"
 
 
-def real_removal(subject: str = "it") -> Remedy:
+def advise_real_removal(subject: str = "it") -> Remedy:
     """Return the remedy that really removes a retained resource.
 
     It needs two updates, because Pulumi takes the option from the last update.
@@ -25,7 +25,7 @@ def real_removal(subject: str = "it") -> Remedy:
     )
 
 
-def still_in_effect(stack: StackPlan) -> Iterator[Problem]:
+def warn_if_still_in_effect(stack: StackPlan) -> Iterator[Problem]:
     """Warn if users, roles or services stay although the update no longer has their steps."""
     for plan in stack.clusters:
         declared = {each.name for each in plan.present}
@@ -45,4 +45,6 @@ def still_in_effect(stack: StackPlan) -> Iterator[Problem]:
                 removed=STATE_ONLY,
                 stay=stay,
             )
-            yield Problem(plan.place, text, real_removal(them), is_warning=True, separator=". ")
+            yield Problem(
+                plan.place, text, advise_real_removal(them), is_warning=True, separator=". "
+            )

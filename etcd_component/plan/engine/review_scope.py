@@ -10,7 +10,7 @@ from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.state.records.stack import StackRecord
 
 
-def concerned(plan: StackPlan) -> StackRecord:
+def records_under_review(plan: StackPlan) -> StackRecord:
     """Return the stack's record without the clusters that another call may declare.
 
     An undeclared cluster stays in it if this configuration takes its port or data directory,
@@ -27,17 +27,19 @@ def concerned(plan: StackPlan) -> StackRecord:
         if {*record.peer_urls.values()} & {each.peer_url for each in own}
         or directories & {(each.address, each.data_dir) for each in record.instances.values()}
     }
-    return plan.previous.only(displaced | {each.name for each in clusters})
+    return plan.previous.with_only(displaced | {each.name for each in clusters})
 
 
-def clash_with_other_calls(plan: StackPlan) -> Iterator[Problem]:
+def refuse_clash_with_other_calls(plan: StackPlan) -> Iterator[Problem]:
     """Refuse a name, port or directory that a cluster of another call already has."""
-    for error in cross_checks.between_loads(plan.configuration.clusters, plan.run.declared):
+    for error in cross_checks.find_conflicts_between_loads(
+        plan.configuration.clusters, plan.run.declared
+    ):
         text = Coded("clash-with-other-call", "{reason}", reason=error.problem)
         yield Problem(error.location, text, by_hand(Action.OTHER, error.fix))
 
 
-def other_clusters(stack: StackPlan, plan: ClusterPlan) -> Iterator[str]:
+def advise_on_other_clusters(stack: StackPlan, plan: ClusterPlan) -> Iterator[str]:
     """Yield advice on how to update only another cluster, for a refusal that heeds `--target`."""
     if name := min(stack.previous.clusters.keys() - {plan.cluster.name}, default=""):
         # The pattern for the cluster `etcd` would also match the steps of `etcd-b`.

@@ -20,7 +20,7 @@ from etcd_component.state.records.stack import StackRecord
 from etcd_component.state.saved_plan import SavedPlan
 
 
-def changed_values(stack: StackPlan) -> Iterator[Problem]:
+def refuse_changed_values(stack: StackPlan) -> Iterator[Problem]:
     """Refuse each value that differs from the state, although the saved plan keeps it."""
     previous, configuration, plan = stack.previous, stack.configuration, stack.run.saved_plan
     if not plan or configuration.unknown:
@@ -28,10 +28,10 @@ def changed_values(stack: StackPlan) -> Iterator[Problem]:
     found = [
         each
         for one in configuration.clusters
-        for each in _of_cluster(previous.cluster(one.name), one, plan)
+        for each in _cluster_changes(previous.cluster(one.name), one, plan)
     ]
     if configuration.monitor and not configuration.monitor.lost:
-        found += _of_monitor(previous, configuration.monitor, plan)
+        found += _monitor_changes(previous, configuration.monitor, plan)
     for subject, value in found:
         yield Problem(
             subject,
@@ -47,11 +47,11 @@ def changed_values(stack: StackPlan) -> Iterator[Problem]:
         )
 
 
-def _of_cluster(
+def _cluster_changes(
     previous: ClusterRecord, cluster: Cluster, plan: SavedPlan
 ) -> Iterator[tuple[str, str]]:
     for instance in (each for each in cluster.present if not each.is_absent):
-        name, recorded = instance.name, previous.of(instance.name)
+        name, recorded = instance.name, previous.instance(instance.name)
         moves = recorded.address not in {"", instance.node.address}
         # An interrupted update may have recorded the new address already. The saved plan then has
         # that address too, so it is no change.
@@ -70,7 +70,7 @@ def _of_cluster(
         yield f"cluster {cluster.name}", Text("{etcd_ca_cert}")
 
 
-def _of_monitor(
+def _monitor_changes(
     previous: StackRecord, monitor: Monitor, plan: SavedPlan
 ) -> Iterator[tuple[str, str]]:
     name, owner = resource_names.MONITOR, resource_names.monitor_on(monitor.node.address)

@@ -19,18 +19,18 @@ from etcd_component.plan.types import StackPlan
 from etcd_component.state.records.stack import StackRecord
 
 
-def unconverted(plan: StackPlan) -> Iterator[Problem]:
+def refuse_unconverted(plan: StackPlan) -> Iterator[Problem]:
     """Refuse the first component whose transport differs from the state.
 
     One refusal is enough, because an inventory sets one transport for all components.
     """
     monitor = plan.configuration.monitor
     components: list[Cluster | Monitor] = [*plan.configuration.clusters, *filter(None, [monitor])]
-    problems = (of_component(plan.previous, each, plan.run.stack) for each in components)
+    problems = (check_component(plan.previous, each, plan.run.stack) for each in components)
     yield from islice(filter(None, problems), 1)
 
 
-def of_component(previous: StackRecord, model: Cluster | Monitor, stack: str) -> Problem | None:
+def check_component(previous: StackRecord, model: Cluster | Monitor, stack: str) -> Problem | None:
     """Return the refusal for a cluster or the monitor; None if its transport is unchanged.
 
     Lost machines are ignored, because their steps keep the transport of their component.
@@ -66,9 +66,9 @@ def of_component(previous: StackRecord, model: Cluster | Monitor, stack: str) ->
         flags += ["--ssh-key", shlex.quote(key_file)]
     command = Command(" ".join(filter(None, ["etcd-cluster switch-transport", stack, *flags])))
     remedy = Remedy("to switch, run {command}, and then {up}", command=command, up=UP)
-    return Problem(place, text, remedy.otherwise(_taken_back(former)), separator=". Fix: ")
+    return Problem(place, text, remedy.with_alternatives(_advise_undo(former)), separator=". Fix: ")
 
 
-def _taken_back(former: Transport) -> Remedy:
+def _advise_undo(former: Transport) -> Remedy:
     words = Text("set {setting} again", setting=parameter("etcd:sshTransport", former.value))
     return Remedy("if you did not mean to switch, {undo}", undo=Manual(Action.UNDO_EDIT, words))

@@ -21,16 +21,18 @@ _OTHER_LOGIN: Final = Text(
 )
 
 
-def silent_ports(plan: StackPlan) -> Iterator[Problem]:
+def refuse_silent_ports(plan: StackPlan) -> Iterator[Problem]:
     """Refuse an update while an SSH port accepts connections and sends no banner."""
     for port in plan.observed.silent_ports:
-        yield _warning_in_preview(plan, _of_port(port))
+        yield _warning_in_preview(plan, _port_problem(port))
 
 
-def failing_uploads(plan: StackPlan) -> Iterator[Problem]:
+def refuse_failing_uploads(plan: StackPlan) -> Iterator[Problem]:
     """Refuse an update that could not upload its files."""
     for name, trial in plan.observed.uploads.items():
-        for problem in of_upload(trial, f"{name} ({plan.configuration.nodes[name].login.host})"):
+        for problem in upload_problems(
+            trial, f"{name} ({plan.configuration.nodes[name].login.host})"
+        ):
             yield _warning_in_preview(plan, problem)
 
 
@@ -41,7 +43,7 @@ def _warning_in_preview(plan: StackPlan, problem: Problem) -> Problem:
     return replace(problem, remedy=remedy, is_warning=True)
 
 
-def _of_port(port: SilentPort) -> Problem:
+def _port_problem(port: SilentPort) -> Problem:
     address = f"[{port.host}]:{port.port}" if ":" in port.host else f"{port.host}:{port.port}"
     users = ", ".join("the monitor" if name == MONITOR else name for name in port.users)
     subject = f"{users} at {address}"
@@ -72,7 +74,7 @@ def _of_port(port: SilentPort) -> Problem:
     )
 
 
-def of_upload(trial: UploadTrial, place: str = "") -> Iterator[Problem]:
+def upload_problems(trial: UploadTrial, place: str = "") -> Iterator[Problem]:
     """Yield each reason why an upload to one machine would fail."""
     if trial.home_fault:
         text = Coded(

@@ -18,7 +18,7 @@ def build_plan(
     destroy: UnfinishedDestroy | None,
 ) -> NodePlan:
     """Plan the machine of a declared instance."""
-    applied, address = previous.of(instance.name), instance.node.address
+    applied, address = previous.instance(instance.name), instance.node.address
     claimed_at = applied.first_address
     has_moved, may_correct = previous.has_moved(instance), is_correctable(previous, instance)
     is_half_removed = _is_half_removed(previous, applied, destroy)
@@ -27,7 +27,9 @@ def build_plan(
         is_new=not (instance.lost or has_moved or claimed_at == address),
         is_reinstalled=_is_reinstalled(previous, instance, restore, destroy),
         is_half_removed=is_half_removed,
-        prunes=_prunes(applied, cluster, instance, is_due=is_half_removed or is_repaired),
+        prunes=_services_to_prune(
+            applied, cluster, instance, is_due=is_half_removed or is_repaired
+        ),
         needs_guard_first=not instance.lost and _is_unguarded(previous, instance, destroy),
         needs_age=_needs_age(cluster, instance, restore),
         first_address=claimed_at if has_moved and claimed_at else address,
@@ -66,7 +68,7 @@ def _is_half_removed(
     return applied.is_present and applied.rollout is None and not is_first
 
 
-def _prunes(
+def _services_to_prune(
     applied: InstanceRecord, cluster: Cluster, instance: Instance, *, is_due: bool
 ) -> tuple[str, ...]:
     """Return the services that the claim prunes, because no step would install or remove them.
@@ -75,7 +77,7 @@ def _prunes(
     """
     if applied.claim is None:
         return ()
-    managed = {*applied.services, *(each.name for each in services.due(cluster, instance))}
+    managed = {*applied.services, *(each.name for each in services.list_due(cluster, instance))}
     candidates = tuple(each.name for each in SERVICES) if is_due else applied.claim.prunes
     return tuple(name for name in candidates if name not in managed)
 
@@ -86,7 +88,7 @@ def _is_reinstalled(
     restore: RestorePlan | None,
     destroy: UnfinishedDestroy | None,
 ) -> bool:
-    applied = previous.of(instance.name)
+    applied = previous.instance(instance.name)
     return (
         applied.claim is None
         or (destroy is not None and applied.config is None)
@@ -103,7 +105,7 @@ def _is_unguarded(
     if destroy:
         return instance.name in destroy.survivors
     # If the first update never finished, only the node knows whether it has a member.
-    applied = previous.of(instance.name)
+    applied = previous.instance(instance.name)
     return Operation.CREATE in previous.under_way and applied.is_claimed and not applied.has_guard
 
 

@@ -8,7 +8,7 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Command, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text, aside
 from etcd_component.model import Instance
-from etcd_component.model.errors import masked
+from etcd_component.model.errors import mask_secret
 from etcd_component.model.login import host_and_port
 from etcd_component.model.words import join_words
 from etcd_component.plan.machines import replaced_machines
@@ -20,22 +20,22 @@ from etcd_component.ssh import Login
 from etcd_component.ssh.connections.probe import Answer
 from etcd_component.ssh.credentials import key_format
 from etcd_component.ssh.diagnosis import failures
-from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merged
+from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
 from etcd_component.state.records.cluster import ClusterRecord
 
 
-def unusable(stack: StackPlan) -> Iterator[Problem]:
+def refuse_unusable(stack: StackPlan) -> Iterator[Problem]:
     """Refuse machines without a login or their member's data, and warn of doubtful ones."""
     gone, empty, is_preview = dict[str, str](), set[str](), stack.run.is_preview
     not_ready = dict[HostingMachine, Answer]()
-    yield from _without_password(stack)
+    yield from _report_sudo_password(stack)
     for machine, answer in stack.observed.machines.items():
         login, instance = machine.node.login, machine.instance
         if answer.is_of_password:
             continue
         if instance and machine.moves:
             record = stack.previous.cluster(instance.cluster)
-            yield from filter(None, [_failed_move(record, instance, answer)])
+            yield from filter(None, [_check_move(record, instance, answer)])
         elif answer.mismatch and not machine.is_new:
             if instance and answer.mismatch is login and not answer.answered_by:
                 gone[machine.name] = Coded(
@@ -45,23 +45,25 @@ def unusable(stack: StackPlan) -> Iterator[Problem]:
                     cure=aside(answer.remedy),
                 )
             else:
-                yield _no_login(machine, answer)
-        elif answer.problem and (machine.delay(answer) or login.lacks_host_key):
+                yield _no_login_problem(machine, answer)
+        elif answer.problem and (machine.reason_to_wait(answer) or login.lacks_host_key):
             not_ready[machine] = answer
         elif answer.problem and instance and machine.node.resource_ids:
-            yield _unchecked(instance, answer)
+            yield _unchecked_warning(instance, answer)
         elif instance and not (plan := stack.cluster(instance.cluster)).restore:
-            if NO_DATA in answer.output and not (is_preview and machine.delay(answer)):
+            if NO_DATA in answer.output and not (is_preview and machine.reason_to_wait(answer)):
                 empty.add(machine.name)
-            if not machine.is_new and (loss := _loss(plan, instance, answer)):
+            if not machine.is_new and (loss := _describe_loss(plan, instance, answer)):
                 gone[machine.name] = loss
-        yield from _first_uses(login, answer.login, is_preview=is_preview)
-    yield from _not_ready(not_ready) if is_preview else starmap(_no_login, not_ready.items())
+        yield from _warn_of_first_uses(login, answer.login, is_preview=is_preview)
+    yield from (
+        _warn_of_unready(not_ready) if is_preview else starmap(_no_login_problem, not_ready.items())
+    )
     for plan in stack.clusters:
         yield from replaced_machines.refusals(plan, gone, empty)
 
 
-def _without_password(stack: StackPlan) -> Iterator[Problem]:
+def _report_sudo_password(stack: StackPlan) -> Iterator[Problem]:
     """Report a missing or wrong sudo password once for all machines.
 
     It is a refusal if the update needs the answer of one of them, and otherwise a warning.
@@ -77,10 +79,10 @@ def _without_password(stack: StackPlan) -> Iterator[Problem]:
         yield Problem(place, text, first.remedy, is_warning=not is_needed, separator=". Fix: ")
 
 
-def _not_ready(answers: Mapping[HostingMachine, Answer]) -> Iterator[Problem]:
+def _warn_of_unready(answers: Mapping[HostingMachine, Answer]) -> Iterator[Problem]:
     """Warn once for each reason why machines take no login yet."""
     remedies = {machine.name: answer.remedy for machine, answer in answers.items()}
-    for shared in merged(
+    for shared in merge_failures(
         MachineFailure(machine.name, machine.node.login.host, answer.problem)
         for machine, answer in answers.items()
     ):
@@ -89,14 +91,14 @@ def _not_ready(answers: Mapping[HostingMachine, Answer]) -> Iterator[Problem]:
             "{names} {are} not ready yet ({why})",
             names=join_words(shared.names),
             are="are" if len(shared.names) > 1 else "is",
-            why=masked(shared.words),
+            why=mask_secret(shared.words),
         )
         remedy = remedies[shared.names[0]]
         remedy = remedy and remedy + shared.likewise
         yield Problem("", text, remedy, is_warning=True, separator="; if that lasts, ")
 
 
-def _unchecked(instance: Instance, answer: Answer) -> Problem:
+def _unchecked_warning(instance: Instance, answer: Answer) -> Problem:
     """Return the warning for a machine that could not be checked.
 
     It may have been replaced unnoticed, because some clouds give a new machine the ID of the old
@@ -106,7 +108,7 @@ def _unchecked(instance: Instance, answer: Answer) -> Problem:
         "machine-not-checked",
         "{name} cannot be checked ({why})",
         name=instance.name,
-        why=masked(answer.problem),
+        why=mask_secret(answer.problem),
     )
     if answer.is_of_sudo:
         return Problem("", text, answer.remedy, is_warning=True)
@@ -117,7 +119,7 @@ def _unchecked(instance: Instance, answer: Answer) -> Problem:
     return Problem("", text, by_hand(Action.DECIDE, advice), is_warning=True)
 
 
-def _first_uses(before: Login, after: Login, *, is_preview: bool) -> Iterator[Problem]:
+def _warn_of_first_uses(before: Login, after: Login, *, is_preview: bool) -> Iterator[Problem]:
     outcome = "the update pins the key that it finds" if is_preview else "it is pinned from now on"
     for old, new in ((before, after), (before.bastion, after.bastion)):
         if old and new and new.host_key and not old.host_key:
@@ -129,9 +131,9 @@ def _first_uses(before: Login, after: Login, *, is_preview: bool) -> Iterator[Pr
             yield Problem(place, text, is_warning=True, afterwards="")
 
 
-def _loss(plan: ClusterPlan, instance: Instance, answer: Answer) -> str:
+def _describe_loss(plan: ClusterPlan, instance: Instance, answer: Answer) -> str:
     """Return what the machine has lost, unless this update brings it back."""
-    member, has_data = plan.members[instance.name], plan.previous.of(instance.name).is_present
+    member, has_data = plan.members[instance.name], plan.previous.instance(instance.name).is_present
     if NO_DATA in answer.output and has_data and not member.rejoins:
         return Coded(
             "machine-without-data",
@@ -143,7 +145,7 @@ def _loss(plan: ClusterPlan, instance: Instance, answer: Answer) -> str:
     return ""
 
 
-def _no_login(machine: HostingMachine, answer: Answer) -> Problem:
+def _no_login_problem(machine: HostingMachine, answer: Answer) -> Problem:
     seconds = machine.node.login.boot_seconds
     fix = answer.remedy or by_hand(
         Action.LOOK,
@@ -157,7 +159,7 @@ def _no_login(machine: HostingMachine, answer: Answer) -> Problem:
             "; {etcd_rejoin:{number}} drops a key pinned on first use",
             number=machine.instance.rejoin + 1,
         )
-    waited = f" within {seconds} s" if seconds and machine.delay(answer) else ""
+    waited = f" within {seconds} s" if seconds and machine.reason_to_wait(answer) else ""
     return Problem(
         machine.name,
         Coded(
@@ -170,7 +172,7 @@ def _no_login(machine: HostingMachine, answer: Answer) -> Problem:
     )
 
 
-def _failed_move(previous: ClusterRecord, instance: Instance, answer: Answer) -> Problem | None:
+def _check_move(previous: ClusterRecord, instance: Instance, answer: Answer) -> Problem | None:
     """Refuse a move unless the answer has the owner file of the member's data."""
     record = dict(re.findall(r"^(\w+)=(.*)$", answer.output, re.MULTILINE))
     owner = previous.owner
@@ -181,7 +183,9 @@ def _failed_move(previous: ClusterRecord, instance: Instance, answer: Answer) ->
             "move-with-outdated-known-hosts",
             "its machine answers there, but known_hosts has another key for that address",
         )
-        fix = Remedy("run {forget}", forget=Command(failures.forget(instance.node.login)))
+        fix = Remedy(
+            "run {forget}", forget=Command(failures.forget_host_command(instance.node.login))
+        )
     elif answer.answered_by not in {"", instance.name}:
         reason, fix = answer.problem, by_hand(Action.LOOK, Text("check address and {etcd_seq}"))
     elif answer.mismatch:
@@ -223,7 +227,7 @@ def _move_refusal(previous: ClusterRecord, instance: Instance, reason: str, fix:
     name, location = instance.name, instance.node.address
     former = previous.instances[name].address
     replacement = (
-        replaced_machines.new_member(instance, former)
+        replaced_machines.advise_new_member(instance, former)
         if instance.node.resource_ids
         else Text(
             "delete the {line} of {former} and add {location} with a new {etcd_seq} in the same"

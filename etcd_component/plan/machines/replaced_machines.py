@@ -15,16 +15,16 @@ from etcd_component.state.records.cluster import ClusterRecord
 
 def is_replaced(previous: ClusterRecord, instance: Instance) -> bool:
     """Return whether Pulumi has replaced a recorded resource of the machine, or is about to."""
-    before, now = previous.of(instance.name).resource_ids, instance.node.resource_ids
+    before, now = previous.instance(instance.name).resource_ids, instance.node.resource_ids
     return bool(before.difference(now) and now - before) and not instance.lost
 
 
-def upcoming(plan: ClusterPlan) -> Iterator[Problem]:
+def check_upcoming(plan: ClusterPlan) -> Iterator[Problem]:
     """Warn of machines that Pulumi is about to replace, or refuse if that costs the quorum."""
     replaced = [each for each in plan.cluster.instances if is_replaced(plan.previous, each)]
     coming = [each for each in replaced if None in each.node.resource_ids]
     names = [each.name for each in replaced]
-    if coming and (cost := _cost(plan, names)):
+    if coming and (cost := _describe_cost(plan, names)):
         advice = Text(
             "undo that change. Replace one of three or more machines in each update, or add new"
             " machines with a new {etcd_seq} each and remove the old ones. If the data disks are"
@@ -42,8 +42,8 @@ def upcoming(plan: ClusterPlan) -> Iterator[Problem]:
         if not plan.previous.reinstalls(each):
             advice = Text(
                 "If the address stays, {rejoin}. Otherwise {new_member}",
-                rejoin=_rejoin(each),
-                new_member=new_member(each, each.node.address),
+                rejoin=_advise_rejoin(each),
+                new_member=advise_new_member(each, each.node.address),
             )
             yield Problem(
                 "",
@@ -70,7 +70,7 @@ def refusals(
     """
     members = [each.name for each in _voters(plan)]
     names = [name for name in members if name in gone or name in empty]
-    if names and (cost := _cost(plan, names)):
+    if names and (cost := _describe_cost(plan, names)):
         left = [each for each in plan.cluster.voters if each.name in {*members} - {*names}]
         source = left[0].name if left else "latest"
         yield Problem(
@@ -95,14 +95,14 @@ def refusals(
         if each.name in gone:
             fix = Text(
                 "if the machine was replaced or reinstalled, {rejoin}; {new_address}",
-                rejoin=_rejoin(each),
+                rejoin=_advise_rejoin(each),
                 new_address=NEW_ADDRESS,
             )
             text = Coded("member-gone-from-machine", "{evidence}", evidence=gone[each.name])
             yield Problem(each.name, text, by_hand(Action.DECIDE, fix))
 
 
-def new_member(instance: Instance, former_address: str) -> str:
+def advise_new_member(instance: Instance, former_address: str) -> str:
     """Return the edit for a machine that is replaced by one with another address."""
     return Text(
         "give the node a new {etcd_seq}: the new member joins before {name} leaves, which needs"
@@ -115,7 +115,7 @@ def new_member(instance: Instance, former_address: str) -> str:
     )
 
 
-def _rejoin(instance: Instance) -> str:
+def _advise_rejoin(instance: Instance) -> str:
     return Text("set {etcd_rejoin:{number}} on its node", number=instance.rejoin + 1)
 
 
@@ -125,7 +125,7 @@ def _voters(plan: ClusterPlan) -> list[Instance]:
     return [each for each in plan.cluster.instances if each.name in names and not each.learner]
 
 
-def _cost(plan: ClusterPlan, names: Container[str]) -> str:
+def _describe_cost(plan: ClusterPlan, names: Container[str]) -> str:
     """Describe what the loss of these members does to the cluster; empty if it can replace them."""
     voters = _voters(plan)
     left = sum(not (each.lost or each.name in names) for each in voters)

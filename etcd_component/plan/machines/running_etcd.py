@@ -8,7 +8,7 @@ from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import StackPlan
 
 
-def in_the_way(stack: StackPlan) -> Iterator[Problem]:
+def warn_if_in_the_way(stack: StackPlan) -> Iterator[Problem]:
     """Warn of a running etcd that is in the way of a new cluster, and point to its adoption."""
     for plan in stack.clusters:
         present = plan.cluster.present

@@ -4,13 +4,13 @@ from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
-from etcd_component.model.errors import masked
+from etcd_component.model.errors import mask_secret
 from etcd_component.model.resource_names import MONITOR, monitor_on
 from etcd_component.model.words import join_words
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import StackPlan
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merged
+from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
 from etcd_component.ssh.diagnosis.failures import Kind
 
 _RECOVERIES = frozenset(
@@ -24,10 +24,10 @@ The review tries logins with the system's `ssh`, so other failures may not affec
 _CERTAIN_WITH_OPENSSH = _CERTAIN | {Kind.DENIED}
 
 
-def refused(plan: StackPlan) -> Iterator[Problem]:
+def check_failed(plan: StackPlan) -> Iterator[Problem]:
     """Refuse a login that is certain to end the update, and warn of the other failed ones."""
     may_refuse = plan.run.needs_all_steps and not plan.run.has_prerequisites
-    essential = _recovering(plan) if is_recovery(plan) else {*plan.configuration.nodes}
+    essential = _recovering_members(plan) if is_recovery(plan) else {*plan.configuration.nodes}
     failures = plan.observed.refused_logins
     logins = {name: plan.configuration.nodes[name].login for name in failures}
 
@@ -35,9 +35,11 @@ def refused(plan: StackPlan) -> Iterator[Problem]:
         certain = _CERTAIN_WITH_OPENSSH if logins[name].uses_openssh else _CERTAIN
         return name in essential and failures[name].kind in certain
 
-    for shared in merged(MachineFailure(n, logins[n].host, each) for n, each in failures.items()):
+    for shared in merge_failures(
+        MachineFailure(n, logins[n].host, each) for n, each in failures.items()
+    ):
         failed = failures[shared.names[0]]
-        place, reason = shared.place, masked(failed.problem)
+        place, reason = shared.place, mask_secret(failed.problem)
         remedy = failed.remedy and failed.remedy + shared.likewise
         if may_refuse and any(map(is_certain, shared.names)):
             text = Coded("ssh-login-fails", "its steps would fail, because {reason}", reason=reason)
@@ -51,7 +53,7 @@ def refused(plan: StackPlan) -> Iterator[Problem]:
             yield Problem(place, text, remedy, is_warning=True)
 
 
-def unanswered(plan: StackPlan) -> Iterator[Problem]:
+def warn_of_unanswered(plan: StackPlan) -> Iterator[Problem]:
     """Warn once of the new machines that do not answer. The check for drift reports the others."""
     seen = plan.observed
     reported = {machine.name for machine, answer in seen.machines.items() if answer.problem}
@@ -64,7 +66,7 @@ def unanswered(plan: StackPlan) -> Iterator[Problem]:
             "new-machines-silent",
             "no SSH answer from {names} ({why})",
             names=join_words(names),
-            why=masked(seen.unanswered_logins[names[0]]),
+            why=mask_secret(seen.unanswered_logins[names[0]]),
         )
         advice = "Before the update, start each machine, or check its address and firewall"
         remedy = by_hand(Action.LOOK, advice)
@@ -81,10 +83,10 @@ def is_recovery(stack: StackPlan) -> bool:
     for plan in stack.clusters:
         if _RECOVERIES & ({each.operation for each in plan.operations} | plan.previous.under_way):
             return True
-    return bool(_recovering(stack))
+    return bool(_recovering_members(stack))
 
 
-def _recovering(stack: StackPlan) -> set[str]:
+def _recovering_members(stack: StackPlan) -> set[str]:
     return {
         each.name
         for plan in stack.clusters

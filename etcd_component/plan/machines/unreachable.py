@@ -21,7 +21,7 @@ from etcd_component.shared.operations.operations import Operation, quorum_troubl
 from etcd_component.shared.space import defrag
 
 
-def to_ask(plan: ClusterPlan) -> list[Instance]:
+def instances_to_probe(plan: ClusterPlan) -> list[Instance]:
     """Return the members if the update may raise their quota, and otherwise none."""
     if plan.adopting or plan.restore or plan.moving:
         return []
@@ -38,12 +38,12 @@ def may_raise_quota(plan: ClusterPlan, members: Sequence[ObservedMember] = ()) -
     """
     if any(each.quota for each in members):
         return defrag.raises_quota(members, plan.cluster.settings.quota_bytes)
-    applied = (plan.previous.of(each.name) for each in plan.staying)
+    applied = (plan.previous.instance(each.name) for each in plan.staying)
     is_interrupted = any(each.rollout and not each.is_rolled_out for each in applied)
     return is_interrupted or any(each.raises_quota for each in plan.staying)
 
 
-def left_out(
+def leave_out_silent(
     plan: ClusterPlan,
     silent: Collection[str],
     members: Sequence[ObservedMember],
@@ -62,16 +62,16 @@ def left_out(
     has_missed_it = all(plan.members[each.name].raises_quota for each in absent)
     if not absent or not (is_raised or has_missed_it):
         return cluster
-    return without(cluster, absent)
+    return mark_absent(cluster, absent)
 
 
-def without(cluster: Cluster, absent: Collection[Instance]) -> Cluster:
+def mark_absent(cluster: Cluster, absent: Collection[Instance]) -> Cluster:
     """Return the cluster with these instances marked as absent."""
     marked = (replace(each, is_absent=each in absent) for each in cluster.instances)
     return replace(cluster, instances=tuple(marked))
 
 
-def no_voter_to_spare(stack: StackPlan) -> Iterator[Problem]:
+def refuse_without_spare_voter(stack: StackPlan) -> Iterator[Problem]:
     """Refuse a higher quota if the other members could not restart without the absent ones."""
     for name, members in stack.observed.beside_absent.items():
         plan = stack.cluster(name)
@@ -80,16 +80,16 @@ def no_voter_to_spare(stack: StackPlan) -> Iterator[Problem]:
                 "quota-restart-without-spare-voter",
                 "no member can restart with a higher {etcd_quota} while {reason} ({down})",
                 reason=decision.reason,
-                down=defrag.absent(_voters(plan.cluster, members)),
+                down=defrag.describe_absent_voter(_voters(plan.cluster, members)),
             )
-            yield Problem(plan.place, text, decision.named(decision.remedy))
+            yield Problem(plan.place, text, decision.append_rule(decision.remedy))
 
 
 def restart_decision(cluster: Cluster, members: Sequence[ObservedMember]) -> table.Decision:
     """Return the table's decision on restarting the running members with a higher quota."""
     voters = _voters(cluster, members)
     troubles = quorum_troubles(len(voters), sum(each.takes_part for each in voters))
-    return table.in_trouble(Operation.RAISE_QUOTA, troubles)
+    return table.decide_in_trouble(Operation.RAISE_QUOTA, troubles)
 
 
 def _voters(cluster: Cluster, members: Sequence[ObservedMember]) -> list[ObservedMember]:
@@ -97,7 +97,7 @@ def _voters(cluster: Cluster, members: Sequence[ObservedMember]) -> list[Observe
     return [each for each in members if each.is_voter and each.name not in lost]
 
 
-def skipped_members(plan: ClusterPlan) -> Iterator[Problem]:
+def warn_of_skipped_members(plan: ClusterPlan) -> Iterator[Problem]:
     """Warn of the instances that the update leaves out."""
     if not (names := [each.name for each in plan.cluster.instances if each.is_absent]):
         return

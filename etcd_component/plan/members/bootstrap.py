@@ -37,7 +37,7 @@ def build_plan(
     )
 
 
-def unjoined(
+def find_unjoined_removals(
     previous: ClusterRecord,
     cluster: Cluster,
     restore: RestorePlan | None,

@@ -16,7 +16,7 @@ from etcd_component.ssh.diagnosis.failures import RELOGIN, kind_of
 from etcd_component.ssh.sudo import sudoers
 
 
-def last_sound_data(stack: StackPlan) -> Iterator[Problem]:
+def refuse_losing_sound_data(stack: StackPlan) -> Iterator[Problem]:
     """Refuse a shrink that would leave only voters that could not start again."""
     for plan in stack.clusters:
         voters = [each.name for each in plan.cluster.voters]
@@ -40,13 +40,13 @@ def last_sound_data(stack: StackPlan) -> Iterator[Problem]:
             )
 
 
-def outdated_logins(plan: StackPlan) -> Iterator[Problem]:
+def refuse_outdated_logins(plan: StackPlan) -> Iterator[Problem]:
     """Refuse deletions that would fail, because they use the SSH login in the state."""
     if outdated := plan.observed.outdated_logins:
-        yield replace(_of_logins(outdated), is_warning=_only_warns(plan))
+        yield replace(_logins_problem(outdated), is_warning=_only_warns(plan))
 
 
-def former_launchers(plan: StackPlan) -> Iterator[Problem]:
+def warn_of_former_launchers(plan: StackPlan) -> Iterator[Problem]:
     """Warn if the state has the `ssh` script of release 0.7, which fails at a sudo password.
 
     The warning is for the deletions that no review sees, such as those of `--replace` and of a
@@ -64,10 +64,10 @@ def former_launchers(plan: StackPlan) -> Iterator[Problem]:
         yield Problem("", text, remedy, is_warning=True, separator=". Fix: ")
 
 
-def no_login_to_leave(plan: StackPlan) -> Iterator[Problem]:
+def refuse_leaving_without_login(plan: StackPlan) -> Iterator[Problem]:
     """Refuse to take back a destroy while a member that leaves has an outdated login."""
     if outdated := plan.observed.outdated_logins:
-        yield _of_logins(outdated)
+        yield _logins_problem(outdated)
 
 
 def _only_warns(plan: StackPlan) -> bool:
@@ -78,14 +78,14 @@ def _only_warns(plan: StackPlan) -> bool:
     return plan.run.is_preview and (ssh_logins.is_recovery(plan) or not plan.run.needs_all_steps)
 
 
-def _place(login: Login) -> str:
+def _describe_machine(login: Login) -> str:
     """Return the machine of a login, with the user and the port if the stack sets them."""
     user = f"{login.user}@" if login.user else ""
     return user + login.host + (f", port {login.port}" if login.port else "")
 
 
-def _of_logins(outdated: Sequence[OutdatedLogin]) -> Problem:
-    if reason := sudoers.first_of_password(each.reason for each in outdated):
+def _logins_problem(outdated: Sequence[OutdatedLogin]) -> Problem:
+    if reason := sudoers.first_password_failure(each.reason for each in outdated):
         text = Coded("deletions-without-sudo", "Nothing is deleted, because {why}", why=reason)
         return Problem("", text)
     lines = [
@@ -93,7 +93,7 @@ def _of_logins(outdated: Sequence[OutdatedLogin]) -> Problem:
             "recorded-login-fails",
             "  {names} on {machine}: {reason}",
             names=join_words(each.needed_by),
-            machine=_place(each.login),
+            machine=_describe_machine(each.login),
             reason=each.reason,
         )
         for each in outdated
@@ -106,7 +106,7 @@ def _of_logins(outdated: Sequence[OutdatedLogin]) -> Problem:
         )
         return Problem("", text)
     if all(each.login.uses_openssh for each in outdated):
-        return _of_openssh(lines)
+        return _openssh_problem(lines)
     text = Coded(
         "deletions-need-relogin",
         "Pulumi deletes with the SSH login in the state, which no longer works, so nothing is"
@@ -118,7 +118,7 @@ def _of_logins(outdated: Sequence[OutdatedLogin]) -> Problem:
     return Problem("", text, remedy, separator=". Fix: ")
 
 
-def _of_openssh(lines: Sequence[str]) -> Problem:
+def _openssh_problem(lines: Sequence[str]) -> Problem:
     """Return the refusal for steps that have no key in the state, which `relogin` cannot fix."""
     text = Coded(
         "no-login-to-delete",
@@ -128,4 +128,4 @@ def _of_openssh(lines: Sequence[str]) -> Problem:
     )
     own = by_hand(Action.LOOK, "correct your ~/.ssh/config or your keys")
     other = "if the stack's settings have changed, update once without the removal first"
-    return Problem("", text, own.otherwise(other), separator=". Fix: ")
+    return Problem("", text, own.with_alternatives(other), separator=". Fix: ")

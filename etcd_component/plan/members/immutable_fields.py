@@ -25,7 +25,7 @@ def refusals(plans: Sequence[ClusterPlan], refused: Container[str]) -> Iterator[
     """
     for plan in plans:
         for member in plan.staying:
-            recorded = plan.previous.of(member.name).origin
+            recorded = plan.previous.instance(member.name).origin
             if not recorded:
                 continue
             has_moved = member.move is not None

@@ -12,20 +12,22 @@ from etcd_component.plan.types import ClusterPlan, MemberAction, StackPlan
 from etcd_component.shared.members.configuration import max_learners
 
 
-def no_room_to_join(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_join_over_limit(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse a new member if learners leave no room for it."""
     joining = [each.name for each in plan.joining]
-    if joining and (learners := _blocking(plan)):
+    if joining and (learners := _blocking_learners(plan)):
         fix = f"promote or remove {join_words(learners)} in an update of its own first"
-        yield Problem(plan.place, _too_many(plan, joining, learners), by_hand(Action.OTHER, fix))
+        yield Problem(
+            plan.place, _describe_excess(plan, joining, learners), by_hand(Action.OTHER, fix)
+        )
 
 
-def no_room_to_return(stack: StackPlan) -> Iterator[Problem]:
+def refuse_rejoin_over_limit(stack: StackPlan) -> Iterator[Problem]:
     """Refuse a rejoin or a `--replace` that would remove a voter, and could not add it again."""
     replaced = replace_option.replaced_members(stack)
     for plan in stack.clusters:
-        unrecorded = _unrecorded(stack, plan)
-        learners = _blocking(plan, unrecorded)
+        unrecorded = _find_unmanaged_learners(stack, plan)
+        learners = _blocking_learners(plan, unrecorded)
         returning = [
             each.name
             for each in plan.members_to(MemberAction.KEEP)
@@ -34,12 +36,12 @@ def no_room_to_return(stack: StackPlan) -> Iterator[Problem]:
         if returning and learners:
             yield Problem(
                 plan.place,
-                _too_many(plan, returning, learners),
-                _promotion(plan, learners, unrecorded),
+                _describe_excess(plan, returning, learners),
+                _advise_promotion(plan, learners, unrecorded),
             )
 
 
-def _unrecorded(stack: StackPlan, plan: ClusterPlan) -> dict[str, int]:
+def _find_unmanaged_learners(stack: StackPlan, plan: ClusterPlan) -> dict[str, int]:
     """Return the IDs, by name, of the learners that etcd lists and the state lacks.
 
     A learner that never started is named after its ID, and each join removes it first.
@@ -52,7 +54,7 @@ def _unrecorded(stack: StackPlan, plan: ClusterPlan) -> dict[str, int]:
     }
 
 
-def _blocking(plan: ClusterPlan, unrecorded: Iterable[str] = ()) -> list[str]:
+def _blocking_learners(plan: ClusterPlan, unrecorded: Iterable[str] = ()) -> list[str]:
     """Return the members that are learners during the joins, if etcd allows no further one.
 
     A learner that leaves still counts, because it leaves only after all joins. A lost one does not,
@@ -64,28 +66,30 @@ def _blocking(plan: ClusterPlan, unrecorded: Iterable[str] = ()) -> list[str]:
     members = previous.members
     promoted = {instance.name for instance in plan.cluster.voters}
     lost = {each.name for each in plan.lost_removals}
-    lost |= {name for name in members if previous.of(name).is_removed_as_lost}
-    recorded = (name for name in members if previous.of(name).is_learner)
+    lost |= {name for name in members if previous.instance(name).is_removed_as_lost}
+    recorded = (name for name in members if previous.instance(name).is_learner)
     learners = sorted({*recorded, *unrecorded} - promoted - lost)
-    return learners if len(learners) >= _allowed(plan) else []
+    return learners if len(learners) >= _learner_limit(plan) else []
 
 
-def _allowed(plan: ClusterPlan) -> int:
+def _learner_limit(plan: ClusterPlan) -> int:
     return max_learners(plan.previous.etcd_config(plan.cluster.voters))
 
 
-def _too_many(plan: ClusterPlan, joining: Sequence[str], learners: Sequence[str]) -> Coded:
+def _describe_excess(plan: ClusterPlan, joining: Sequence[str], learners: Sequence[str]) -> Coded:
     return Coded(
         "too-many-learners",
         "{joining} cannot join beside the learner {learners}: each member joins as a learner, and"
         " etcd allows {allowed} at a time",
         joining=join_words(joining),
         learners=join_words(learners),
-        allowed=_allowed(plan),
+        allowed=_learner_limit(plan),
     )
 
 
-def _promotion(plan: ClusterPlan, learners: Sequence[str], unrecorded: Mapping[str, int]) -> Remedy:
+def _advise_promotion(
+    plan: ClusterPlan, learners: Sequence[str], unrecorded: Mapping[str, int]
+) -> Remedy:
     """Return the advice to promote a learner in the same update as the rejoin.
 
     A separate update for the promotion could fail, because the voter to rejoin is still broken.

@@ -11,15 +11,15 @@ from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan
 
 
-def no_quorum_to_remove(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_removal_without_quorum(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse lost voters that the others cannot remove, because they have no quorum."""
     if plan.restore:
         return  # A restored cluster has a quorum again.
     previous = plan.previous
     members = previous.members
     marked = [instance.name for instance in plan.cluster.instances if instance.lost]
-    removed = {name for name in marked if previous.of(name).is_removed_as_lost}
-    voters = [name for name in members - removed if not previous.of(name).is_learner]
+    removed = {name for name in marked if previous.instance(name).is_removed_as_lost}
+    voters = [name for name in members - removed if not previous.instance(name).is_learner]
     lost = [name for name in marked if name in voters]
     remaining = len(voters) - len(lost)
     if lost and not quorum.may_remove(len(voters), remaining):

@@ -34,14 +34,14 @@ def build_plan(
     postponed: Collection[str],
 ) -> Mapping[str, MemberPlan]:
     """Plan each declared instance. The `postponed` learners keep the scheme of their client URL."""
-    version, arrival = cluster.settings.version, _arrival(previous, cluster, mode)
+    version, arrival = cluster.settings.version, _arrival_action(previous, cluster, mode)
     trusted = pki.trust.bundle, pki.token_key.public_key
     declared = {instance.name for instance in cluster.instances}
     # Members leave after all others have joined, so one edit may replace a whole cluster.
     former = [f"{name}={url}" for name, url in previous.peer_urls.items() if name not in declared]
 
     def member(instance: Instance) -> MemberPlan:
-        applied = previous.of(instance.name)
+        applied = previous.instance(instance.name)
         files = MemberFiles(render.etcd_config(cluster, instance), render.unit(cluster, instance))
         if instance.name in postponed:
             files = _with_other_scheme(files)
@@ -75,13 +75,13 @@ def build_plan(
             is_rejoin_raised=instance.rejoin > applied.joined_with.rejoin,
             is_repair_raised=instance.repair > applied.joined_with.repair,
             move=moves.build_plan(previous, instance, restore_number),
-            move_number=moves.number(previous, instance),
+            move_number=moves.count_moves(previous, instance),
         )
 
     return MappingProxyType({instance.name: member(instance) for instance in cluster.instances})
 
 
-def undeclared(previous: ClusterRecord, cluster: Cluster) -> tuple[UndeclaredMember, ...]:
+def find_undeclared(previous: ClusterRecord, cluster: Cluster) -> tuple[UndeclaredMember, ...]:
     """Return the members that are no longer declared, except those that were marked lost."""
     declared = {instance.name for instance in cluster.instances}
     return tuple(
@@ -95,7 +95,7 @@ def undeclared(previous: ClusterRecord, cluster: Cluster) -> tuple[UndeclaredMem
     )
 
 
-def lost_removals(
+def find_lost_removals(
     previous: ClusterRecord, cluster: Cluster, restore: RestorePlan | None
 ) -> tuple[Removal, ...]:
     """Plan the removal of lost members. Before the cluster is formed, no member lists them."""
@@ -103,21 +103,27 @@ def lost_removals(
         return ()
     through = restore.seed if restore else cluster.voters[0].name
     return tuple(
-        Removal(each.name, each.peer_url, through, previous.of(each.name).has_proof_of_removal)
+        Removal(
+            each.name, each.peer_url, through, previous.instance(each.name).has_proof_of_removal
+        )
         for each in cluster.instances
         if each.lost
     )
 
 
-def _arrival(previous: ClusterRecord, cluster: Cluster, mode: Mode) -> MemberAction:
+def _arrival_action(previous: ClusterRecord, cluster: Cluster, mode: Mode) -> MemberAction:
     """Decide how new instances become members: by adoption, by a join or by the bootstrap.
 
     They join even if all current members are going to leave.
     """
     if mode is Mode.ADOPT:
         return MemberAction.ADOPT
-    has_member = any(previous.of(each.name).is_member for each in cluster.present)
-    return MemberAction.JOIN if has_member or undeclared(previous, cluster) else MemberAction.FOUND
+    has_member = any(previous.instance(each.name).is_member for each in cluster.present)
+    return (
+        MemberAction.JOIN
+        if has_member or find_undeclared(previous, cluster)
+        else MemberAction.FOUND
+    )
 
 
 def _action(applied: InstanceRecord, instance: Instance, arrival: MemberAction) -> MemberAction:

@@ -21,14 +21,15 @@ def build_plan(previous: ClusterRecord, instance: Instance, restore_number: int)
         return None
     return MovePlan(
         begins=previous.moves(instance),
-        is_pending=previous.of(instance.name).move.announced != number(previous, instance),
+        is_pending=previous.instance(instance.name).move.announced
+        != count_moves(previous, instance),
         expects_data_from=_expects_data_from(previous, instance, restore_number),
     )
 
 
-def number(previous: ClusterRecord, instance: Instance) -> int:
+def count_moves(previous: ClusterRecord, instance: Instance) -> int:
     """Count how often the member has got another address, this update included."""
-    return previous.of(instance.name).move.count + previous.moves(instance)
+    return previous.instance(instance.name).move.count + previous.moves(instance)
 
 
 def _expects_data_from(previous: ClusterRecord, instance: Instance, restored: int) -> str:
@@ -40,7 +41,7 @@ def _expects_data_from(previous: ClusterRecord, instance: Instance, restored: in
     if previous.moves(instance):
         return previous.instances[instance.name].address
     applied, counters = (
-        previous.of(instance.name),
+        previous.instance(instance.name),
         Counters(instance.rejoin, instance.repair, restored),
     )
     return (
@@ -48,7 +49,7 @@ def _expects_data_from(previous: ClusterRecord, instance: Instance, restored: in
     )
 
 
-def without_certificate(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_without_certificate(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse a new address for which no certificate can be issued."""
     names = [each.name for each in plan.present if each.begins_move]
     if names and plan.cluster.settings.keeps_certificates:
@@ -66,16 +67,16 @@ def without_certificate(plan: ClusterPlan) -> Iterator[Problem]:
         )
 
 
-def of_learners(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_for_learners(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse a new peer URL for a learner if the running etcd release mishandles that change."""
     if plan.restore:
         return  # The members of a restored cluster join anew.
     versions = [plan.previous.version_of(each) for each in plan.cluster.present]
     for instance in plan.cluster.present:
-        applied = plan.previous.of(instance.name)
+        applied = plan.previous.instance(instance.name)
         moves = applied.is_learner and _changes_listed_url(applied, instance)
         if moves and (objection := learner_objection(instance.name, versions)):
-            yield Problem.at(plan.place, objection)
+            yield Problem.from_finding(plan.place, objection)
 
 
 def _changes_listed_url(applied: InstanceRecord, instance: Instance) -> bool:
@@ -100,7 +101,9 @@ def changes_peer_port(previous: ClusterRecord, cluster: Cluster) -> bool:
     urls = previous.peer_urls
     return any(
         each.peer_port
-        not in {urlsplit(url).port for url in (urls[each.name], previous.of(each.name).peer_url)}
+        not in {
+            urlsplit(url).port for url in (urls[each.name], previous.instance(each.name).peer_url)
+        }
         for each in cluster.present
         if each.name in urls
     )

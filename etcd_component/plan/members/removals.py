@@ -21,12 +21,14 @@ from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.state.records.stack import StackRecord
 
 
-def contested(stack: StackPlan) -> list[Instance]:
+def find_contested(stack: StackPlan) -> list[Instance]:
     """Return the joining instances at an address that the state gives to another member."""
-    leaving = _holders(undeclared(review_scope.concerned(stack), stack.configuration.clusters))
+    leaving = _members_by_address(
+        find_undeclared(review_scope.records_under_review(stack), stack.configuration.clusters)
+    )
     found = []
     for plan in stack.clusters:
-        taken = {*leaving, *_holders(plan.previous.instances.values())}
+        taken = {*leaving, *_members_by_address(plan.previous.instances.values())}
         found += [each.instance for each in plan.joining if each.instance.node.address in taken]
     return found
 
@@ -37,33 +39,33 @@ def successor(recorded: InstanceRecord, occupants: Occupants) -> str:
     return "" if seen == recorded.name else seen
 
 
-def undeclared(previous: StackRecord, clusters: Sequence[Cluster]) -> list[InstanceRecord]:
+def find_undeclared(previous: StackRecord, clusters: Sequence[Cluster]) -> list[InstanceRecord]:
     """Return the instances of the last update that are missing from the inventory."""
     declared = {instance.name for cluster in clusters for instance in cluster.instances}
     return [instance for instance in previous.instances.values() if instance.name not in declared]
 
 
-def unsafe(plan: StackPlan) -> list[Problem]:
+def refuse_unsafe(plan: StackPlan) -> list[Problem]:
     """Refuse each member or cluster that is renamed, moved, or removed though protected."""
-    previous, clusters = review_scope.concerned(plan), plan.configuration.clusters
+    previous, clusters = review_scope.records_under_review(plan), plan.configuration.clusters
     occupants = plan.observed.occupants
     errors = [
-        *_renumbered(plan.clusters, occupants),
-        *_renamed(previous, clusters, whole_stack=plan.run.whole_stack),
-        *_moved(previous, clusters, occupants),
+        *_refuse_renumbering(plan.clusters, occupants),
+        *_refuse_renaming(previous, clusters, whole_stack=plan.run.whole_stack),
+        *_refuse_change_of_cluster(previous, clusters, occupants),
     ]
     # One refusal for each instance or cluster is enough, so the safeguard is checked last.
     refused = {error.place for error in errors}
     errors += immutable_fields.refusals(plan.clusters, refused)
-    errors += _protected(previous, clusters, refused, occupants)
-    return errors or [*_lost_but_protected(previous, clusters)]
+    errors += _refuse_protected(previous, clusters, refused, occupants)
+    return errors or [*_refuse_protected_lost(previous, clusters)]
 
 
-def _renumbered(plans: Iterable[ClusterPlan], occupants: Occupants) -> Iterable[Problem]:
+def _refuse_renumbering(plans: Iterable[ClusterPlan], occupants: Occupants) -> Iterable[Problem]:
     """Refuse a new number for an address that belongs to another member of the same cluster."""
     for plan in plans:
         record, cluster = plan.previous, plan.cluster
-        holders = _holders(record.instances.values())
+        holders = _members_by_address(record.instances.values())
         moving = [each.name for each in plan.staying if each.begins_move]
         for instance in cluster.instances:
             holder = holders.get(instance.node.address)
@@ -100,7 +102,7 @@ def _renumbered(plans: Iterable[ClusterPlan], occupants: Occupants) -> Iterable[
                         "restore {etcd_seq:{seq}}; to have the machine join as a new member,"
                         " {remove}, then add it again with {etcd_seq:{new}}",
                         remove=immutable_fields.removal_advice(cluster, instance),
-                        seq=record.of(seen or holder.name).seq,
+                        seq=record.instance(seen or holder.name).seq,
                         new=instance.seq,
                     )
                     + advice,
@@ -115,14 +117,14 @@ def _may_be_another_machine(
 
     The check of the data on the machine then decides instead.
     """
-    former, own = holder.claimed_with, previous.of(instance.name).claimed_with
+    former, own = holder.claimed_with, previous.instance(instance.name).claimed_with
     if former is None:
         return False
     is_shared = former.host_key is None or (own is not None and own.host_key == former.host_key)
     return is_shared or former.host_key != instance.node.login.host_key
 
 
-def _renamed(
+def _refuse_renaming(
     previous: StackRecord, clusters: Sequence[Cluster], *, whole_stack: bool
 ) -> Iterable[Problem]:
     """Refuse to drop a cluster from the inventory while a new one has its addresses."""
@@ -163,12 +165,12 @@ def _renamed(
             )
 
 
-def _moved(
+def _refuse_change_of_cluster(
     previous: StackRecord, clusters: Sequence[Cluster], occupants: Occupants
 ) -> Iterable[Problem]:
     """Refuse to move a machine from one cluster to another in one update."""
     missing = _missing_clusters(previous, clusters)
-    leaving = _holders(undeclared(previous, clusters))
+    leaving = _members_by_address(find_undeclared(previous, clusters))
     for cluster in clusters:
         members = previous.cluster(cluster.name).present
         for instance in cluster.instances:
@@ -203,12 +205,12 @@ def _moved(
             )
 
 
-def _protected(
+def _refuse_protected(
     previous: StackRecord, clusters: Sequence[Cluster], refused: set[str], occupants: Occupants
 ) -> Iterable[Problem]:
     """Refuse to remove members that `etcd_safeguard` protects. Pulumi would refuse that too."""
     missing = _missing_clusters(previous, clusters)
-    for name, instances in by_cluster(undeclared(previous, clusters)).items():
+    for name, instances in group_by_cluster(find_undeclared(previous, clusters)).items():
         protected = [instance for instance in instances if instance.protected and not instance.lost]
         addresses = {instance.address for instance in protected}
         if f"cluster {name}" in refused or not protected or addresses & refused:
@@ -255,12 +257,12 @@ def _protected(
         )
 
 
-def _lost_but_protected(previous: StackRecord, clusters: Sequence[Cluster]) -> Iterable[Problem]:
+def _refuse_protected_lost(previous: StackRecord, clusters: Sequence[Cluster]) -> Iterable[Problem]:
     """Refuse to drop a lost instance that is still protected.
 
     An update records `etcd_lost` at once, but lifts the protection only after the removal.
     """
-    for instance in undeclared(previous, clusters):
+    for instance in find_undeclared(previous, clusters):
         if instance.lost and instance.protected:
             yield Problem(
                 f"cluster {instance.cluster}",
@@ -274,19 +276,21 @@ def _lost_but_protected(previous: StackRecord, clusters: Sequence[Cluster]) -> I
             )
 
 
-def by_cluster(instances: Iterable[InstanceRecord]) -> dict[str, list[InstanceRecord]]:
+def group_by_cluster(instances: Iterable[InstanceRecord]) -> dict[str, list[InstanceRecord]]:
     """Group the instances by cluster, sorted by number."""
     ordered = sorted(instances, key=lambda each: (each.cluster, each.seq))
     return {name: [*group] for name, group in groupby(ordered, key=lambda each: each.cluster)}
 
 
-def _joined(instances: Iterable[InstanceRecord]) -> list[InstanceRecord]:
+def _present_members(instances: Iterable[InstanceRecord]) -> list[InstanceRecord]:
     return [instance for instance in instances if instance.is_present]
 
 
-def _holders(instances: Iterable[InstanceRecord]) -> Mapping[str, InstanceRecord]:
+def _members_by_address(instances: Iterable[InstanceRecord]) -> Mapping[str, InstanceRecord]:
     """Return the members by address. Omit instances that never joined, whose address may change."""
-    return {instance.address: instance for instance in _joined(instances) if instance.address}
+    return {
+        instance.address: instance for instance in _present_members(instances) if instance.address
+    }
 
 
 def _missing_clusters(
@@ -294,5 +298,5 @@ def _missing_clusters(
 ) -> dict[str, list[InstanceRecord]]:
     """Return the members of clusters that are missing from the inventory, by cluster."""
     declared = {cluster.name for cluster in clusters}
-    members = _joined(previous.instances.values())
-    return by_cluster(member for member in members if member.cluster not in declared)
+    members = _present_members(previous.instances.values())
+    return group_by_cluster(member for member in members if member.cluster not in declared)

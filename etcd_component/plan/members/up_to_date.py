@@ -15,7 +15,7 @@ def is_up_to_date(plan: ClusterPlan, member: MemberPlan, facts: Facts) -> bool:
     bundle, key = plan.pki.trust.bundle, plan.pki.token_key.public_key
     if bundle is None or key is None or facts.unit != "active":
         return False
-    if previous.of(member.name).pki.get("token.pub", key).strip() != key.strip():
+    if previous.instance(member.name).pki.get("token.pub", key).strip() != key.strip():
         return False
     return facts.runs_the_files and (facts.version, facts.settings, facts.unit_file, facts.ca) == (
         cluster.settings.version,

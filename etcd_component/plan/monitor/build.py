@@ -13,7 +13,7 @@ from etcd_component.plan.monitor.types import (
     RemovedMonitor,
 )
 from etcd_component.plan.pki import validity
-from etcd_component.shared.protocol.sections import join_sections, sections
+from etcd_component.shared.protocol.sections import join_sections, split_sections
 from etcd_component.state.records.monitor import MonitorMachine, MonitorRecord
 
 _CA_DAYS: Final = 7300
@@ -39,15 +39,19 @@ def plan_monitor(
         for name, machine in previous.claimed.items()
         if name not in staying
     )
-    return MonitorPlan(_declared(previous, monitor, clusters, now) if monitor else None, removed)
+    return MonitorPlan(
+        _plan_declared(previous, monitor, clusters, now) if monitor else None, removed
+    )
 
 
-def _declared(
+def _plan_declared(
     previous: MonitorRecord, monitor: Monitor, clusters: Sequence[Cluster], now: float
 ) -> DeclaredMonitor:
     monitored = [MonitoredCluster.from_model(cluster, "", "", "") for cluster in clusters]
     files = bundle.monitor_files(monitor, monitored)
-    machine = previous.of(resource_names.monitor_on(monitor.former_address or monitor.node.address))
+    machine = previous.machine(
+        resource_names.monitor_on(monitor.former_address or monitor.node.address)
+    )
     return DeclaredMonitor(
         model=monitor,
         action=_action(machine, monitor, files),
@@ -66,5 +70,5 @@ def _action(machine: MonitorMachine, monitor: Monitor, files: Mapping[str, str])
     if not machine.is_claimed:
         return MonitorAction.INSTALL
     installed = {name: text for name, text in machine.files.items() if name != "end"}
-    is_same = installed == sections(join_sections(files))
+    is_same = installed == split_sections(join_sections(files))
     return MonitorAction.KEEP if is_same else MonitorAction.RECONFIGURE

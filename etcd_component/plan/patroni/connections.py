@@ -27,9 +27,9 @@ def risks(
     If the scope's files are delivered, `early_edits` judges the changes of CAs instead.
     """
     needs, settings = {each.need for each in plan.client_needs}, plan.cluster.settings
-    yield from _of_endpoints(plan, commands, is_delivered=is_delivered)
+    yield from _endpoint_risks(plan, commands, is_delivered=is_delivered)
     if table.NEW_SIGNER in needs and not is_delivered:
-        check = must_show(database_servers.show_trusted(), _ca_name(plan, settings.signer))
+        check = must_show(database_servers.trusted_cas_command(), _ca_name(plan, settings.signer))
         yield Possible(
             Coded("signer-may-be-untrusted", "it does not trust the CA that signs from now on"),
             f"{check}. {COPY_FIRST}",
@@ -42,7 +42,7 @@ def risks(
             Coded(
                 "removed-ca-may-be-in-use", "it still has a certificate of the CA that is removed"
             ),
-            f"{must_show(database_servers.show_certificate('issuer'), staying)}. {COPY_FIRST}",
+            f"{must_show(database_servers.certificate_command('issuer'), staying)}. {COPY_FIRST}",
             renews_files=True,
             afterwards="",
         )
@@ -52,7 +52,8 @@ def risks(
                 "tls-may-be-too-narrow",
                 "it supports none of the TLS versions and cipher suites that stay",
             ),
-            f"On each database server, `openssl ciphers -s -stdname` must show {_ciphers(plan)}",
+            "On each database server, `openssl ciphers -s -stdname` must show"
+            f" {_name_remaining_ciphers(plan)}",
             afterwards="",
         )
     if table.REMOVED_NAMES in needs or _closes_listeners(plan):
@@ -61,12 +62,12 @@ def risks(
                 "removed-name-may-be-in-use",
                 "it connects by a name or address that the members no longer serve",
             ),
-            _check_hosts(plan, is_delivered=is_delivered),
+            _advise_on_hosts(plan, is_delivered=is_delivered),
             needs_writes=True,
         )
 
 
-def _of_endpoints(
+def _endpoint_risks(
     plan: ClusterPlan, commands: ClientCommands, *, is_delivered: bool
 ) -> Iterator[Risk]:
     """Yield the risk that none of the endpoints that Patroni knows stays.
@@ -84,7 +85,7 @@ def _of_endpoints(
     delivered = cluster.settings.deliveries
     clients = [each for each in clients_of_kind(plan, table.PATRONI) if each not in delivered]
     by_hand = f"set `hosts` to {','.join(cluster.endpoints)} on each database server"
-    install = commands.install(clients) if clients else by_hand
+    install = commands.install_advice(clients) if clients else by_hand
     if is_delivered:
         install = "see that it has delivered the files to each database server"
     if replaces_installed and reverts:
@@ -93,10 +94,10 @@ def _of_endpoints(
                 "reverted-endpoints-may-be-in-use",
                 "it has only the endpoints of the half-done update",
             ),
-            _check_hosts(plan, is_delivered=is_delivered),
+            _advise_on_hosts(plan, is_delivered=is_delivered),
         )
     elif replaces_installed or replaces_published:
-        wanted = {previous.of(each.name).declared_client_url for each in cluster.voters}
+        wanted = {previous.instance(each.name).declared_client_url for each in cluster.voters}
         # Do not offer the failsafe mode as a way out. Patroni must restart to get the new
         # endpoints, and cannot be paused once it has lost etcd.
         yield Certain(
@@ -110,7 +111,7 @@ def _of_endpoints(
         )
 
 
-def _check_hosts(plan: ClusterPlan, *, is_delivered: bool) -> str:
+def _advise_on_hosts(plan: ClusterPlan, *, is_delivered: bool) -> str:
     trial = f"only when `{database_servers.TRY_LOGIN}` prints its table"
     if is_delivered:
         return (
@@ -125,7 +126,7 @@ def _check_hosts(plan: ClusterPlan, *, is_delivered: bool) -> str:
     )
 
 
-def _ciphers(plan: ClusterPlan) -> str:
+def _name_remaining_ciphers(plan: ClusterPlan) -> str:
     """Name the TLS versions and cipher suites that stay, as openssl lists them.
 
     For TLS 1.3 that is only the version, because Go does not allow a choice among its suites.
@@ -144,7 +145,7 @@ def _closes_listeners(plan: ClusterPlan) -> bool:
         return {url.rpartition(":")[0] for url in urls}
 
     return any(
-        hosts(plan.previous.of(each.name).etcd_config) - new
+        hosts(plan.previous.instance(each.name).etcd_config) - new
         for each in plan.restarting
         if (new := hosts(each.files.config)).isdisjoint({"https://0.0.0.0", "https://[::]"})
         and not each.is_moving

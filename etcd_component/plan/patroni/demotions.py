@@ -15,7 +15,11 @@ from etcd_component.plan.delivery import coverage, early_edits, lockouts
 from etcd_component.plan.engine import review_scope
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import connections, logins, settings
-from etcd_component.plan.patroni.instructions import Instructions, accepting, without_edit
+from etcd_component.plan.patroni.instructions import (
+    Instructions,
+    note_blocked_recovery,
+    setting_to_accept,
+)
 from etcd_component.plan.patroni.risk import Certain, Possible, Risk
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, Mode, StackPlan
@@ -41,11 +45,11 @@ def needs_keys(plan: ClusterPlan, *, is_preview: bool) -> bool:
         return is_preview and may_pause and bool(plan.restore and not plan.restore.wanted.survivor)
     # A plain restart is never refused, so a preview reads the keys for it only if a Patroni is
     # declared.
-    if plan.restarting and (is_declared(plan) or not is_preview):
+    if plan.restarting and (declares_patroni(plan) or not is_preview):
         return True
     return (
         logins.may_change(plan)
-        or lockouts.are_foreseen(plan)
+        or lockouts.are_predicted(plan)
         or settings.may_matter(plan)
         or any(connections.risks(plan, ClientCommands()))
     )
@@ -61,27 +65,27 @@ def is_judged(stack: StackPlan, plan: ClusterPlan) -> bool:
 
 def deleted_clusters(stack: StackPlan) -> list[ClusterRecord]:
     """Return the clusters that the update begins to delete."""
-    previous = review_scope.concerned(stack)
+    previous = review_scope.records_under_review(stack)
     members = (each for each in previous.instances.values() if each.is_present)
     names = {each.cluster for each in members if not each.retained}
     records = map(previous.cluster, sorted(names - {each.cluster.name for each in stack.clusters}))
     return [each for each in records if not each.under_way & _NO_DELETION]
 
 
-def certain(stack: StackPlan) -> Iterator[Problem]:
+def refuse_certain(stack: StackPlan) -> Iterator[Problem]:
     """Refuse to cut off a live scope, unless its demotion is accepted or a pause suffices."""
     for plan in stack.clusters:
-        for risk, scopes in _risks(stack, plan).items():
-            if not (exposed := _unprotected(plan, risk, scopes)):
+        for risk, scopes in _scopes_by_risk(stack, plan).items():
+            if not (exposed := _unprotected_scopes(plan, risk, scopes)):
                 continue
             if isinstance(risk, Certain):
                 if not risk.has_begun:
                     yield _refusal(plan, Instructions(stack, plan), risk, exposed)
             elif risk.unverified:
-                yield _too_early(plan, risk, exposed)
+                yield _too_early_refusal(plan, risk, exposed)
 
 
-def by_deletion(stack: StackPlan) -> Iterator[Problem]:
+def refuse_deletion_in_use(stack: StackPlan) -> Iterator[Problem]:
     """Refuse to delete a cluster while a scope depends on it."""
     for record in deleted_clusters(stack):
         seen = stack.observed.patroni.get(record.name)
@@ -95,12 +99,12 @@ def by_deletion(stack: StackPlan) -> Iterator[Problem]:
             advice = Text(
                 "first stop Patroni, or pause and move it as `etcd-cluster help move-patroni` says."
                 " To accept the demotion, declare the cluster with {accept} for one more update",
-                accept=accepting((each.name for each in exposed), accepted),
+                accept=setting_to_accept((each.name for each in exposed), accepted),
             )
             text = Coded(
                 "deletion-demotes-primary",
                 "{demotes}, because the cluster is deleted",
-                demotes=_demotes(exposed),
+                demotes=_describe_demotion(exposed),
             )
             yield Problem(f"cluster {record.name}", text, by_hand(Action.UNDO_EDIT, advice))
         elif seen and (doubt := seen.reading.doubt):
@@ -113,29 +117,31 @@ def by_deletion(stack: StackPlan) -> Iterator[Problem]:
             yield Problem(f"cluster {record.name}", text, check, is_warning=True, rank=Rank.URGENT)
 
 
-def possible(stack: StackPlan) -> Iterator[Problem]:
+def warn_of_possible(stack: StackPlan) -> Iterator[Problem]:
     """Warn of each risk that is not refused, with the steps that keep or restore the primary."""
     for plan in stack.clusters:
-        for risk, scopes in _risks(stack, plan).items():
+        for risk, scopes in _scopes_by_risk(stack, plan).items():
             steps = Instructions(stack, plan)
-            left = _afterwards(plan, steps, risk, scopes)
+            left = _closing_advice(plan, steps, risk, scopes)
             for text, advice in _warnings(steps, risk, scopes):
                 yield replace(_warning(plan, text, advice), afterwards=left)
 
 
-def unjudged(stack: StackPlan) -> Iterator[Problem]:
+def warn_of_unjudged(stack: StackPlan) -> Iterator[Problem]:
     """Warn where the checks may have missed a scope."""
     for plan in stack.clusters:
         seen = stack.observed.patroni.get(plan.cluster.name, PatroniView(ScopesReading()))
-        if is_declared(plan) and not seen.live:
-            for risk in settings.of_election(plan, Scope("")):
+        if declares_patroni(plan) and not seen.live:
+            for risk in settings.election_risks(plan, Scope("")):
                 text = Coded(
                     "demotion-with-default-times",
                     "with its default times, Patroni demotes its primary if {condition}",
                     condition=risk.condition,
                 )
                 yield _warning(
-                    plan, text, join(_NEXT_LINE, Instructions(stack, plan).check(risk, ()))
+                    plan,
+                    text,
+                    join(_NEXT_LINE, Instructions(stack, plan).how_to_rule_out(risk, ())),
                 )
         reading = seen.reading
         may_demote = any(
@@ -144,7 +150,7 @@ def unjudged(stack: StackPlan) -> Iterator[Problem]:
             for each in plan.client_needs
         )
         if reading.error or reading.is_stale:
-            if may_demote and (is_declared(plan) or reading.scopes or reading.skipped):
+            if may_demote and (declares_patroni(plan) or reading.scopes or reading.skipped):
                 text = Coded(
                     "patroni-keys-unread",
                     "this edit was not checked against Patroni's keys: {doubt}",
@@ -163,7 +169,7 @@ def unjudged(stack: StackPlan) -> Iterator[Problem]:
             yield _warning(plan, text, advice)
 
 
-def is_declared(plan: ClusterPlan) -> bool:
+def declares_patroni(plan: ClusterPlan) -> bool:
     """Return whether the cluster has a client of kind `patroni` before or after the update."""
     former = plan.previous.declared.get("clients", {}).values()
     return PATRONI in (*former, *(each.kind for each in plan.cluster.settings.clients))
@@ -180,8 +186,11 @@ def _recovers_cluster(plan: ClusterPlan) -> bool:
     return bool(plan.restore or plan.abandoned_restore or plan.pki.replaces_expired_ca)
 
 
-def _risks(stack: StackPlan, plan: ClusterPlan) -> dict[Risk, list[Scope]]:
-    seen, commands = stack.observed.patroni.get(plan.cluster.name), ClientCommands.of(stack, plan)
+def _scopes_by_risk(stack: StackPlan, plan: ClusterPlan) -> dict[Risk, list[Scope]]:
+    seen, commands = (
+        stack.observed.patroni.get(plan.cluster.name),
+        ClientCommands.from_plan(stack, plan),
+    )
     found: dict[Risk, list[Scope]] = defaultdict(list)
     if seen and seen.in_use and not _recovers_cluster(plan):
         common = {
@@ -191,7 +200,7 @@ def _risks(stack: StackPlan, plan: ClusterPlan) -> dict[Risk, list[Scope]]:
         users = logins.Logins(plan, seen, commands, servers) if logins.may_change(plan) else None
         for scope in seen.in_use:
             of_users = users.risks(scope) if users else ()
-            of_connections = common[bool(coverage.delivering(plan, scope.prefix))]
+            of_connections = common[bool(coverage.delivering_clients(plan, scope.prefix))]
             for risk in (*settings.risks(plan, scope), *of_users, *of_connections):
                 if scope.is_live or _ends_hosted_login(risk):
                     found[risk].append(scope)
@@ -202,7 +211,7 @@ def _ends_hosted_login(risk: Risk) -> bool:
     return bool(risk.locked_out if isinstance(risk, Certain) else risk.unverified)
 
 
-def _unprotected(plan: ClusterPlan, risk: Risk, scopes: Sequence[Scope]) -> list[Scope]:
+def _unprotected_scopes(plan: ClusterPlan, risk: Risk, scopes: Sequence[Scope]) -> list[Scope]:
     """Return the scopes for which neither a pause nor `etcd_accept_demotion` waives a refusal."""
     accepted = plan.cluster.settings.accept_demotion
     exposed = (each for each in scopes if _ends_hosted_login(risk) or not each.stays_paused)
@@ -222,10 +231,10 @@ def _refusal(
                 names=some_of(late, _MOST_NAMES),
             )
         )
-    return _refused(plan, scopes, _certainly(risk, scopes), lines)
+    return _refusal_with_ways(plan, scopes, _describe_certain(risk, scopes), lines)
 
 
-def _too_early(plan: ClusterPlan, risk: Possible, scopes: Sequence[Scope]) -> Problem:
+def _too_early_refusal(plan: ClusterPlan, risk: Possible, scopes: Sequence[Scope]) -> Problem:
     way = Text("Take back this edit, run {pulumi:up} until it names no server, and repeat the edit")
     lines = [
         "these may still use that login:\n  " + join(_NEXT_LINE, risk.unverified),
@@ -234,21 +243,23 @@ def _too_early(plan: ClusterPlan, risk: Possible, scopes: Sequence[Scope]) -> Pr
     text = Coded(
         "demotion-not-ruled-out",
         "{demotes} if {condition}",
-        demotes=_demotes(scopes),
+        demotes=_describe_demotion(scopes),
         condition=risk.condition,
     )
-    return _refused(plan, scopes, text, lines)
+    return _refusal_with_ways(plan, scopes, text, lines)
 
 
-def _refused(
+def _refusal_with_ways(
     plan: ClusterPlan, scopes: Sequence[Scope], text: Coded, ways: Sequence[str]
 ) -> Problem:
     """Return a refusal that names `ways` around the demotion, and how to accept it."""
-    accept = accepting((each.name for each in scopes), plan.cluster.settings.accept_demotion)
+    accept = setting_to_accept(
+        (each.name for each in scopes), plan.cluster.settings.accept_demotion
+    )
     last = Coded("accept-demotion", "To accept the demotion, set {setting}", setting=accept)
     stays_paused = any(each.stays_paused for each in scopes)
     in_pause = ["A pause only defers the harm to the resume"] if stays_paused else []
-    lines = [*ways, *without_edit(plan), *in_pause, last]
+    lines = [*ways, *note_blocked_recovery(plan), *in_pause, last]
     return Problem(plan.place, text, by_hand(Action.DECIDE, join(_NEXT_LINE, lines)))
 
 
@@ -259,45 +270,51 @@ def _warnings(
         text = Coded(
             "demotion-possible",
             "{demotes} if {condition}",
-            demotes=_demotes(scopes),
+            demotes=_describe_demotion(scopes),
             condition=risk.condition,
         )
         unverified = ("This may be locked out: " + each for each in risk.unverified)
-        yield text, join(_NEXT_LINE, [*unverified, *steps.check(risk, scopes)])
+        yield text, join(_NEXT_LINE, [*unverified, *steps.how_to_rule_out(risk, scopes)])
         return
     who = [f"Patroni is locked out on {join_words(risk.locked_out)}"] if risk.locked_out else []
     if paused := [each for each in scopes if each.stays_paused]:
         text = Coded(
             "demotion-after-pause",
             "{demotes} if the pause ends too early, because {cause}",
-            demotes=_demotes(paused),
+            demotes=_describe_demotion(paused),
             cause=risk.cause,
         )
-        yield text, join(_NEXT_LINE, [*who, *steps.in_pause(risk, paused)])
+        yield text, join(_NEXT_LINE, [*who, *steps.steps_in_pause(risk, paused)])
     if others := [each for each in scopes if not each.stays_paused]:
-        yield _certainly(risk, others), join(_NEXT_LINE, [*who, *steps.without_pause(risk, others)])
+        yield (
+            _describe_certain(risk, others),
+            join(_NEXT_LINE, [*who, *steps.steps_without_pause(risk, others)]),
+        )
 
 
-def _certainly(risk: Certain, scopes: Sequence[Scope]) -> Coded:
+def _describe_certain(risk: Certain, scopes: Sequence[Scope]) -> Coded:
     return Coded(
-        "demotion-certain", "{demotes}, because {cause}", demotes=_demotes(scopes), cause=risk.cause
+        "demotion-certain",
+        "{demotes}, because {cause}",
+        demotes=_describe_demotion(scopes),
+        cause=risk.cause,
     )
 
 
-def _afterwards(
+def _closing_advice(
     plan: ClusterPlan, steps: Instructions, risk: Risk, scopes: Sequence[Scope]
 ) -> str | None:
     if isinstance(risk, Certain) or risk.afterwards is None:
         return None
-    left = join(_NEXT_LINE, steps.left(risk, scopes))
-    return left and f"{plan.place}: Patroni in " + _named(scopes) + ": " + left + "."
+    left = join(_NEXT_LINE, steps.remaining_steps(risk, scopes))
+    return left and f"{plan.place}: Patroni in " + _name_scopes(scopes) + ": " + left + "."
 
 
-def _demotes(scopes: Sequence[Scope]) -> str:
-    return "Patroni demotes its primary in " + _named(scopes)
+def _describe_demotion(scopes: Sequence[Scope]) -> str:
+    return "Patroni demotes its primary in " + _name_scopes(scopes)
 
 
-def _named(scopes: Sequence[Scope]) -> str:
+def _name_scopes(scopes: Sequence[Scope]) -> str:
     names = some_of((each.name for each in scopes), _MOST_NAMES)
     noun = "scopes" if scopes[1:] else "scope"
     return Coded("scopes-at-risk", "{noun} {names}", noun=noun, names=names)

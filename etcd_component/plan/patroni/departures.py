@@ -14,7 +14,11 @@ def find_all(plan: ClusterPlan) -> Iterator[Departure]:
     """
     if plan.mode is not Mode.UPDATE or plan.restore:
         return
-    leaving, readdressed, founders = _leaving(plan), _readdressed(plan), _founders(plan)
+    leaving, readdressed, founders = (
+        _leaving_voters(plan),
+        _readdressed_voters(plan),
+        _founders(plan),
+    )
     after = {each.name: each.node for each in plan.cluster.voters if not each.is_absent}
     voted = {each.name for each in plan.staying if not each.is_promoted}
     before = leaving | {name: node for name, node in after.items() if name in voted}
@@ -40,7 +44,7 @@ def find_all(plan: ClusterPlan) -> Iterator[Departure]:
         return
     meanwhile = leaving | after
     if founders.isdisjoint(meanwhile):
-        yield from departure(DepartureKind.LOSS, _lost(plan), meanwhile)
+        yield from departure(DepartureKind.LOSS, _lost_members(plan), meanwhile)
     for each in plan.staying:
         rest = meanwhile.keys() - {each.name}
         restarts = each.name in after and (each.restarts or each.repeats_rollout)
@@ -50,20 +54,20 @@ def find_all(plan: ClusterPlan) -> Iterator[Departure]:
     yield from departure(DepartureKind.REMOVAL, leaving, after)
 
 
-def _leaving(plan: ClusterPlan) -> dict[str, Node | None]:
-    voters = (each for each in plan.leaving if not plan.previous.of(each.name).is_learner)
+def _leaving_voters(plan: ClusterPlan) -> dict[str, Node | None]:
+    voters = (each for each in plan.leaving if not plan.previous.instance(each.name).is_learner)
     return {each.name: each.node for each in voters}
 
 
-def _lost(plan: ClusterPlan) -> list[str]:
+def _lost_members(plan: ClusterPlan) -> list[str]:
     return [each.name for each in plan.lost_removals if not each.is_done]
 
 
-def _readdressed(plan: ClusterPlan) -> list[str]:
+def _readdressed_voters(plan: ClusterPlan) -> list[str]:
     return [
         each.name
         for each in plan.staying
-        if not (recorded := plan.previous.of(each.name)).is_learner
+        if not (recorded := plan.previous.instance(each.name)).is_learner
         and recorded.client_url not in {"", each.instance.client_url}
     ]
 
@@ -76,7 +80,7 @@ def _founders(plan: ClusterPlan) -> frozenset[str]:
     names = (entry.partition("=")[0] for entry in plan.previous.founders or ())
     return frozenset(
         each.name
-        for each in map(plan.previous.of, names)
+        for each in map(plan.previous.instance, names)
         if each.is_present
         and not each.move.count
         and (plan.restore_number or each.reports.join.member != "joined")
@@ -92,4 +96,4 @@ def _delays_recovery(plan: ClusterPlan, change: DepartureKind) -> bool:
         return any(each.raises_quota for each in plan.staying)
     # Lost members are removed, and damaged ones rejoin, after the moves and before the restarts. A
     # wait before a new endpoint or a loss would hold back those steps.
-    return bool(_lost(plan) or plan.rejoining)
+    return bool(_lost_members(plan) or plan.rejoining)

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from etcd_component.advice.database_servers import AFTER_LEADER, PREPARE
 from etcd_component.advice.text import Text, parameter
 from etcd_component.model.words import join_words
-from etcd_component.plan.access.client_commands import vip_manager
+from etcd_component.plan.access.client_commands import name_vip_manager
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni.risk import RESUME, Certain, Possible
 from etcd_component.plan.types import ClusterPlan, StackPlan
@@ -22,23 +22,25 @@ class Instructions:
         self._plan = plan
         self._seen = stack.observed.patroni.get(plan.cluster.name, PatroniView(ScopesReading()))
 
-    def check(self, risk: Possible, scopes: Sequence[Scope]) -> list[str]:
+    def how_to_rule_out(self, risk: Possible, scopes: Sequence[Scope]) -> list[str]:
         """Return the steps that rule a risk out."""
         is_paused = bool(scopes) and all(each.stays_paused for each in scopes)
         if risk.needs_writes and self._seen.write_obstacle and not is_paused:
             return [f"{self._no_pause}. Until that has ended, leave out any edit that can wait"]
         check = risk.check
-        if risk.renews_files and (subject := vip_manager(self._plan, scopes, only_by_hand=True)):
+        if risk.renews_files and (
+            subject := name_vip_manager(self._plan, scopes, only_by_hand=True)
+        ):
             check += f". {subject} needs its current files too, and a restart, {AFTER_LEADER}"
         if risk.is_local:
             return [check]
-        return [check, self._where(scopes if risk.needs_writes else ())]
+        return [check, self._advise_on_patronictl(scopes if risk.needs_writes else ())]
 
-    def left(self, risk: Possible, scopes: Sequence[Scope]) -> list[str]:
+    def remaining_steps(self, risk: Possible, scopes: Sequence[Scope]) -> list[str]:
         """Return what remains to do after an update that has ruled the risk out."""
         if not risk.afterwards:
             return []
-        return [risk.afterwards, self._where(scopes if risk.needs_writes else ())]
+        return [risk.afterwards, self._advise_on_patronictl(scopes if risk.needs_writes else ())]
 
     def ways_around(self, risk: Certain, scopes: Sequence[Scope]) -> list[str]:
         """Return the ways to make a refused edit without a demotion."""
@@ -48,38 +50,41 @@ class Instructions:
             later = f"{self._no_pause}, so first end that without this edit"
             is_open = risk.safe_way and not risk.safe_way_pauses
             return [risk.safe_way, PREPARE, self._no_pause] if is_open else [later]
-        after = self._after_pause(risk, scopes)
+        after = self._advise_before_resume(risk, scopes)
         pause = Text("run `patronictl pause --wait`, and then this update. {after}", after=after)
         lines = [risk.safe_way or "first " + pause]
         if risk.safe_way and not risk.safe_way_pauses:
             lines.append("Or " + pause)
-        return [*lines, self._where(scopes)]
+        return [*lines, self._advise_on_patronictl(scopes)]
 
-    def in_pause(self, risk: Certain, scopes: Sequence[Scope]) -> list[str]:
+    def steps_in_pause(self, risk: Certain, scopes: Sequence[Scope]) -> list[str]:
         """Return the steps that must be taken before the pause ends."""
-        return [self._after_pause(risk, scopes), self._where(scopes)]
+        return [self._advise_before_resume(risk, scopes), self._advise_on_patronictl(scopes)]
 
-    def without_pause(self, risk: Certain, scopes: Sequence[Scope]) -> list[str]:
+    def steps_without_pause(self, risk: Certain, scopes: Sequence[Scope]) -> list[str]:
         """Return the steps that bring back the primaries that an update is allowed to demote."""
         repair = "After the update, " + risk.repair
         if self._seen.write_obstacle:
             return [Text("{no_pause}. {repair}", no_pause=self._no_pause, repair=repair), PREPARE]
         pause = "If you still can, run `patronictl pause --wait` first"
-        return [f"{pause}. " + repair + f". {RESUME} if you have paused it", self._where(scopes)]
+        return [
+            f"{pause}. " + repair + f". {RESUME} if you have paused it",
+            self._advise_on_patronictl(scopes),
+        ]
 
     @property
     def _no_pause(self) -> str:
         return f"Patroni cannot be paused or given other times while {self._seen.write_obstacle}"
 
-    def _after_pause(self, risk: Certain, scopes: Sequence[Scope]) -> str:
+    def _advise_before_resume(self, risk: Certain, scopes: Sequence[Scope]) -> str:
         steps = Text("After the update, {repair}. {resume}", repair=risk.repair, resume=RESUME)
-        if subject := vip_manager(self._plan, scopes):
+        if subject := name_vip_manager(self._plan, scopes):
             ttl = min(each.ttl for each in scopes)
             steps += f". {subject} drops the address once Patroni has been cut off for `ttl`"
             steps += f", {ttl} s"
         return steps
 
-    def _where(self, scopes: Sequence[Scope]) -> str:
+    def _advise_on_patronictl(self, scopes: Sequence[Scope]) -> str:
         """Explain how to run `patronictl` for all these scopes. It changes one group at a time."""
         prefixes = {each.prefix for each in self._seen.reading.scopes}
         whole = {each.prefix: client_prefix(each.prefix, prefixes) for each in scopes}
@@ -96,7 +101,7 @@ class Instructions:
         return words
 
 
-def without_edit(plan: ClusterPlan) -> Iterator[str]:
+def note_blocked_recovery(plan: ClusterPlan) -> Iterator[str]:
     """Point out a recovery that only the refused edit holds up."""
     if recoveries := [
         each.operation.noun for each in plan.operations if each.operation in RECOVERIES
@@ -104,7 +109,7 @@ def without_edit(plan: ClusterPlan) -> Iterator[str]:
         yield f"Without this edit, the {join_words(recoveries)} can go ahead at once"
 
 
-def accepting(scopes: Iterable[str], accepted: Sequence[str]) -> str:
+def setting_to_accept(scopes: Iterable[str], accepted: Sequence[str]) -> str:
     """Return the setting that accepts the demotion in these scopes too."""
     # Without quotes, YAML would not read a name such as `no` or `1.0` as text.
     quoted = (json.dumps(name, ensure_ascii=False) for name in dict.fromkeys((*accepted, *scopes)))

@@ -32,7 +32,7 @@ _WHILE_WAITING = (
 )
 
 
-def exposed(plan: ClusterPlan, reading: ScopesReading) -> list[Scope]:
+def scopes_to_wait_for(plan: ClusterPlan, reading: ScopesReading) -> list[Scope]:
     """Return the scopes to wait for.
 
     A scope counts even if its members are late in renewing their keys, because they may come back.
@@ -45,7 +45,7 @@ def exposed(plan: ClusterPlan, reading: ScopesReading) -> list[Scope]:
     return [_UNREAD] if is_expected else []
 
 
-def wait_before(
+def compute_wait(
     departure: Departure, scopes: Sequence[Scope], seen: Mapping[str, Endpoint]
 ) -> Wait | None:
     """Return the wait before a departure, or None if all scopes know a voter that stays.
@@ -68,7 +68,7 @@ def wait_before(
         "members-unknown-to-patroni",
         "{who} may not know {names} yet. It takes up to {longest} s to learn of a member (10 x"
         " ttl, at least 300 s, plus three cycles), and without one it loses its primary",
-        who=_who(late),
+        who=_name_patronis(late),
         names=join_words(others),
         longest=longest,
     )
@@ -104,17 +104,17 @@ def longest_wait(
     departures: Sequence[Departure], scopes: Sequence[Scope], seen: Mapping[str, Endpoint]
 ) -> Wait | None:
     """Return the wait that covers all these departures."""
-    waits = filter(None, (wait_before(each, scopes, seen) for each in departures))
+    waits = filter(None, (compute_wait(each, scopes, seen) for each in departures))
     return max(waits, key=lambda each: each.seconds, default=None)
 
 
-def announced(stack: StackPlan) -> Iterator[Problem]:
+def warn_of_waits(stack: StackPlan) -> Iterator[Problem]:
     """Warn in a preview of each wait that an earlier one does not cover."""
     for plan in stack.clusters:
         name = plan.cluster.name
         if (seen := stack.observed.endpoints.get(name)) is None:
             continue
-        scopes = exposed(plan, stack.observed.patroni[name].reading)
+        scopes = scopes_to_wait_for(plan, stack.observed.patroni[name].reading)
         waited = 0
         for change in DepartureKind:
             departures = [each for each in plan.departures if each.change is change]
@@ -133,7 +133,7 @@ def _age(name: str, departure: Departure, endpoint: Endpoint) -> float:
     return math.inf if is_first else endpoint.age
 
 
-def _who(scopes: Sequence[Scope]) -> str:
+def _name_patronis(scopes: Sequence[Scope]) -> str:
     if _UNREAD in scopes:
         return Coded("patroni-in-unread-scopes", "Patroni, whose keys could not be read,")
     names = some_of((each.name for each in scopes), _MOST_NAMES)

@@ -41,7 +41,7 @@ from etcd_component.shared.access.permissions import RangePermission, covers
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.patroni.scope import Scope, client_prefix
 
-_EVERYTHING = (RangePermission.of("readwrite", b"\0", NO_END),)
+_EVERYTHING = (RangePermission.from_bytes("readwrite", b"\0", NO_END),)
 _LONGEST_PREFIX = 253
 _LONGEST_STEM = 24
 _Rights = Mapping[str, Collection[RangePermission]]
@@ -65,7 +65,7 @@ def may_change(plan: ClusterPlan) -> bool:
 def finishes_edit(plan: ClusterPlan) -> bool:
     """Return whether a half-done update had the same edits of users and revocations."""
     previous, cluster = plan.previous, plan.cluster
-    records = [previous.of(each.name) for each in plan.present]
+    records = [previous.instance(each.name) for each in plan.present]
     wanted = {(r.declared.access, r.passwords) for r in records if r.declared and r.declared.access}
     if not wanted:
         return bool(previous.under_way) and _has_early_records(plan)
@@ -92,7 +92,7 @@ def edits_users(plan: ClusterPlan) -> bool:
     """Return whether a user, a role or a password changes, also by a half-done edit."""
     access = plan.access
     is_edited = access.has_changes or access.password_changes or access.turns_on_auth
-    return bool(is_edited or _with_pending_password(plan))
+    return bool(is_edited or _users_with_pending_password(plan))
 
 
 def _applies_users(plan: ClusterPlan) -> bool:
@@ -101,12 +101,14 @@ def _applies_users(plan: ClusterPlan) -> bool:
     The first voter applies them, so its repair or its replacement has that effect too.
     """
     previous, first = plan.previous, plan.cluster.voters[0].name
-    former = next((name for name in previous.present if not previous.of(name).is_learner), first)
+    former = next(
+        (name for name in previous.present if not previous.instance(name).is_learner), first
+    )
     is_repaired = any(each.is_repair_raised for each in plan.staying if each.name == first)
     return edits_users(plan) or is_repaired or first != former
 
 
-def _with_pending_password(plan: ClusterPlan) -> set[str]:
+def _users_with_pending_password(plan: ClusterPlan) -> set[str]:
     """Return the users whose new password a half-done update has recorded, but may not have set."""
     record, users = plan.previous.access, plan.cluster.all_users
     wanted = dict(record.generated & {(u.name, u.password_generation) for u in users})
@@ -125,9 +127,13 @@ class Logins:
     ) -> None:
         """Prepare the comparison. `seen` must include the users and roles."""
         self._plan, self._seen, self._settings = plan, seen, plan.cluster.settings
-        self._commands, self._servers, self._verified = commands, servers, servers.with_own_login()
+        self._commands, self._servers, self._verified = (
+            commands,
+            servers,
+            servers.scopes_with_own_login(),
+        )
         self._prefixes = {scope.prefix for scope in seen.reading.scopes}
-        self._pending, self._has_begun = _with_pending_password(plan), finishes_edit(plan)
+        self._pending, self._has_begun = _users_with_pending_password(plan), finishes_edit(plan)
         self._before = _rights(seen.users, seen.roles)
         self._after = self._planned_rights() if _applies_users(plan) else self._before
 
@@ -135,19 +141,19 @@ class Logins:
         """Yield what the update does to the logins and certificates that a scope may use."""
         plan = self._plan
         writers, is_verified = self._writers(scope), scope.prefix in self._verified
-        delivering = [each.name for each in coverage.delivering(plan, scope.prefix)]
+        delivering = [each.name for each in coverage.delivering_clients(plan, scope.prefix)]
         if is_verified:
             writers = [name for name in writers if name in delivering]
         lost = {name: loss for name in writers if (loss := self._loss(name, scope))}
         staying = [name for name in writers if name not in lost]
         if not self._settings.requires_login:
-            yield from self._of_revocations(scope, ())
+            yield from self._revocation_risks(scope, ())
         elif plan.access.turns_on_auth or (plan.adopting and not plan.adopting.auth):
-            yield self._of_authentication(scope, staying)
-            yield from self._of_revocations(scope, ())
+            yield self._authentication_risk(scope, staying)
+            yield from self._revocation_risks(scope, ())
         elif lost and (not staying or self._was_given_only(scope, lost, staying)):
-            yield self._of_last_logins(scope, lost)
-        elif in_use := self._of_login_in_use(scope, lost):
+            yield self._last_logins_risk(scope, lost)
+        elif in_use := self._login_in_use_risk(scope, lost):
             yield in_use
         else:
             if lost:
@@ -157,10 +163,10 @@ class Logins:
                     users=_any_of(lost),
                     causes=_causes(lost),
                 )
-                risk = self._unless_it_uses(
-                    staying, scope, condition + self._other_prefixes(scope, lost)
+                risk = self._risk_unless_using(
+                    staying, scope, condition + self._remark_on_prefixes(scope, lost)
                 )
-                yield replace(risk, unverified=self._unverified(scope, lost))
+                yield replace(risk, unverified=self._why_unverified(scope, lost))
             taken_over = [each.name for each in self._newly_declared if each.name in staying]
             # An adoption tries the declared passwords itself.
             if taken_over and not plan.adopting:
@@ -175,8 +181,8 @@ class Logins:
                     afterwards="",
                 )
             if plan.access.root.changes and not is_verified:
-                yield self._of_root(scope, staying)
-            yield from self._of_revocations(scope, writers)
+                yield self._root_password_risk(scope, staying)
+            yield from self._revocation_risks(scope, writers)
 
     def _was_given_only(
         self, scope: Scope, lost: Collection[str], staying: Collection[str]
@@ -189,7 +195,7 @@ class Logins:
                 given.add(name)
         return not given.isdisjoint(lost) and given.isdisjoint(staying)
 
-    def _of_login_in_use(self, scope: Scope, lost: Mapping[str, _Loss]) -> Certain | None:
+    def _login_in_use_risk(self, scope: Scope, lost: Mapping[str, _Loss]) -> Certain | None:
         """Return the risk if a server in `hosts` was seen to use a login that no rotation holds."""
         plan, in_use = self._plan, self._servers.logins_in_use(scope.prefix)
         # `early_edits` judges which certificates the servers have.
@@ -215,24 +221,24 @@ class Logins:
                 user=name,
                 cause=_causes({name: ending[name]}),
             ),
-            self._repair(scope),
+            self._advise_repair(scope),
             way,
             self._has_begun or is_pending,
             locked_out=tuple(sorted({server for _, server in cut_off})),
         )
 
-    def _unverified(self, scope: Scope, lost: Mapping[str, _Loss]) -> tuple[str, ...]:
+    def _why_unverified(self, scope: Scope, lost: Mapping[str, _Loss]) -> tuple[str, ...]:
         """Return why the servers in `hosts` may still use a login that this update would end."""
         ending = {name for name, loss in lost.items() if loss is not _Loss.CERTIFICATE}
         if self._has_begun or ending <= self._pending:
             return ()
         return self._servers.unverified_logins(scope.prefix)
 
-    def _unless_it_uses(self, users: Collection[str], scope: Scope, condition: str) -> Possible:
-        if coverage.delivering(self._plan, scope.prefix):
+    def _risk_unless_using(self, users: Collection[str], scope: Scope, condition: str) -> Possible:
+        if coverage.delivering_clients(self._plan, scope.prefix):
             check = "After an update without this edit, " + database_servers.ASK_STATUS
             return Possible(condition, check, is_local=True, afterwards="")
-        return Possible(condition, _check_login(users), afterwards="")
+        return Possible(condition, _advise_login_check(users), afterwards="")
 
     def _writers(self, scope: Scope) -> list[str]:
         """Return the users that a scope may be running with.
@@ -247,7 +253,7 @@ class Logins:
     def _reads_all_groups(self, rights: Collection[RangePermission], scope: Scope) -> bool:
         return _can_read(rights, client_prefix(scope.prefix, self._prefixes))
 
-    def _suffices(self, user: str, scope: Scope) -> bool:
+    def _can_run_afterwards(self, user: str, scope: Scope) -> bool:
         """Return whether a user can run a scope after the update, and loses no Citus group."""
         after = self._after[user]
         before = self._before.get(user, ())
@@ -268,7 +274,7 @@ class Logins:
         roles |= {k: v for k, v in self._seen.roles.items() if k in hold.roles}
         for role in cluster.all_roles:
             roles[role.name] = [
-                RangePermission.of(each.access, *each.span) for each in role.permissions
+                RangePermission.from_bytes(each.access, *each.span) for each in role.permissions
             ]
         return _rights(users | {user.name: user.roles for user in cluster.all_users}, roles)
 
@@ -276,7 +282,7 @@ class Logins:
         is_held = user in self._plan.delivery.hold.users
         if user not in self._after or (is_held and self._is_abandoned(user, scope)):
             return _Loss.USER
-        if not self._suffices(user, scope):
+        if not self._can_run_afterwards(user, scope):
             return _Loss.RIGHTS
         if user in self._new_passwords and not is_held:
             return _Loss.PASSWORD
@@ -284,7 +290,7 @@ class Logins:
             return None  # `early_edits` judges its certificates.
         return (
             _Loss.CERTIFICATE
-            if self._plan.previous.pki.issued(user).current in self._revoked
+            if self._plan.previous.pki.issued_to(user).current in self._revoked
             else None
         )
 
@@ -293,7 +299,7 @@ class Logins:
         plan = self._plan
         heirs = (each.name for each in coverage.successors(plan, user))
         return ("user", user) in plan.access.dropped and not any(
-            name in self._after and self._suffices(name, scope) for name in heirs
+            name in self._after and self._can_run_afterwards(name, scope) for name in heirs
         )
 
     @cached_property
@@ -314,17 +320,18 @@ class Logins:
     @cached_property
     def _revoked(self) -> dict[str, str]:
         """The serial numbers that the update revokes at once, each with its client if known."""
-        return coverage.revoked_at_once(self._plan)
+        return coverage.serials_revoked_at_once(self._plan)
 
-    def _of_last_logins(self, scope: Scope, lost: Mapping[str, _Loss]) -> Certain:
+    def _last_logins_risk(self, scope: Scope, lost: Mapping[str, _Loss]) -> Certain:
         pki = self._plan.previous.pki
         # A half-done removal counts as begun once it has revoked the client's certificate, because
         # reverting the edit does not bring that certificate back.
         has_begun = self._has_begun or any(
-            name in self._pending or pki.issued(name).current in pki.revocations.ended.get(name, ())
+            name in self._pending
+            or pki.issued_to(name).current in pki.revocations.ended.get(name, ())
             for name in lost
         )
-        way = self._other_client(
+        way = self._advise_other_client(
             scope, "a second client", "Then delete the first client, or repeat the edit"
         )
         if {*lost.values()} == {_Loss.CERTIFICATE}:
@@ -332,7 +339,7 @@ class Logins:
                 "leave the revocation out, raise the client's cert_generation, and run {pulumi:up}."
                 " Then {install}. Revoke the former certificate in the next update. With `hosts` on"
                 " the client, one update does all that",
-                install=self._commands.install([*lost]),
+                install=self._commands.install_advice([*lost]),
             )
         elif not edits_users(self._plan):
             way = (
@@ -345,31 +352,35 @@ class Logins:
                 " To replace a client, add the new client and delete the old client in one edit."
                 " To go on without `hosts`, first delete only that field"
             )
-        elif hint := self._easy_way(scope, lost):
+        elif hint := self._recommend_hosts(scope, lost):
             way = Text("{hint}. Otherwise, {way}", hint=hint, way=way)
-        if prefixes := self._other_prefixes(scope, lost):
+        if prefixes := self._remark_on_prefixes(scope, lost):
             way = "correct that if it is a typo. Otherwise, " + way
         cause = Coded(
             "last-login-ends", "{causes}{prefixes}", causes=_causes(lost), prefixes=prefixes
         )
         return Certain(
-            cause, self._repair(scope), way, has_begun, locked_out=self._hosted(scope, lost)
+            cause,
+            self._advise_repair(scope),
+            way,
+            has_begun,
+            locked_out=self._hosted_members(scope, lost),
         )
 
-    def _hosted(self, scope: Scope, lost: Collection[str] = ()) -> tuple[str, ...]:
+    def _hosted_members(self, scope: Scope, lost: Collection[str] = ()) -> tuple[str, ...]:
         """Return the members of a scope whose client has `hosts`, or had them before this edit."""
         former = (each for name, each in self._plan.previous.deliveries.items() if name in lost)
-        present = (each.delivery for each in coverage.delivering(self._plan, scope.prefix))
+        present = (each.delivery for each in coverage.delivering_clients(self._plan, scope.prefix))
         if not (deliveries := [*former, *filter(None, present)]):
             return ()
         hosts = sorted({server.address for each in deliveries for server in each.servers})
         return tuple(map(member_title, scope.servers)) or tuple(hosts)
 
-    def _easy_way(self, scope: Scope, lost: Mapping[str, _Loss]) -> str:
+    def _recommend_hosts(self, scope: Scope, lost: Mapping[str, _Loss]) -> str:
         """Recommend `hosts` if the same edit would then pass."""
         former = self._plan.previous.declared.get("clients", {})
         clients = (c for c in self._settings.clients if c.kind == PATRONI and not c.delivery)
-        able = [each.name for each in clients if self._suffices(each.name, scope)]
+        able = [each.name for each in clients if self._can_run_afterwards(each.name, scope)]
         if not able or _Loss.RIGHTS in lost.values() or {*map(former.get, lost)} != {PATRONI}:
             return ""
         return (
@@ -377,7 +388,7 @@ class Logins:
             " the login without a gap"
         )
 
-    def _other_prefixes(self, scope: Scope, lost: Collection[str]) -> str:
+    def _remark_on_prefixes(self, scope: Scope, lost: Collection[str]) -> str:
         """Return a remark on the needed prefix and the declared ones, to reveal a typo."""
         needed = client_prefix(scope.prefix, self._prefixes)
         declared = {c.name: c.permission.key for c in self._settings.clients if c.kind == PATRONI}
@@ -396,17 +407,18 @@ class Logins:
             granted=some_of(others),
         )
 
-    def _of_authentication(self, scope: Scope, staying: Collection[str]) -> Risk:
+    def _authentication_risk(self, scope: Scope, staying: Collection[str]) -> Risk:
         cause = Text("{etcd_auth} turns authentication on")
         if staying:
             pause = "Keep the pause" if scope.has_pause else "First run `patronictl pause --wait`"
             before = (
-                f" {_check_user(staying)}. Run `systemctl reload patroni` there, and then this"
+                f" {_advise_user_check(staying)}. Run `systemctl reload patroni` there, and"
+                " then this"
                 " update."
             )
             restart = advise_activation("restart")
-            if coverage.delivering(self._plan, scope.prefix):
-                before, restart = "", _after_delivery("restart")
+            if coverage.delivering_clients(self._plan, scope.prefix):
+                before, restart = "", _advise_after_delivery("restart")
             return Possible(
                 Coded("auth-may-lack-login", "it has no login, because {cause}", cause=cause),
                 Text(
@@ -420,27 +432,29 @@ class Logins:
                 needs_writes=True,
                 afterwards=Text("{restart}. {resume}", restart=restart, resume=RESUME),
             )
-        repair = self._repair(scope, "restart")
+        repair = self._advise_repair(scope, "restart")
         too_early = Coded("auth-before-user", "{cause} before it has a user", cause=cause)
         return Certain(too_early, repair, has_begun=self._has_begun)
 
-    def _of_root(self, scope: Scope, others: Collection[str]) -> Risk:
+    def _root_password_risk(self, scope: Scope, others: Collection[str]) -> Risk:
         if others:
             condition = Coded("root-login-may-end", "it logs in as root, whose password changes")
-            return self._unless_it_uses(others, scope, condition)
+            return self._risk_unless_using(others, scope, condition)
         repair = f"give each Patroni the new password; {advise_activation('reload')}"
         return Certain(
             Coded(
                 "only-root-login-ends",
                 "root's password changes, and no other user can write the scope",
             ),
-            _after_delivery("reload") if coverage.delivering(self._plan, scope.prefix) else repair,
-            self._other_client(scope, "a client", "Then repeat the edit"),
+            _advise_after_delivery("reload")
+            if coverage.delivering_clients(self._plan, scope.prefix)
+            else repair,
+            self._advise_other_client(scope, "a client", "Then repeat the edit"),
             self._has_begun or self._plan.previous.access.is_root_changing,
-            locked_out=self._hosted(scope),
+            locked_out=self._hosted_members(scope),
         )
 
-    def _of_revocations(self, scope: Scope, writers: Collection[str]) -> Iterator[Possible]:
+    def _revocation_risks(self, scope: Scope, writers: Collection[str]) -> Iterator[Possible]:
         """Yield the risk that the scope still uses a revoked certificate.
 
         A user that is not a declared client may have borrowed the certificate of any client.
@@ -453,39 +467,41 @@ class Logins:
             for serial, holder in self._revoked.items()
             if may_borrow or not holder or holder in writers
         ]
-        if serials and not coverage.delivering(self._plan, scope.prefix):
+        if serials and not coverage.delivering_clients(self._plan, scope.prefix):
             other = f"a serial other than {_any_of(serials)}"
             yield Possible(
                 Coded("certificate-may-be-revoked", "it still has a certificate that is revoked"),
-                f"{must_show(database_servers.show_certificate('serial'), other)}. {COPY_FIRST}",
+                f"{must_show(database_servers.certificate_command('serial'), other)}. {COPY_FIRST}",
                 renews_files=True,
                 afterwards="" if self._plan.trust_change.tries_new_files else None,
             )
 
-    def _other_client(self, scope: Scope, client: str, last_step: str) -> str:
-        if delivering := coverage.delivering(self._plan, scope.prefix):
+    def _advise_other_client(self, scope: Scope, client: str, last_step: str) -> str:
+        if delivering := coverage.delivering_clients(self._plan, scope.prefix):
             name = delivering[0].name
             if name not in self._before:
                 return f"to avoid that, first add client {name} in an update of its own"
         return Text(
             "to avoid that, undo this edit, {declare}. {last_step}",
-            declare=self._declare(scope, client),
+            declare=self._advise_declaring(scope, client),
             last_step=last_step,
         )
 
-    def _repair(self, scope: Scope, action: str = "reload") -> str:
+    def _advise_repair(self, scope: Scope, action: str = "reload") -> str:
         retired = {*self._plan.delivery.hold.users} - {u.name for u in self._plan.cluster.all_users}
-        able = {name for name in self._after.keys() - retired if self._suffices(name, scope)}
+        able = {
+            name for name in self._after.keys() - retired if self._can_run_afterwards(name, scope)
+        }
         if able & self._settings.deliveries.keys():
-            return _after_delivery(action)
+            return _advise_after_delivery(action)
         if clients := sorted(able & {each.name for each in self._settings.clients}):
-            return self._install_and_activate(clients[0], action)
+            return self._advise_installing(clients[0], action)
         if able:
             users = _any_of(sorted(able))
             return f"give each Patroni the login of {users}; {advise_activation(action)}"
-        return self._declare(scope, "a client", action)
+        return self._advise_declaring(scope, "a client", action)
 
-    def _declare(self, scope: Scope, client: str, action: str = "reload") -> str:
+    def _advise_declaring(self, scope: Scope, client: str, action: str = "reload") -> str:
         name, plan = self._free_name(scope), self._plan
         writers = self._writers(scope)
         if any(each in writers for each in (*plan.previous.deliveries, *self._settings.deliveries)):
@@ -502,11 +518,11 @@ class Logins:
             client=client,
             name=name,
             prefix=self._prefix(scope),
-            install=self._install_and_activate(name, action),
+            install=self._advise_installing(name, action),
         )
 
-    def _install_and_activate(self, client: str, action: str) -> str:
-        return self._commands.install([client]) + "; " + advise_activation(action)
+    def _advise_installing(self, client: str, action: str) -> str:
+        return self._commands.install_advice([client]) + "; " + advise_activation(action)
 
     def _prefix(self, scope: Scope) -> str:
         return printable(client_prefix(scope.prefix, self._prefixes)[:_LONGEST_PREFIX])
@@ -545,18 +561,18 @@ def _can_read(rights: Collection[RangePermission], prefix: str) -> bool:
     return covers(rights, "read", first, prefix_end(first))
 
 
-def _after_delivery(action: str) -> str:
+def _advise_after_delivery(action: str) -> str:
     restart = "; then run `systemctl restart patroni` there" if action == "restart" else ""
     return database_servers.ASK_STATUS + restart
 
 
-def _check_user(users: Iterable[str]) -> str:
-    return f"{must_show(database_servers.show('username'), _any_of(users))}. {COPY_FIRST}"
+def _advise_user_check(users: Iterable[str]) -> str:
+    return f"{must_show(database_servers.value_command('username'), _any_of(users))}. {COPY_FIRST}"
 
 
-def _check_login(users: Iterable[str]) -> str:
+def _advise_login_check(users: Iterable[str]) -> str:
     reload = advise_activation("reload")
-    return f"{_check_user(users)}. Even correct files may not be loaded yet: {reload}"
+    return f"{_advise_user_check(users)}. Even correct files may not be loaded yet: {reload}"
 
 
 def _causes(lost: Mapping[str, _Loss]) -> str:

@@ -35,18 +35,18 @@ _LIMITS: Final[Mapping[str, tuple[range, str]]] = {
 
 def may_matter(plan: ClusterPlan) -> bool:
     """Return whether an edit of the settings may harm a scope that is healthy now."""
-    return bool(_gets_stricter(plan) or _elects_slower(plan) or [*_of_limits(plan)])
+    return bool(_gets_stricter(plan) or _elects_slower(plan) or [*_limit_risks(plan)])
 
 
 def risks(plan: ClusterPlan, scope: Scope) -> Iterator[Risk]:
     """Yield what the settings and the restarts of the update mean for a scope."""
-    yield from _of_release(plan, scope)
-    yield from _of_limits(plan)
-    yield from of_election(plan, scope)
-    yield from _of_restart(plan, scope)
+    yield from _release_risks(plan, scope)
+    yield from _limit_risks(plan)
+    yield from election_risks(plan, scope)
+    yield from _restart_risks(plan, scope)
 
 
-def of_election(plan: ClusterPlan, scope: Scope) -> Iterator[Possible]:
+def election_risks(plan: ClusterPlan, scope: Scope) -> Iterator[Possible]:
     """Yield the risk of an election timeout that the update raises beyond the scope's times."""
     settings = plan.cluster.settings
     times = compatibility.Times(scope.ttl, scope.loop_wait, scope.retry_timeout)
@@ -69,7 +69,7 @@ def of_election(plan: ClusterPlan, scope: Scope) -> Iterator[Possible]:
         )
 
 
-def _of_restart(plan: ClusterPlan, scope: Scope) -> Iterator[Possible]:
+def _restart_risks(plan: ClusterPlan, scope: Scope) -> Iterator[Possible]:
     restarts_voter = plan.adopting or any(not each.instance.learner for each in plan.restarting)
     is_covered = scope.is_failsafe or scope.has_pause
     if restarts_voter and len(plan.cluster.voters) < _SPARE_VOTER and not is_covered:
@@ -86,7 +86,7 @@ def _of_restart(plan: ClusterPlan, scope: Scope) -> Iterator[Possible]:
         )
 
 
-def _of_release(plan: ClusterPlan, scope: Scope) -> Iterator[Risk]:
+def _release_risks(plan: ClusterPlan, scope: Scope) -> Iterator[Risk]:
     settings, is_new = plan.cluster.settings, _gets_stricter(plan)
     old = [
         each
@@ -140,7 +140,7 @@ def _has_begun(plan: ClusterPlan) -> bool:
         return plan.previous.adoption.has_begun
     if plan.access.turns_on_auth:
         return logins.finishes_edit(plan)
-    records = [plan.previous.of(each.name) for each in plan.staying]
+    records = [plan.previous.instance(each.name) for each in plan.staying]
     steps = (step for each in records for step in (each.declared, each.binary, each.rollout))
     return not all(lists_members_without_login(s.version) for s in steps if s and s.version)
 
@@ -148,14 +148,15 @@ def _has_begun(plan: ClusterPlan) -> bool:
 def _elects_slower(plan: ClusterPlan) -> bool:
     wanted = plan.cluster.settings.election_timeout
     return any(
-        not each.isdecimal() or int(each) < wanted for each in _running(plan, "election-timeout")
+        not each.isdecimal() or int(each) < wanted
+        for each in _running_values(plan, "election-timeout")
     )
 
 
-def _of_limits(plan: ClusterPlan) -> Iterator[Possible]:
+def _limit_risks(plan: ClusterPlan) -> Iterator[Possible]:
     for key, (harmful, effect) in _LIMITS.items():
         value = plan.cluster.settings.options.get(key, -1)
-        if value in harmful and _running(plan, key) - {str(value)}:
+        if value in harmful and _running_values(plan, key) - {str(value)}:
             yield Possible(
                 Coded(
                     "option-limits-patroni",
@@ -172,9 +173,9 @@ def _of_limits(plan: ClusterPlan) -> Iterator[Possible]:
             )
 
 
-def _running(plan: ClusterPlan, key: str) -> set[str]:
+def _running_values(plan: ClusterPlan, key: str) -> set[str]:
     """Return the values that the restarting members have for a key. An unknown one is empty."""
     if plan.mode is not Mode.UPDATE:
         return {""}
-    records = (plan.previous.of(each.name) for each in plan.restarting)
+    records = (plan.previous.instance(each.name) for each in plan.restarting)
     return {"" if each.has_other_files else value_in(each.etcd_config, key) for each in records}

@@ -25,9 +25,9 @@ def needs_member_list(stack: StackPlan, plan: ClusterPlan) -> bool:
     A preview spends that time only if the stack has a Patroni or a learner.
     """
     has_learner = any(each.instance.learner for each in plan.present) or any(
-        plan.previous.of(name).is_learner for name in plan.previous.members
+        plan.previous.instance(name).is_learner for name in plan.previous.members
     )
-    is_worthwhile = not stack.run.is_preview or demotions.is_declared(plan) or has_learner
+    is_worthwhile = not stack.run.is_preview or demotions.declares_patroni(plan) or has_learner
     return is_worthwhile and bool(_find_stopping_voters(stack, plan))
 
 
@@ -35,7 +35,7 @@ def warn_before_voter_stops(stack: StackPlan) -> Iterator[Problem]:
     """Warn of each learner that Patroni can still pick when the update stops a voter."""
     for plan in stack.clusters:
         seen = stack.observed.patroni.get(plan.cluster.name)
-        if seen is None or not (seen.reading.scopes or demotions.is_declared(plan)):
+        if seen is None or not (seen.reading.scopes or demotions.declares_patroni(plan)):
             continue
         for learner in filter(learners.can_be_picked, _list_learners(plan, seen)):
             if voters := _find_voters_stopping_beside(stack, plan, learner):
@@ -63,7 +63,7 @@ def _build_warning(plan: ClusterPlan, learner: ObservedMember, voters: list[str]
 
 def _find_stopping_voters(stack: StackPlan, plan: ClusterPlan) -> list[str]:
     """Return the serving voters that the update stops; none if it recovers the whole cluster."""
-    return [] if tokens.recovers_cluster(plan) else tokens.stopping(stack, plan, down=())
+    return [] if tokens.recovers_cluster(plan) else tokens.stopping_voters(stack, plan, down=())
 
 
 def _list_learners(plan: ClusterPlan, seen: PatroniView) -> list[ObservedMember]:
@@ -74,7 +74,7 @@ def _list_learners(plan: ClusterPlan, seen: PatroniView) -> list[ObservedMember]
         starts = member.action in {MemberAction.JOIN, MemberAction.ADOPT} or member.restarts
         if starts and _stays_visible(plan, member) and member.name not in running:
             urls = (member.instance.peer_url,), (member.instance.client_url,)
-            entry = ObservedMember.of(Member(0, member.name, *urls, is_learner=True))
+            entry = ObservedMember.from_entry(Member(0, member.name, *urls, is_learner=True))
             found.append(replace(entry, error="", version=plan.cluster.settings.version))
     return found
 

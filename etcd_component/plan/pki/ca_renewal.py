@@ -7,7 +7,7 @@ from etcd_component.shared.pki import certificates
 from etcd_component.state.records.pki import PkiRecord
 
 
-def expired(pki: PkiRecord, settings: Settings, now: float) -> ExpiredCa | None:
+def find_expired(pki: PkiRecord, settings: Settings, now: float) -> ExpiredCa | None:
     """Decide what happens to the CA in use if it has expired or is not valid yet."""
     if not (pki.signers and all(certificates.is_out_of_date(pem, now) for pem in pki.signers)):
         return None

@@ -54,22 +54,24 @@ def skips_steps(plan: ClusterPlan) -> bool:
 
     It never does in a new cluster, where no certificates are in use yet.
     """
-    return plan.previous.pki.is_certified and bool(_early_signer(plan) or _early_removal(plan))
+    return plan.previous.pki.is_certified and bool(
+        _why_signer_is_early(plan) or _why_removal_is_early(plan)
+    )
 
 
-def skipped_steps(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_skipped_steps(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse an edit that skips steps of a rotation, and name all of them."""
     cluster = plan.cluster
     if not skips_steps(plan):
         return
-    early_signer = _early_signer(plan)
+    early_signer = _why_signer_is_early(plan)
     if early_signer and cluster.settings.keeps_certificates and cluster.settings.issuer != 1:
-        yield _other_issuer(plan)
-    elif text := early_signer or _early_removal(plan):
-        yield Problem(plan.place, text, rotation_steps.way(plan, may_sign=_may_sign(plan)))
+        yield _issuer_change_problem(plan)
+    elif text := early_signer or _why_removal_is_early(plan):
+        yield Problem(plan.place, text, rotation_steps.advise(plan, may_sign=_may_sign(plan)))
 
 
-def protected_first_ca(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_dropping_first_ca(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse to drop the protected CA of an unfinished creation. Pulumi would refuse that too."""
     pki, kept = plan.previous.pki, {each.number for each in plan.pki.trust.generated}
     for number in () if pki.is_certified else pki.protected_cas:
@@ -97,7 +99,7 @@ def _may_sign(plan: ClusterPlan) -> bool:
     )
 
 
-def _early_signer(plan: ClusterPlan) -> Coded | None:
+def _why_signer_is_early(plan: ClusterPlan) -> Coded | None:
     """Say why the declared CA cannot begin to sign; None if it can, or signs already."""
     pki, cluster, settings = plan.previous.pki, plan.cluster, plan.cluster.settings
     if signer_label(cluster) in pki.signing or ca_renewal.cuts_off_nothing(plan):
@@ -120,7 +122,7 @@ def _early_signer(plan: ClusterPlan) -> Coded | None:
     )
 
 
-def _early_removal(plan: ClusterPlan) -> Coded | None:
+def _why_removal_is_early(plan: ClusterPlan) -> Coded | None:
     """Say why a CA cannot be removed yet; None if it can.
 
     After an unfinished update, certificates of that CA may be in use although the state records
@@ -129,7 +131,7 @@ def _early_removal(plan: ClusterPlan) -> Coded | None:
     if not plan.previous.pki.trusted:
         return None
     declared = plan.cluster.settings.authorities
-    dropped = [str(each) for each in cas_in_use.in_use(plan) if each not in declared]
+    dropped = [str(each) for each in cas_in_use.find_all(plan) if each not in declared]
     if not dropped:
         return None
     return Coded(
@@ -140,7 +142,7 @@ def _early_removal(plan: ClusterPlan) -> Coded | None:
     )
 
 
-def _other_issuer(plan: ClusterPlan) -> Problem:
+def _issuer_change_problem(plan: ClusterPlan) -> Problem:
     return Problem(
         plan.place,
         Coded(

@@ -9,12 +9,12 @@ from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.pki import certificates
 
 
-def of_label(label: str) -> Authority:
+def parse_label(label: str) -> Authority:
     """Return the CA with this name in the state; see `Settings.label_of`."""
     return int(label) if label.isdecimal() else EXTERNAL
 
 
-def in_use(plan: ClusterPlan) -> list[Authority]:
+def find_all(plan: ClusterPlan) -> list[Authority]:
     """Return the valid CAs that have signed a certificate which a member or a client may have.
 
     A node may have installed the certificate that was issued for it, although its step was
@@ -23,7 +23,7 @@ def in_use(plan: ClusterPlan) -> list[Authority]:
     previous, pki = plan.previous, plan.previous.pki
     members = [each.name for each in plan.staying]
     chains = (*pki.signers, *(pki.certificate(name).chain for name in members))
-    files = (previous.of(name).pki.get("server.crt", "") for name in members)
+    files = (previous.instance(name).pki.get("server.crt", "") for name in members)
     signers = [*filter(None, map(certificates.first, chains))]
     installed = [*filter(None, map(certificates.first, files))]
 
@@ -35,7 +35,7 @@ def in_use(plan: ClusterPlan) -> list[Authority]:
 
     # Only the recorded CAs are candidates, because a CA signs only after a completed step has
     # recorded it.
-    recorded = map(of_label, sorted(pki.signing.union(*pki.trusted)))
+    recorded = map(parse_label, sorted(pki.signing.union(*pki.trusted)))
     pems = {each: pki.external_ca if each == EXTERNAL else pki.ca(each).pem for each in recorded}
     return [authority for authority, pem in pems.items() if has_signed(pem or "")]
 
@@ -43,6 +43,6 @@ def in_use(plan: ClusterPlan) -> list[Authority]:
 def is_on_all_members(plan: ClusterPlan, authority: Authority) -> bool:
     """Return whether a declared CA is still in all recorded bundles of the members."""
     previous, ca = plan.previous, certificates.first(plan.pki.trust.pems[authority])
-    installed = (previous.of(each.name).pki.get("ca.crt", "") for each in plan.present)
+    installed = (previous.instance(each.name).pki.get("ca.crt", "") for each in plan.present)
     bundles = filter(None, map(certificates.parse, (previous.pki.bundle, *installed)))
     return ca is None or all(any(map(ca.is_same_ca, bundle)) for bundle in bundles)

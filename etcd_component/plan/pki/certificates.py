@@ -26,7 +26,7 @@ def build_plan(
     now: float,
 ) -> Certificates:
     """Plan all certificates of a cluster. The clients in `switching` get another kind of login."""
-    certificate = _Planner(pki, cluster, trust, revoked, switching, now).certificate
+    certificate = _Planner(pki, cluster, trust, revoked, switching, now).plan_certificate
     admin = resource_names.admin_certificate(cluster.name)
     return Certificates(
         members={each.name: certificate(each.name, each.name, each) for each in cluster.instances},
@@ -51,7 +51,7 @@ class _Planner:
     switching: Collection[Client]
     now: float
 
-    def certificate(
+    def plan_certificate(
         self, name: str, subject: str, holder: Instance | Client | None = None
     ) -> CertificatePlan:
         """Compare the certificate of this logical name with the one in the state."""
@@ -115,7 +115,7 @@ class _Planner:
 
         Higher ones count too, because their certificates stay valid if their edit is undone.
         """
-        known = {*range(1, client.cert_generation), *self.pki.issued(client.name).generations}
+        known = {*range(1, client.cert_generation), *self.pki.issued_to(client.name).generations}
         return tuple(sorted(known - {client.cert_generation}))
 
 

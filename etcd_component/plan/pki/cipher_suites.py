@@ -13,7 +13,7 @@ from etcd_component.plan.types import ClusterPlan
 from etcd_component.render import yaml_text
 
 
-def only_rsa(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_only_rsa(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse a list of only RSA suites if it may cut off a client.
 
     In the other cases, the validation of the inventory warns.
@@ -21,7 +21,7 @@ def only_rsa(plan: ClusterPlan) -> Iterator[Problem]:
     settings = plan.cluster.settings
     may_have_clients = settings.adopt or plan.previous.members
     lacks_tls_1_3 = settings.options.get("tls-max-version") == "TLS1.2"
-    is_new_fault = _refuses_clients(plan.cluster) and not _did_before(plan)
+    is_new_fault = _refuses_clients(plan.cluster) and not _was_only_rsa(plan)
     if is_new_fault and (may_have_clients or lacks_tls_1_3):
         yield Problem(
             plan.place,
@@ -42,7 +42,7 @@ def _refuses_clients(cluster: Cluster) -> bool:
     return _is_only_rsa(settings.options.get("cipher-suites")) and not settings.keeps_certificates
 
 
-def _did_before(plan: ClusterPlan) -> bool:
+def _was_only_rsa(plan: ClusterPlan) -> bool:
     # Adopted members may still have their RSA certificates.
     if plan.cluster.settings.adopt or plan.previous.adoption.found:
         return False

@@ -21,12 +21,16 @@ def build_plan(previous: ClusterRecord, cluster: Cluster) -> RevocationPlan:
     """Add this update's revocations to the recorded ones, and compare with each member's list."""
     pki, settings = previous.pki, cluster.settings
     names = sorted({*pki.revocations.ended, *pki.clients})
-    ended = {name: serials for name in names if (serials := _ended(previous, cluster, name))}
+    ended = {
+        name: serials for name in names if (serials := _ended_serials(previous, cluster, name))
+    }
     ended_labels = {name: label(name, serials) for name, serials in ended.items()}
-    known = (f"{name}:{number}" for name, number, has in _generations(previous, cluster) if has)
+    known = (
+        f"{name}:{number}" for name, number, has in _revoked_generations(previous, cluster) if has
+    )
     declared = (*known, *settings.revoked)
     labels = (*declared, *ended_labels.values())
-    lists = (previous.of(each.name).revoked for each in cluster.present)
+    lists = (previous.instance(each.name).revoked for each in cluster.present)
     installed = [entries for entries in lists if entries is not None]
     missing = {each for each in labels if any(each not in entries for entries in installed)}
     dropped = sorted({each for entries in installed for each in entries} - {*labels})
@@ -52,9 +56,9 @@ def label(client: str, serials: Sequence[str]) -> str:
     return f"{client}:ended-{len(serials)}"
 
 
-def unknown_generations(plan: ClusterPlan) -> Iterator[Problem]:
+def warn_of_unknown_generations(plan: ClusterPlan) -> Iterator[Problem]:
     """Warn of revoked generations that revoke nothing, although their certificates may be valid."""
-    for name, number, is_known in _generations(plan.previous, plan.cluster):
+    for name, number, is_known in _revoked_generations(plan.previous, plan.cluster):
         if not is_known and plan.pki.revocations.may_miss_certificates:
             advice = Text(
                 "If there is one, add its serial number to {etcd_revoked}, or rotate the CA. Then"
@@ -75,10 +79,10 @@ def unknown_generations(plan: ClusterPlan) -> Iterator[Problem]:
             )
 
 
-def _ended(previous: ClusterRecord, cluster: Cluster, client: str) -> list[str]:
+def _ended_serials(previous: ClusterRecord, cluster: Cluster, client: str) -> list[str]:
     """Return the serial numbers of a client's certificates that have ended or end now, sorted."""
     serials = {*previous.pki.revocations.ended.get(client, ())}
-    issued = previous.pki.issued(client)
+    issued = previous.pki.issued_to(client)
     login = next((each.login for each in cluster.settings.clients if each.name == client), None)
     if login is None or (issued.login, login) == ("certificate", "password"):
         serials |= issued.serials
@@ -94,20 +98,22 @@ def serials_of(pki: PkiRecord, entry: str) -> Sequence[str]:
     client, _, number = entry.partition(":")
     if not number:
         return [entry]
-    return pki.issued(client).generations.get(int(number), ()) if number.isdecimal() else ()
+    return pki.issued_to(client).generations.get(int(number), ()) if number.isdecimal() else ()
 
 
 def _is_locked_out(pki: PkiRecord, client: Client, ended: Mapping[str, Sequence[str]]) -> bool:
-    issued = pki.issued(client.name)
+    issued = pki.issued_to(client.name)
     generations = (issued.generations.get(number, ()) for number in client.revoked)
     return issued.current in {*ended.get(client.name, ())}.union(*generations)
 
 
-def _generations(previous: ClusterRecord, cluster: Cluster) -> Iterator[tuple[str, int, bool]]:
+def _revoked_generations(
+    previous: ClusterRecord, cluster: Cluster
+) -> Iterator[tuple[str, int, bool]]:
     """Yield client and number of each revoked generation, and whether its serials are known."""
     for client in cluster.settings.clients:
         for number in client.revoked:
-            issued = previous.pki.issued(client.name)
+            issued = previous.pki.issued_to(client.name)
             yield client.name, number, bool(issued.generations.get(number))
 
 

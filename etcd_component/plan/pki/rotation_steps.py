@@ -20,7 +20,7 @@ _EXCHANGE: Final = Remedy(
 )
 
 
-def way(plan: ClusterPlan, *, may_sign: bool) -> Remedy:
+def advise(plan: ClusterPlan, *, may_sign: bool) -> Remedy:
     """Return the updates to run instead of an edit that skips steps of a rotation.
 
     `may_sign` says whether all members run with the declared signer among their trusted CAs.
@@ -29,7 +29,7 @@ def way(plan: ClusterPlan, *, may_sign: bool) -> Remedy:
     if signer == EXTERNAL == settings.signer and not may_sign:
         return _EXCHANGE
     updates = _updates(plan, signer, may_sign=may_sign)
-    if EXTERNAL in _needed(plan, signer) and not settings.ca_cert:
+    if EXTERNAL in _needed_cas(plan, signer) and not settings.ca_cert:
         return Remedy(
             "restore {ca_cert} and any {ca_key}; {updates}",
             ca_cert=Edit("etcd_ca_cert", EditKind.REVERT),
@@ -40,18 +40,21 @@ def way(plan: ClusterPlan, *, may_sign: bool) -> Remedy:
 
 
 def _updates(plan: ClusterPlan, signer: Authority, *, may_sign: bool) -> Iterator[Remedy]:
-    previous, settings, needed = plan.previous, plan.cluster.settings, _needed(plan, signer)
+    previous, settings, needed = plan.previous, plan.cluster.settings, _needed_cas(plan, signer)
     whom = recipients(plan)
     files = [by_hand(Action.OTHER, f"give {whom} their files")] if whom else []
     is_default = not (settings.ca_trusted or settings.ca_signing or settings.ca_cert)
     if is_default and signer not in {1, EXTERNAL} and 1 not in previous.pki.generated_cas:
         # The CA settings were deleted after a rotation. Creating another CA 1 would gain nothing.
-        yield _update(needed, signer) + Coded(
+        yield _advise_update(needed, signer) + Coded(
             "rotation-already-done", ". CA 1 no longer exists, so keep these settings"
         )
         return
     if settings.keeps_certificates and previous.has_issued_certificates:
-        *first, last = _update(_listed(previous, needed), max(needed, key=_number)), *files
+        *first, last = (
+            _advise_update(_choose_trusted_list(previous, needed), max(needed, key=_number)),
+            *files,
+        )
         yield from first
         yield last + Coded(
             "rotation-not-revertible",
@@ -60,17 +63,17 @@ def _updates(plan: ClusterPlan, signer: Authority, *, may_sign: bool) -> Iterato
         return
     if plan.access.cert_logins.turns_on or plan.access.cert_logins.turns_off:
         # `etcd_cert_logins` can change only in an update that adds no CA.
-        yield _update(needed, signer)
+        yield _advise_update(needed, signer)
     missing = (each for each in needed if each not in settings.authorities)
-    listed = _listed(previous, (*missing, *settings.authorities))
+    listed = _choose_trusted_list(previous, (*missing, *settings.authorities))
     if not (may_sign and listed in _trusted_lists(previous)):
-        yield from (_update(listed, signer), *files)
-    yield from (_update(listed, settings.signer), *files)
+        yield from (_advise_update(listed, signer), *files)
+    yield from (_advise_update(listed, settings.signer), *files)
     if {*listed} != {*settings.authorities}:
-        yield _last_update(plan.cluster)
+        yield _advise_last_update(plan.cluster)
 
 
-def _update(listed: tuple[Authority, ...], signer: Authority) -> Remedy:
+def _advise_update(listed: tuple[Authority, ...], signer: Authority) -> Remedy:
     return Remedy(
         "set {trusted} and {signing}, and run {up}",
         trusted=Edit("etcd_ca_trusted", listed),
@@ -79,7 +82,7 @@ def _update(listed: tuple[Authority, ...], signer: Authority) -> Remedy:
     )
 
 
-def _last_update(cluster: Cluster) -> Remedy:
+def _advise_last_update(cluster: Cluster) -> Remedy:
     """Return the last step, which repeats the refused edit."""
     settings = cluster.settings
     if settings.ca_trusted:
@@ -95,10 +98,12 @@ def _last_update(cluster: Cluster) -> Remedy:
 
 def _trusted_lists(previous: ClusterRecord) -> list[tuple[Authority, ...]]:
     """Return each list of several CAs that all members have run with."""
-    return [tuple(map(cas_in_use.of_label, labels)) for labels in sorted(previous.pki.trusted)]
+    return [tuple(map(cas_in_use.parse_label, labels)) for labels in sorted(previous.pki.trusted)]
 
 
-def _listed(previous: ClusterRecord, needed: tuple[Authority, ...]) -> tuple[Authority, ...]:
+def _choose_trusted_list(
+    previous: ClusterRecord, needed: tuple[Authority, ...]
+) -> tuple[Authority, ...]:
     """Return a list of trusted CAs that includes `needed`.
 
     Prefer a list that the members already run with, because a new list restarts them.
@@ -107,8 +112,8 @@ def _listed(previous: ClusterRecord, needed: tuple[Authority, ...]) -> tuple[Aut
     return next(fitting, needed)
 
 
-def _needed(plan: ClusterPlan, signer: Authority) -> tuple[Authority, ...]:
-    return tuple(dict.fromkeys((signer, *cas_in_use.in_use(plan))))
+def _needed_cas(plan: ClusterPlan, signer: Authority) -> tuple[Authority, ...]:
+    return tuple(dict.fromkeys((signer, *cas_in_use.find_all(plan))))
 
 
 def _present_signer(previous: ClusterRecord) -> Authority:
@@ -117,7 +122,7 @@ def _present_signer(previous: ClusterRecord) -> Authority:
     No record names that CA while members keep the certificates from before their adoption.
     """
     unrecorded: Authority = EXTERNAL if previous.pki.external_ca else 1
-    return max(map(cas_in_use.of_label, previous.pki.signing), key=_number, default=unrecorded)
+    return max(map(cas_in_use.parse_label, previous.pki.signing), key=_number, default=unrecorded)
 
 
 def _number(authority: Authority) -> int:

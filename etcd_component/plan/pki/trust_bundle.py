@@ -13,7 +13,7 @@ from etcd_component.state.records.pki import PkiRecord
 
 def build_plan(previous: ClusterRecord, settings: Settings, now: float) -> TrustPlan:
     """Decide which CAs are created, renewed and removed, and whether another one signs."""
-    pki, generated = previous.pki, _generated(previous, settings, now)
+    pki, generated = previous.pki, _plan_generated_cas(previous, settings, now)
     outdated = {each.number for each in generated if each.is_renewed}
     pems = {
         each: "" if each in outdated else declared_pem(pki, settings, each)
@@ -43,7 +43,7 @@ def build_plan(previous: ClusterRecord, settings: Settings, now: float) -> Trust
     )
 
 
-def token_key(pki: PkiRecord, cluster: Cluster) -> TokenKeyPlan:
+def plan_token_key(pki: PkiRecord, cluster: Cluster) -> TokenKeyPlan:
     """Decide which key signs auth tokens."""
     if cluster.settings.auth_token != "jwt":  # noqa: S105 - the name of a kind
         return TokenKeyPlan("", "", is_replaced=False)
@@ -53,7 +53,9 @@ def token_key(pki: PkiRecord, cluster: Cluster) -> TokenKeyPlan:
     return TokenKeyPlan(name, public_key, is_replaced=had_key and public_key is None)
 
 
-def _generated(previous: ClusterRecord, settings: Settings, now: float) -> tuple[GeneratedCa, ...]:
+def _plan_generated_cas(
+    previous: ClusterRecord, settings: Settings, now: float
+) -> tuple[GeneratedCa, ...]:
     pki = previous.pki
     outdated = [number for number, ca in pki.generated_cas.items() if is_out_of_date(ca.pem, now)]
     numbers = [each for each in settings.authorities if isinstance(each, int)]

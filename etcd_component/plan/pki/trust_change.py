@@ -52,7 +52,7 @@ def _may_narrow_options(plan: ClusterPlan, voters: Sequence[MemberPlan]) -> bool
     return plan.settings.narrows_tls or is_unknown
 
 
-def _revoked_of_patroni(plan: ClusterPlan) -> set[str]:
+def _patroni_revocations(plan: ClusterPlan) -> set[str]:
     """Return the revocation entries that may concern Patroni.
 
     No other entry justifies resetting Patroni's connections.
@@ -69,8 +69,8 @@ def _gets_stricter_files(plan: ClusterPlan, member: MemberPlan) -> bool:
 
     They may if its revocation list grows, or if its certificate gets another CA or loses a name.
     """
-    applied = plan.previous.of(member.name)
-    if applied.revoked is not None and _revoked_of_patroni(plan) - {*applied.revoked}:
+    applied = plan.previous.instance(member.name)
+    if applied.revoked is not None and _patroni_revocations(plan) - {*applied.revoked}:
         return True
     signer = ca_rotation.signer_label(plan.cluster)
     installed = installed_certificate(plan, member)
@@ -87,7 +87,7 @@ def _gets_stricter_files(plan: ClusterPlan, member: MemberPlan) -> bool:
 
 def installed_certificate(plan: ClusterPlan, member: MemberPlan) -> certificates.Certificate | None:
     """Return the certificate that a member has before the update."""
-    applied = plan.previous.of(member.name)
+    applied = plan.previous.instance(member.name)
     return certificates.first(applied.pki.get("server.crt") or applied.kept_certificate)
 
 

@@ -7,10 +7,10 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.plan.pki import ca_renewal
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import StackPlan
-from etcd_component.shared.values.times import utc
+from etcd_component.shared.values.times import format_utc
 
 
-def valid_on_nodes(stack: StackPlan) -> Iterator[Problem]:
+def refuse_if_valid_on_nodes(stack: StackPlan) -> Iterator[Problem]:
     """Refuse to replace a CA that is valid by the clocks of most nodes.
 
     The replacement would restart the members without the guards that protect Patroni.
@@ -18,13 +18,13 @@ def valid_on_nodes(stack: StackPlan) -> Iterator[Problem]:
     for plan in stack.clusters:
         pki, settings = plan.previous.pki, plan.cluster.settings
         times = [time for name, time in stack.observed.clocks.items() if name in plan.members]
-        valid = [time for time in times if not ca_renewal.expired(pki, settings, time)]
+        valid = [time for time in times if not ca_renewal.find_expired(pki, settings, time)]
         if plan.pki.expired_ca and 2 * len(valid) > len(times):
             text = Coded(
                 "ca-expired-by-local-clock",
                 "its CA is valid by the nodes' clocks ({on_nodes}), but this machine's ({here})"
                 " would have it replaced",
-                on_nodes=utc(valid[0]),
-                here=utc(plan.now),
+                on_nodes=format_utc(valid[0]),
+                here=format_utc(plan.now),
             )
             yield Problem(plan.place, text, by_hand(Action.SET_CLOCK, "set the wrong clock first"))

@@ -19,7 +19,7 @@ _ADVICE = (
 )
 
 
-def weakened_fence(plan: ClusterPlan) -> Iterator[Problem]:
+def warn_if_weakened(plan: ClusterPlan) -> Iterator[Problem]:
     """Warn if the cluster has left machines behind, and this update affects their fence."""
     machines = plan.fencing.left_behind
     if machines and (effects := [*_effects(plan, machines)]):
@@ -28,7 +28,7 @@ def weakened_fence(plan: ClusterPlan) -> Iterator[Problem]:
             "{place} is restored without {machines}, and lost machines that return can form A"
             " SECOND CLUSTER with the former data. {effects}",
             place=plan.place,
-            machines=_named(machines),
+            machines=_join_machines(machines),
             effects=join(" ", effects),
         )
         remedy = by_hand(Action.OTHER, _ADVICE)
@@ -39,16 +39,17 @@ def weakened_fence(plan: ClusterPlan) -> Iterator[Problem]:
         yield Problem("", text, remedy, is_warning=True, rank=Rank.URGENT, separator=" ")
 
 
-def of_destroy(previous: ClusterRecord) -> Iterator[str]:
+def warn_of_destroy(previous: ClusterRecord) -> Iterator[str]:
     """Yield the warning that a destroy ends the fence, as a sentence without its full stop."""
     if machines := previous.left_behind:
         yield (
-            f"cluster {previous.name} was restored without {_named(machines)}, and after the"
+            f"cluster {previous.name} was restored without {_join_machines(machines)}, and"
+            " after the"
             f" destroy nothing stops lost machines from serving the former data. {_ADVICE}"
         )
 
 
-def _named(machines: Sequence[LeftBehind]) -> str:
+def _join_machines(machines: Sequence[LeftBehind]) -> str:
     return join_words([str(machine) for machine in machines])
 
 
@@ -61,7 +62,7 @@ def _effects(plan: ClusterPlan, machines: Sequence[LeftBehind]) -> Iterator[str]
         yield Coded(
             "fence-lost-by-ca-rotation", "Once another CA signs, they CANNOT BE FENCED any more."
         )
-    if changes := [*_of_members(plan, machines)]:
+    if changes := [*_member_changes(plan, machines)]:
         yield (
             Coded(
                 "fence-late-after-member-changes",
@@ -79,11 +80,13 @@ def _effects(plan: ClusterPlan, machines: Sequence[LeftBehind]) -> Iterator[str]
 
 
 def _changes_peer_port(plan: ClusterPlan) -> bool:
-    installed = ((plan.previous.of(each.name).peer_url, each) for each in plan.cluster.present)
+    installed = (
+        (plan.previous.instance(each.name).peer_url, each) for each in plan.cluster.present
+    )
     return any(url and urlsplit(url).port != each.peer_port for url, each in installed)
 
 
-def _of_members(plan: ClusterPlan, machines: Sequence[LeftBehind]) -> Iterator[str]:
+def _member_changes(plan: ClusterPlan, machines: Sequence[LeftBehind]) -> Iterator[str]:
     """Yield the changes that remove an address at which lost machines look for their cluster."""
     if moving := [each.name for each in plan.moving]:
         yield f"the move of {join_words(moving)}"

@@ -19,11 +19,11 @@ def build_plan(
     """Find the machines that miss a restore, and those that come back after one."""
     last = max(previous.restored, previous.restoring, restore.wanted.number if restore else 0)
     return FencingPlan(
-        tuple(_left_behind(previous, cluster, last)), tuple(_returning(previous, cluster))
+        tuple(_find_left_behind(previous, cluster, last)), tuple(_find_returning(previous, cluster))
     )
 
 
-def _left_behind(previous: ClusterRecord, cluster: Cluster, last: int) -> list[LeftBehind]:
+def _find_left_behind(previous: ClusterRecord, cluster: Cluster, last: int) -> list[LeftBehind]:
     is_lost = {instance.name: instance.lost for instance in cluster.instances}
     found = [
         LeftBehind(
@@ -54,17 +54,17 @@ def _is_taken_back(previous: ClusterRecord, cluster: Cluster, machine: LeftBehin
     )
 
 
-def _returning(previous: ClusterRecord, cluster: Cluster) -> list[Instance]:
+def _find_returning(previous: ClusterRecord, cluster: Cluster) -> list[Instance]:
     return [
         instance
         for instance in cluster.present
         if instance.name in previous.members
-        and previous.of(instance.name).joined_with.restored < previous.restored
-        and previous.of(instance.name).is_removed_as_lost
+        and previous.instance(instance.name).joined_with.restored < previous.restored
+        and previous.instance(instance.name).is_removed_as_lost
     ]
 
 
-def return_with_former_data(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_return_with_former_data(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse members that were lost in the last restore, and would return with their data."""
     restored, missed = plan.previous.restored, [*plan.fencing.returning]
     if missed and (fix := _missing_edits(plan.previous, plan.cluster, restored, missed)):
@@ -99,9 +99,9 @@ def _missing_edits(
             restore=Edit("etcd_restore", {"from": missed[0].name, "number": restored + 1}),
         )
     edits = [
-        _rejoining(instance, used + 1)
+        _format_rejoin(instance, used + 1)
         for instance in missed
-        if instance.rejoin <= (used := previous.of(instance.name).joined_with.rejoin)
+        if instance.rejoin <= (used := previous.instance(instance.name).joined_with.rejoin)
     ]
     fixes = [Text("set {edits}", edits=join_words(edits))] if edits else []
     if remaining and not any(instance.name in remaining for instance in cluster.instances):
@@ -123,7 +123,7 @@ def _missing_edits(
     )
 
 
-def _rejoining(instance: Instance, rejoin: int) -> str:
+def _format_rejoin(instance: Instance, rejoin: int) -> str:
     """Return the declaration of an instance with a new `etcd_rejoin`."""
     values = Remedy(
         "{etcd_seq:{seq}}, {edit}",

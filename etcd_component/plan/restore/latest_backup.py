@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from etcd_component.advice.text import Text, join
 from etcd_component.model.errors import InvalidValue
 from etcd_component.shared.backups.backup_names import BackupName
-from etcd_component.shared.values.times import how_old, is_ahead, utc
+from etcd_component.shared.values.times import format_utc, how_old, is_ahead
 
 _YOUNG = 86400
 """Seconds for which a new cluster may be a replacement that still waits for its data."""
@@ -50,27 +50,27 @@ def choose(
     history = by_stack.get(stack) or next(iter(by_stack.values()))
     others = [each for each in unique.values() if each.name.stack != history[0].name.stack]
     reason = (
-        _incomplete(unreadable)
-        or _doubtful_backup(history, others, now)
-        or _doubtful_stack(history, others, stack, now, is_formed=is_formed)
+        _doubt_search(unreadable)
+        or _doubt_backup(history, others, now)
+        or _doubt_stack(history, others, stack, now, is_formed=is_formed)
     )
     if not reason:
         return history[0].name
-    listed = (_described(each, stack, now) for own in by_stack.values() for each in _shortlist(own))
+    listed = (_describe(each, stack, now) for own in by_stack.values() for each in _shortlist(own))
     raise InvalidValue(
         Text("`latest` is ambiguous: {reason}", reason=reason),
         f"set `from` to one of these: {', '.join(listed)}",
     )
 
 
-def _incomplete(unreadable: Sequence[str]) -> str:
+def _doubt_search(unreadable: Sequence[str]) -> str:
     reasons = join("; ", unreadable)
     return reasons and Text(
         "a place that cannot be read may have a newer backup ({reasons})", reasons=reasons
     )
 
 
-def _doubtful_backup(history: Sequence[Candidate], others: Sequence[Candidate], now: float) -> str:
+def _doubt_backup(history: Sequence[Candidate], others: Sequence[Candidate], now: float) -> str:
     newest = history[0]
     if any(
         is_ahead(each.name.taken, now) and each.name.revision > newest.name.revision
@@ -78,7 +78,7 @@ def _doubtful_backup(history: Sequence[Candidate], others: Sequence[Candidate], 
     ):
         return (
             "a backup that is dated in the future has a higher revision than the newest; check"
-            f" that the time is {utc(now)}"
+            f" that the time is {format_utc(now)}"
         )
     if newest.is_empty and not all(each.is_empty for each in (*history, *others)):
         return "the newest backup has no keys"
@@ -90,7 +90,7 @@ def _doubtful_backup(history: Sequence[Candidate], others: Sequence[Candidate], 
     return ""
 
 
-def _doubtful_stack(
+def _doubt_stack(
     history: Sequence[Candidate],
     others: Sequence[Candidate],
     stack: str,
@@ -115,7 +115,7 @@ def _shortlist(history: Sequence[Candidate]) -> list[Candidate]:
     return list(dict.fromkeys([*history[:_LISTED], highest]))
 
 
-def _described(candidate: Candidate, stack: str, now: float) -> str:
+def _describe(candidate: Candidate, stack: str, now: float) -> str:
     name = candidate.name
     owner = "this stack" if name.stack == stack else "another stack"
     age = how_old(now - name.taken)

@@ -17,7 +17,7 @@ def build_plan(previous: ClusterRecord, cluster: Cluster) -> RestorePlan | None:
     # Without a state, a restore that is done would replace all data a second time.
     if not (wanted and previous.available and wanted.number > previous.restored):
         return None
-    recorded = (previous.of(each.name) for each in cluster.instances)
+    recorded = (previous.instance(each.name) for each in cluster.instances)
     begun = next((each for each in recorded if each.restore.prepared == wanted.number), None)
     begun_at = begun.name if begun else ""
     request = hashlib.sha256(wanted.source.encode()).hexdigest()[:8]
@@ -42,7 +42,7 @@ def last_number(
     with their former data.
     """
     wanted = cluster.settings.restore
-    begun = (previous.of(each.name).restore.begun for each in cluster.instances)
+    begun = (previous.instance(each.name).restore.begun for each in cluster.instances)
     # A destroy deletes the steps of a restore long before it deletes the claims. The claims record
     # the restore's number too, so read it from them.
     claimed = previous.restoring if destroy else 0
@@ -54,7 +54,7 @@ def deletes_former_data(previous: ClusterRecord, cluster: Cluster) -> bool:
     wanted = cluster.settings.restore
     if not (wanted and wanted.rm_former_data):
         return False
-    members = map(previous.of, previous.present)
+    members = map(previous.instance, previous.present)
     return any(member.restore.cleaned != wanted.number for member in members)
 
 

@@ -12,20 +12,20 @@ from etcd_component.plan.problem import Problem
 from etcd_component.plan.restore import fencing
 from etcd_component.plan.types import ClusterPlan, RestorePlan, StackPlan
 from etcd_component.shared.machine.finding import MachineFinding
-from etcd_component.shared.restore.restoring import over_quota
+from etcd_component.shared.restore.restoring import find_quota_problem
 
 
-def unsafe(stack: StackPlan) -> Iterator[Problem]:
+def refuse_unsafe(stack: StackPlan) -> Iterator[Problem]:
     """Refuse a restore that could replace the wrong data, or only that of some members."""
     for plan in stack.clusters if stack.run.can_check_restores else ():
         if plan.restore:
-            yield from _of_pending(plan, plan.restore)
+            yield from _check_pending(plan, plan.restore)
         else:
-            yield from _of_former(plan)
-            yield from fencing.return_with_former_data(plan)
+            yield from _refuse_used_number(plan)
+            yield from fencing.refuse_return_with_former_data(plan)
 
 
-def _of_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[Problem]:
+def _check_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[Problem]:
     wanted, number = restore.wanted, restore.wanted.number
     if wanted.rm_former_data:
         last = plan.previous.restored
@@ -52,7 +52,7 @@ def _of_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[Problem]:
     # Refuse to continue if the seed is lost, because the restored data may exist only on its
     # machine.
     for instance in plan.cluster.instances:
-        if instance.lost and plan.previous.of(instance.name).restore.prepared == number:
+        if instance.lost and plan.previous.instance(instance.name).restore.prepared == number:
             yield Problem(
                 plan.place,
                 Coded(
@@ -89,7 +89,7 @@ def _of_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[Problem]:
         )
 
 
-def _of_former(plan: ClusterPlan) -> Iterator[Problem]:
+def _refuse_used_number(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse a restore whose number was already used."""
     wanted, last, source = (
         plan.cluster.settings.restore,
@@ -114,7 +114,7 @@ def _of_former(plan: ClusterPlan) -> Iterator[Problem]:
         )
 
 
-def unusable_snapshot(stack: StackPlan) -> Iterator[Problem]:
+def refuse_unusable_snapshot(stack: StackPlan) -> Iterator[Problem]:
     """Refuse a local snapshot that cannot be restored, before it is uploaded."""
     for name, file in stack.observed.snapshots.items():
         plan = stack.cluster(name)
@@ -156,10 +156,10 @@ def _fault(file: SnapshotFile, wanted: Restore, quota: int) -> MachineFinding | 
             ),
             fix,
         )
-    return over_quota(file.name, file.size, quota)
+    return find_quota_problem(file.name, file.size, quota)
 
 
-def done_on_other_nodes(stack: StackPlan) -> Iterator[Problem]:
+def refuse_if_done_elsewhere(stack: StackPlan) -> Iterator[Problem]:
     """Refuse to begin a restore on one node when others have done it: two clusters would serve."""
     for plan in stack.clusters:
         if not (plan.restore and plan.restore.wanted.done_on):

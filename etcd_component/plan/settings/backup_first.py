@@ -3,7 +3,7 @@
 from etcd_component.model import Cluster, Instance
 from etcd_component.plan.settings.types import BackupFirstPlan
 from etcd_component.plan.types import BootstrapPlan
-from etcd_component.render.backup import guarded
+from etcd_component.render.backup import risky_settings
 from etcd_component.state.records.cluster import ClusterRecord
 
 
@@ -12,8 +12,8 @@ def build_plan(
 ) -> BackupFirstPlan:
     """Compare the version and the CAs with those for which each voter last took a backup."""
     reached = (voter for voter in cluster.voters if not voter.is_absent)
-    changes = {previous.of(voter.name).backed_up_before for voter in reached}
-    is_due = bool(cluster.settings.backup and changes - {None, "", guarded(cluster)})
+    changes = {previous.instance(voter.name).backed_up_before for voter in reached}
+    is_due = bool(cluster.settings.backup and changes - {None, "", risky_settings(cluster)})
     further = further_voters(cluster)
     idle = tuple(each for each in further if each.is_absent or not is_due)
     deferred = cluster.instances if bootstrap.is_first_attempt else idle

@@ -12,7 +12,7 @@ from etcd_component.state.records.instance import Binary
 def build_plan(previous: ClusterRecord, cluster: Cluster) -> SettingsPlan:
     """Compare the declared settings with what the last update has applied to each node."""
     settings, installed = cluster.settings, previous.installed
-    applied = [previous.of(each.name) for each in cluster.present]
+    applied = [previous.instance(each.name) for each in cluster.present]
     # `protect=True` on the component is the safeguard too, and the inventory does not show it.
     stays_protected = settings.safeguard or previous.has_protect_option
     removals = [each.claim.uninstall_removes for each in installed if each.claim]
@@ -29,9 +29,9 @@ def build_plan(previous: ClusterRecord, cluster: Cluster) -> SettingsPlan:
         changes_token_kind=any(("\nauth-token:" in each) != signs_tokens for each in configs),
         narrows_tls=tls_options.are_narrowed(previous, cluster),
         pigsty_paths=Switch.between(had_pigsty_paths, settings.pigsty_paths),
-        proxy=_proxy(previous, settings),
+        proxy=_plan_proxy(previous, settings),
         services={
-            each.name: services.build_plan(previous.of(each.name), cluster, each)
+            each.name: services.build_plan(previous.instance(each.name), cluster, each)
             for each in cluster.present
         },
         with_other_source=frozenset(
@@ -54,7 +54,7 @@ def _has_other_source(binary: Binary | None, settings: Settings) -> bool:
     return (binary.method, binary.url_digest) != (settings.install, url)
 
 
-def _proxy(previous: ClusterRecord, settings: Settings) -> ProxyPlan:
+def _plan_proxy(previous: ClusterRecord, settings: Settings) -> ProxyPlan:
     url = Switch.between(previous.proxy.get("url"), settings.proxy)
     if url or not settings.proxy:
         return ProxyPlan(url)

@@ -20,7 +20,7 @@ _NAMED = 5
 """A message names at most this many users."""
 
 
-def locks_out_patroni(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_patroni_lockout(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse an update that would take the member list away from Patroni.
 
     A cluster that has the fault already only gets a warning, so that it can still be repaired, and
@@ -28,7 +28,7 @@ def locks_out_patroni(plan: ClusterPlan) -> Iterator[Problem]:
     """
     previous = plan.previous
     settings = plan.cluster.settings
-    if not (locked_out := _locked_out_patroni(settings)) or plan.adopting:
+    if not (locked_out := _find_patroni_lockout(settings)) or plan.adopting:
         return
     running = {previous.version_of(each) for each in plan.cluster.present}
     if kept := previous.release:
@@ -36,12 +36,12 @@ def locks_out_patroni(plan: ClusterPlan) -> Iterator[Problem]:
     former_roles = previous.declared.get("users", {})
     loses_root = any(ROOT in former_roles.get(name, ()) for name in _patroni_users(settings))
     if settings.version not in running or loses_root or previous.adoption.is_auth_off:
-        yield Problem.at(plan.place, locked_out)
+        yield Problem.from_finding(plan.place, locked_out)
 
 
 def check_adoption(settings: Settings) -> None:
     """Raise InvalidValue if Patroni could no longer read the member list after the adoption."""
-    found, locked_out = settings.adoption, _locked_out_patroni(settings)
+    found, locked_out = settings.adoption, _find_patroni_lockout(settings)
     if found and locked_out and (found.upgraded_from or not found.auth):
         raise InvalidValue(locked_out.problem, locked_out.fix)
 
@@ -52,7 +52,7 @@ def _patroni_users(settings: Settings) -> list[str]:
     return [each.name for each in patroni if ROOT not in each.roles]
 
 
-def _locked_out_patroni(settings: Settings) -> MachineFinding | None:
+def _find_patroni_lockout(settings: Settings) -> MachineFinding | None:
     if not (settings.requires_login and versions.lists_members_for_root_only(settings.version)):
         return None
     names = _patroni_users(settings)
@@ -66,7 +66,7 @@ def _locked_out_patroni(settings: Settings) -> MachineFinding | None:
             "etcd {version} lists its members only for the role root, so no release of Patroni can"
             " start as {users}",
             version=settings.version,
-            users=_some(names),
+            users=_name_users(names),
         ),
         Remedy(
             'choose a later release, such as {etcd_version:"{newest}"}',
@@ -76,11 +76,11 @@ def _locked_out_patroni(settings: Settings) -> MachineFinding | None:
     )
 
 
-def known_bugs(plan: ClusterPlan) -> Iterator[Problem]:
+def warn_of_known_bugs(plan: ClusterPlan) -> Iterator[Problem]:
     """Warn once of all faults that affect a user, and name the upgrade that ends them."""
     cluster = plan.cluster
     settings = cluster.settings
-    faults = [*_reading_too_much(cluster), *_calls_for_root_only(cluster)]
+    faults = [*_describe_read_bug(cluster), *_describe_root_only_bugs(cluster)]
     if not (settings.requires_login and faults):
         return
     fixed = minors.SUPPORTED[settings.minor].reads_beyond_permission_before
@@ -107,13 +107,13 @@ def known_bugs(plan: ClusterPlan) -> Iterator[Problem]:
     )
 
 
-def default_release(stack: StackPlan) -> Iterator[Problem]:
-    """Recommend a release for new clusters without `etcd_version`, unless `known_bugs` warns."""
+def warn_of_default_release(stack: StackPlan) -> Iterator[Problem]:
+    """Recommend a release for new clusters without `etcd_version`, unless a bug is reported."""
     clusters = [
         plan.cluster
         for plan in stack.clusters
         if plan.previous.available and not (plan.previous.instances or plan.adopting)
-        if plan.cluster.settings.version_is_default and not any(known_bugs(plan))
+        if plan.cluster.settings.version_is_default and not any(warn_of_known_bugs(plan))
         if versions.reads_beyond_permission(plan.cluster.settings.version)
     ]
     if not (stack.run.is_preview and clusters):
@@ -132,7 +132,7 @@ def default_release(stack: StackPlan) -> Iterator[Problem]:
     yield Problem(place, text, remedy, is_warning=True, rank=Rank.MINOR, separator=". ")
 
 
-def _reading_too_much(cluster: Cluster) -> Iterator[str]:
+def _describe_read_bug(cluster: Cluster) -> Iterator[str]:
     names = [user.name for user in cluster.all_users if _reads_up_to_a_limit(cluster, user)]
     if _may_have_undeclared_users(cluster.settings):
         names.append("any undeclared user with limited rights")
@@ -140,7 +140,7 @@ def _reading_too_much(cluster: Cluster) -> Iterator[str]:
         yield Coded(
             "bug-reads-beyond-permission",
             "lets a user read all keys that sort after its own, which concerns {users}",
-            users=_some(names),
+            users=_name_users(names),
         )
 
 
@@ -151,7 +151,7 @@ def _reads_up_to_a_limit(cluster: Cluster, user: User) -> bool:
     return ROOT not in user.roles and bool(spans) and (min(spans)[0], NO_END) not in spans
 
 
-def _calls_for_root_only(cluster: Cluster) -> Iterator[str]:
+def _describe_root_only_bugs(cluster: Cluster) -> Iterator[str]:
     settings = cluster.settings
     limited = {user.name for user in cluster.all_users if ROOT not in user.roles}
     known = {each.user.name for each in settings.clients if each.kind != clients.GENERIC}
@@ -180,7 +180,7 @@ def _how_to_install(settings: Settings, version: str) -> str:
         return pin + " once the nodes' repositories have that release"
     if settings.install == "preinstalled":
         return f"install etcd {version} on the nodes, and " + pin
-    pin += " and " + releases.checksums_to_set(version) + _without_checksums(settings)
+    pin += " and " + releases.checksums_to_set(version) + _offer_recommended_release(settings)
     if settings.install == "upload":
         return Text("provide the archive for {etcd_archive_file}, and {pin}", pin=pin)
     if settings.archive_url != releases.OFFICIAL_ARCHIVE:
@@ -188,9 +188,9 @@ def _how_to_install(settings: Settings, version: str) -> str:
     return pin
 
 
-def _without_checksums(settings: Settings) -> str:
+def _offer_recommended_release(settings: Settings) -> str:
     """Offer the recommended release as an alternative, if one update can reach it."""
-    if versions.older(settings.version, minors.RECOMMENDED.upgrade_floor or ""):
+    if versions.is_older(settings.version, minors.RECOMMENDED.upgrade_floor or ""):
         return ""
     return Coded(
         "upgrade-to-recommended-release",
@@ -199,6 +199,6 @@ def _without_checksums(settings: Settings) -> str:
     )
 
 
-def _some(users: list[str]) -> str:
+def _name_users(users: list[str]) -> str:
     names = [declared_name(name) for name in users]
     return join_words(names if len(names) <= _NAMED else [*names[:_NAMED], "others"])

@@ -19,10 +19,10 @@ from etcd_component.state.records.cluster import ClusterRecord
 
 def build_plan(previous: ClusterRecord, cluster: Cluster) -> ZonesPlan:
     """Compare the declared zones with the recorded ones, and with each node's preference."""
-    before, after = previous.zones, Zones.of(cluster)
-    preferred = after.preferred(each.name for each in cluster.instances if not each.learner)
+    before, after = previous.zones, Zones.from_cluster(cluster)
+    preferred = after.preferred_leaders(each.name for each in cluster.instances if not each.learner)
     wanted = preferred if cluster.settings.leader_zone else None
-    applied = (previous.of(each.name) for each in cluster.present)
+    applied = (previous.instance(each.name) for each in cluster.present)
     return ZonesPlan(
         reassigned=tuple(
             each.name for each in cluster.present if each.zone != before.by_instance.get(each.name)
@@ -33,7 +33,7 @@ def build_plan(previous: ClusterRecord, cluster: Cluster) -> ZonesPlan:
     )
 
 
-def unreached_members(plan: ClusterPlan) -> Iterator[Problem]:
+def warn_of_unreached_members(plan: ClusterPlan) -> Iterator[Problem]:
     """Warn of the machines that keep their former preference, because they are down."""
     if missed := [each.name for each in plan.cluster.instances if each.keeps_preference]:
         yield Problem(

@@ -4,7 +4,7 @@ from etcd_component.model import Cluster, Instance
 from etcd_component.plan.settings.types import Switch
 from etcd_component.render.services import renderer
 from etcd_component.shared.machine.node_services import SERVICES, NodeService
-from etcd_component.shared.protocol.sections import sections
+from etcd_component.shared.protocol.sections import split_sections
 from etcd_component.state.records.instance import InstanceRecord
 
 
@@ -28,4 +28,4 @@ def _switch(
     given = module.step_input(cluster, instance)
     if given.stdin is None or given.needs:
         return None  # A plan cannot compare an input that depends on secrets.
-    return None if before == sections(given.stdin()) else Switch.RECONFIGURE
+    return None if before == split_sections(given.stdin()) else Switch.RECONFIGURE

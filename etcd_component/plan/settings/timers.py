@@ -29,5 +29,7 @@ def _change(before: Mapping[str, Any], after: Mapping[str, Any]) -> TimerChange:
 
 
 def _departing_voters(previous: ClusterRecord, cluster: Cluster) -> tuple[str, ...]:
-    gone = map(previous.of, sorted(previous.members - {each.name for each in cluster.present}))
+    gone = map(
+        previous.instance, sorted(previous.members - {each.name for each in cluster.present})
+    )
     return tuple(each.name for each in gone if not (each.is_learner or each.is_removed_as_lost))

@@ -11,7 +11,7 @@ from etcd_component.shared.members import version as decide
 from etcd_component.shared.observation.member import ObservedMember
 
 
-def unsupported_change(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_unsupported_change(plan: ClusterPlan) -> Iterator[Problem]:
     """Refuse a change that the agent's rule would refuse, given the versions in the state."""
     if plan.restore:
         return  # All members of a restored cluster start with the declared version.

@@ -18,17 +18,17 @@ from etcd_component.plan.types import ClusterPlan, StackPlan
 _ENOUGH_ZONES = 3
 
 
-def weak_layout(stack: StackPlan) -> Iterator[Problem]:
+def warn_of_weak_layout(stack: StackPlan) -> Iterator[Problem]:
     """Warn of the weaknesses of the layout that the update leaves.
 
     None of them is a refusal: the repair after the loss of a zone passes through such layouts.
     """
     for plan in stack.clusters:
-        if not (zones := Zones.of(plan.cluster)):
+        if not (zones := Zones.from_cluster(plan.cluster)):
             continue
-        found = [*_of_quorum(plan, zones), *_of_names(plan, zones, stack.run.declared)]
+        found = [*_check_quorum(plan, zones), *_check_names(plan, zones, stack.run.declared)]
         if not has_placeholder(str(zones)):
-            found += _of_leader(plan, zones)
+            found += _check_leader_zone(plan, zones)
         yield from (each for each in found if not has_placeholder(each.text + each.remedy))
 
 
@@ -37,7 +37,7 @@ def _warning(plan: ClusterPlan, text: Coded, advice: str, separator: str = "; ")
     return Problem(plan.place, text, remedy, is_warning=True, rank=Rank.MINOR, separator=separator)
 
 
-def _of_quorum(plan: ClusterPlan, zones: Zones) -> Iterator[Problem]:
+def _check_quorum(plan: ClusterPlan, zones: Zones) -> Iterator[Problem]:
     cluster = plan.cluster
     voters = [each.name for each in cluster.voters]
     staying = {each.name for each in cluster.present}
@@ -48,20 +48,20 @@ def _of_quorum(plan: ClusterPlan, zones: Zones) -> Iterator[Problem]:
     else:
         fix = f"Keep at most {cluster.fault_tolerance} of them in any zone"
     for zone in zones.names(voters):
-        if (left := len(zones.outside(zone, voters))) < cluster.quorum:
+        if (left := len(zones.instances_outside(zone, voters))) < cluster.quorum:
             text = Coded(
                 "zone-loss-costs-quorum",
                 "{when}the loss of zone {zone} ({names}) would cost the quorum: it leaves {left}"
                 " of {voters} voters, and writes need {quorum}",
                 when=when,
                 zone=zone,
-                names=", ".join(zones.within(zone, voters)),
+                names=", ".join(zones.instances_in(zone, voters)),
                 left=left,
                 voters=len(voters),
                 quorum=cluster.quorum,
             )
             yield _warning(plan, text, fix, ". ")
-    if zones.by_instance and (unplaced := zones.within(None, voters)):
+    if zones.by_instance and (unplaced := zones.instances_in(None, voters)):
         text = Coded(
             "zone-missing",
             "{etcd_zone} is missing for {names}, so the loss of a zone may cost more voters than"
@@ -71,7 +71,7 @@ def _of_quorum(plan: ClusterPlan, zones: Zones) -> Iterator[Problem]:
         yield _warning(plan, text, Text("Set it on all {hosts}"), ". ")
 
 
-def _of_names(plan: ClusterPlan, zones: Zones, others: Iterable[Cluster]) -> Iterator[Problem]:
+def _check_names(plan: ClusterPlan, zones: Zones, others: Iterable[Cluster]) -> Iterator[Problem]:
     for first, second in combinations(zones.names(zones.by_instance), 2):
         if first.lower() == second.lower():
             yield _warning(
@@ -104,9 +104,9 @@ def _of_names(plan: ClusterPlan, zones: Zones, others: Iterable[Cluster]) -> Ite
             yield _warning(plan, text, Text("give both the same {etcd_zone}"))
 
 
-def _of_leader(plan: ClusterPlan, zones: Zones) -> Iterator[Problem]:
+def _check_leader_zone(plan: ClusterPlan, zones: Zones) -> Iterator[Problem]:
     voters = [each.name for each in plan.cluster.voters]
-    if not zones.leader or zones.preferred(voters):
+    if not zones.leader or zones.preferred_leaders(voters):
         return
     known = zones.names(voters)
     fix = f"add a voter there, or choose one of {', '.join(known)}"

@@ -9,7 +9,7 @@ from etcd_component.model.words import join_words, sentence
 from etcd_component.plan.adoption import setting_changes
 from etcd_component.plan.types import AdoptionPlan, ClusterPlan
 from etcd_component.preview.changes import access, timers
-from etcd_component.preview.changes.phrases import located
+from etcd_component.preview.changes.phrases import names_with_addresses
 from etcd_component.shared.adoption.found import ACCEPTED, OURS, Found
 
 _FAULT_TOLERANT = 3
@@ -25,7 +25,7 @@ def changes(plan: ClusterPlan, pending: AdoptionPlan) -> Iterator[str]:
         running = adoption.upgraded_from or adoption.version
         version = f" (etcd {running})" if running else ""
         yield f"the running cluster {adoption.cluster_id}{version} is adopted with its data"
-    if waiting := located(each.instance for each in plan.joining):
+    if waiting := names_with_addresses(each.instance for each in plan.joining):
         first = "" if previous.members else "after a verified snapshot, "
         verb = "<is|are> taken over from the former stack"
         if adoption.origin != OURS:
@@ -43,7 +43,7 @@ def changes(plan: ClusterPlan, pending: AdoptionPlan) -> Iterator[str]:
         yield Text("{etcd_safeguard} would refuse to give up an adoption that fails")
 
 
-def changed_settings(cluster: Cluster, waiting: Mapping[str, Found]) -> str:
+def describe_settings(cluster: Cluster, waiting: Mapping[str, Found]) -> str:
     """Describe each setting that the adoption changes, one to a line.
 
     `waiting` has the running members that are not adopted yet, by instance.
@@ -62,7 +62,7 @@ def changed_settings(cluster: Cluster, waiting: Mapping[str, Found]) -> str:
     return "\n".join([f"Cluster {cluster.name}: the adoption changes these settings:", *lines])
 
 
-def former_stack(cluster: Cluster, waiting: Mapping[str, Found]) -> Iterator[str]:
+def describe_takeover(cluster: Cluster, waiting: Mapping[str, Found]) -> Iterator[str]:
     """Yield lines on what the adoption means for a cluster that another stack manages.
 
     `waiting` has the running members that are not adopted yet, by instance.
@@ -91,11 +91,11 @@ def former_stack(cluster: Cluster, waiting: Mapping[str, Found]) -> Iterator[str
         yield Text(
             "Cluster {name}: root's password {password}.",
             name=cluster.name,
-            password=_password(cluster, name, first),
+            password=_describe_password(cluster, name, first),
         )
 
 
-def _password(cluster: Cluster, name: str, first: Found) -> str:
+def _describe_password(cluster: Cluster, name: str, first: Found) -> str:
     if first.access.login == ACCEPTED:
         return "stays"
     reset = Text("is replaced by a generated one (set {etcd_root_password} to keep it)")

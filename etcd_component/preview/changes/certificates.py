@@ -20,8 +20,8 @@ def changes(plan: ClusterPlan) -> Iterator[str]:
     pki = plan.pki
     if pki.expired_ca and pki.expired_ca.is_replaced:
         yield f"{pki.expired_ca.fault}: the data is kept"
-    yield from _authorities(pki.trust)
-    yield from _reissued(plan)
+    yield from _describe_cas(pki.trust)
+    yield from _describe_reissues(plan)
     yield from revocations(pki.revocations)
     if pki.token_key.is_replaced:
         yield "the keys that sign tokens are replaced"
@@ -45,25 +45,25 @@ def revocations(plan: RevocationPlan) -> Iterator[str]:
         yield f"certificates {join_words(plan.lifted)} are no longer revoked"
 
 
-def _authorities(trust: TrustPlan) -> Iterator[str]:
+def _describe_cas(trust: TrustPlan) -> Iterator[str]:
     for authority in trust.renewed:
-        yield _named(authority) + " is renewed with the same key"
+        yield _name_ca(authority) + " is renewed with the same key"
     added, removed = [*trust.added], [*trust.removed]
     if EXTERNAL in added and EXTERNAL in removed:
         added.remove(EXTERNAL)
         removed.remove(EXTERNAL)
-        yield _named(EXTERNAL) + " is replaced"
+        yield _name_ca(EXTERNAL) + " is replaced"
     if added:
-        yield sentence([*map(_named, added)], "become<s|> trusted by members and clients")
+        yield sentence([*map(_name_ca, added)], "become<s|> trusted by members and clients")
     if removed:
-        yield sentence([*map(_named, removed)], "<is|are> no longer trusted")
+        yield sentence([*map(_name_ca, removed)], "<is|are> no longer trusted")
 
 
-def _named(authority: Authority) -> str:
+def _name_ca(authority: Authority) -> str:
     return Text("the CA of {etcd_ca_cert}") if authority == EXTERNAL else f"CA {authority}"
 
 
-def _reissued(plan: ClusterPlan) -> Iterator[str]:
+def _describe_reissues(plan: ClusterPlan) -> Iterator[str]:
     """Yield a sentence for each reason why certificates are reissued."""
     certificates, settings = plan.pki.certificates, plan.cluster.settings
     by_holder = certificates.by_holder(each.name for each in plan.present)
@@ -89,7 +89,7 @@ def _reason(certificate: CertificatePlan, settings: Settings) -> str:
         return f"reissued for a login by {certificate.holder.login}"
     return {
         Reissue.KEY: "reissued with new keys",
-        Reissue.SIGNER: "reissued by " + _named(settings.issuer),
+        Reissue.SIGNER: "reissued by " + _name_ca(settings.issuer),
         Reissue.VALIDITY: f"reissued, valid for {settings.cert_days} days",
         Reissue.POSTDATED: "reissued, because they are not valid yet by this machine's clock",
         Reissue.EXPIRY: f"renewed, less than {settings.cert_renew_days} days before they expire",

@@ -61,11 +61,11 @@ def notices(
         before = need.before if is_preview or is_fallback else ()
         if need is table.RESTORE and plan.restore and plan.restore.wanted.survivor:
             before = ()  # Such a cluster has no quorum, so it cannot store a pause.
-        before = tuple(_feasible(_own(before, each, kinds), plan, seen))
+        before = tuple(_feasible_steps(_relevant_steps(before, each, kinds), plan, seen))
         # A step of the table names no client, so treat it as a repeat only if it is for the same
         # clients.
-        steps = [(step, each.clients) for step in _own(need.afterwards, each, kinds)]
-        steps += ((step, ()) for step in _restarts(plan, each))
+        steps = [(step, each.clients) for step in _relevant_steps(need.afterwards, each, kinds)]
+        steps += ((step, ()) for step in _restart_steps(plan, each))
         after = [step for step, clients in steps if (step, clients) not in said]
         said.update(steps)
         # The notice at the start of an update must equal the preview's, so that it is recognised as
@@ -85,7 +85,7 @@ def _can_wait(plan: ClusterPlan, asked: ClientNeed) -> bool:
     if asked.need is table.RESTORE:
         return True  # The restore's summary names the danger, and the resume must not scroll away.
     is_harmless = not asked.need.interrupts and asked.need is not table.UNKNOWN_CERTIFICATES
-    return is_harmless and not any(_restarts(plan, asked))
+    return is_harmless and not any(_restart_steps(plan, asked))
 
 
 def _notice(
@@ -130,7 +130,7 @@ def _runs_fixed_patroni(plan: ClusterPlan, need: ClientNeed, seen: PatroniView |
     return True
 
 
-def connection_resets(
+def announce_connection_resets(
     plan: ClusterPlan, seen: PatroniView | None, proven: Collection[str] = ()
 ) -> str:
     """Announce that the update resets Patroni's connections to test a change of TLS.
@@ -152,7 +152,7 @@ def connection_resets(
     )
 
 
-def _feasible(
+def _feasible_steps(
     steps: Sequence[table.ClientStep], plan: ClusterPlan, seen: PatroniView | None
 ) -> Sequence[table.ClientStep]:
     """Return the steps without a pause that is already in force, or that etcd cannot store."""
@@ -175,10 +175,10 @@ def _file_commands(
     for kind in dict.fromkeys(c.kind for c in plan.cluster.settings.clients if c.name in names):
         first, *others = (each for each in clients_of_kind(plan, kind) if each in names)
         likewise = f", and likewise for {join_words(others)}" if others else ""
-        yield "    " + mention(commands.write(first, kind)) + likewise
+        yield "    " + mention(commands.write_command(first, kind)) + likewise
 
 
-def _own(
+def _relevant_steps(
     steps: Sequence[table.ClientStep], need: ClientNeed, kinds: Collection[str]
 ) -> list[table.ClientStep]:
     """Return the steps for these kinds of client, except those that the delivery makes needless."""
@@ -187,7 +187,7 @@ def _own(
     return [step for step in fitting if not step.is_by_hand or step.who in by_hand]
 
 
-def _restarts(plan: ClusterPlan, need: ClientNeed) -> Iterator[table.ClientStep]:
+def _restart_steps(plan: ClusterPlan, need: ClientNeed) -> Iterator[table.ClientStep]:
     """Yield a step for each restart that the delivery does not do itself.
 
     Patroni needs none, and a Kubernetes API server rereads a new certificate by itself.
@@ -201,7 +201,7 @@ def _restarts(plan: ClusterPlan, need: ClientNeed) -> Iterator[table.ClientStep]
         is_watched = client.delivery and client.delivery.unit
         if client.kind == table.VIP_MANAGER:
             words += f", but {AFTER_LEADER}"
-        elif plan.delivery.rotations.to(client.name) and not is_watched:
+        elif plan.delivery.rotations.waiting_for(client.name) and not is_watched:
             words += ". Without a `unit`, its former files stop working once the new ones are there"
         yield table.ClientStep(client.kind, words)
 

@@ -11,8 +11,8 @@ from etcd_component.model.words import join_words, sentence, some_of
 from etcd_component.plan.delivery import coverage, login_verdicts, stored_logins
 from etcd_component.plan.delivery.verification import (
     Reports,
+    failed_visit_obstacle,
     merged_lines,
-    of_failed_visit,
     own_programs,
 )
 from etcd_component.plan.types import ClusterPlan, StackPlan
@@ -29,11 +29,13 @@ def changes(plan: ClusterPlan, *, names_cluster: bool = False) -> Iterator[str]:
     """
     clauses: dict[str, list[str]] = defaultdict(list)
     for client in plan.delivery.clients:
-        if servers := _receiving(plan, client):
+        if servers := _receiving_servers(plan, client):
             clauses[client.name].append(sentence(servers, "get<s|> its files"))
-            clauses[client.name] += _activation(plan, client, servers)
-        if plan.delivery.rotations.to(client.name):
-            clauses[client.name].append(f"the former credentials {_lifetime(plan, client)}")
+            clauses[client.name] += _describe_activation(plan, client, servers)
+        if plan.delivery.rotations.waiting_for(client.name):
+            clauses[client.name].append(
+                f"the former credentials {_describe_lifetime(plan, client)}"
+            )
     for each in plan.delivery.rotations.unfinished:
         if not each.successors:
             when = " once its scopes are stopped or their demotion is accepted"
@@ -42,9 +44,9 @@ def changes(plan: ClusterPlan, *, names_cluster: bool = False) -> Iterator[str]:
                 f"its former credentials stop working{when}, and no server gets new ones"
             )
     for name, former in plan.previous.deliveries.items():
-        if left := _left(plan, name, former):
+        if left := _dropped_servers(plan, name, former):
             clauses[name].append(sentence(left, "keep<s|> its files, but get<s|> no new ones"))
-            if name in plan.pki.revocations.ending and not plan.delivery.rotations.of(name):
+            if name in plan.pki.revocations.ending and not plan.delivery.rotations.for_client(name):
                 clauses[name].append("a program that still uses them there is locked out")
     of_cluster = f" of cluster {plan.cluster.name}" if names_cluster else ""
     return (f"Client {name}{of_cluster}: {'; '.join(each)}." for name, each in clauses.items())
@@ -53,28 +55,28 @@ def changes(plan: ClusterPlan, *, names_cluster: bool = False) -> Iterator[str]:
 def login_corrections(stack: StackPlan) -> Iterator[str]:
     """Name each Patroni that gets a login before the steps, with the reason."""
     for plan in stack.clusters:
-        if faults := [*map(stored_logins.fault, login_verdicts.to_correct(stack, plan))]:
+        if faults := [*map(stored_logins.fault, login_verdicts.trials_to_correct(stack, plan))]:
             yield (
                 f"Cluster {plan.cluster.name}: {'; '.join(faults)}. Before the cluster changes,"
                 f" Patroni gets the files of the last update there and is reloaded, {_PENDING}."
             )
 
 
-def catching_up(plan: ClusterPlan, seen: Mapping[str, Reports]) -> str:
+def describe_catch_up(plan: ClusterPlan, seen: Mapping[str, Reports]) -> str:
     """Name the servers that are outdated, or were changed outside Pulumi; empty if none are."""
     clauses = [
         clause
         for client in plan.delivery.clients
-        for clause in _behind(plan, client, seen.get(client.name, {}))
+        for clause in _describe_outdated(plan, client, seen.get(client.name, {}))
     ]
     listed = join("; ", dict.fromkeys(clauses))
     return f"Cluster {plan.cluster.name}: " + listed + "." if clauses else ""
 
 
-def unreached(plan: ClusterPlan, seen: Mapping[str, Reports]) -> Iterator[str]:
+def warn_of_unreached(plan: ClusterPlan, seen: Mapping[str, Reports]) -> Iterator[str]:
     """Warn of the servers that could not be inspected, in the same words as the update."""
     causes = {
-        server.address: str(of_failed_visit(server.address, report.error))
+        server.address: str(failed_visit_obstacle(server.address, report.error))
         for client in plan.delivery.clients
         for server in (client.delivery.servers if client.delivery else ())
         if (report := seen.get(client.name, {}).get(server.address)) and not report.has_answered
@@ -87,7 +89,7 @@ def unreached(plan: ClusterPlan, seen: Mapping[str, Reports]) -> Iterator[str]:
         yield join(".\n  ", [head, *merged_lines(causes.items())]) + "."
 
 
-def _lifetime(plan: ClusterPlan, client: Client) -> str:
+def _describe_lifetime(plan: ClusterPlan, client: Client) -> str:
     """Say how long a credential rotation waits for the servers of a client."""
     accepted = plan.cluster.settings.accept_demotion
     if client.kind not in {table.PATRONI, table.VIP_MANAGER}:
@@ -105,20 +107,20 @@ def _addresses(delivery: Delivery | None) -> list[str]:
     return [each.address for each in delivery.servers] if delivery else []
 
 
-def _receiving(plan: ClusterPlan, client: Client) -> list[str]:
+def _receiving_servers(plan: ClusterPlan, client: Client) -> list[str]:
     assert client.delivery
     has_new_files = (
         plan.pki.trust.changes_bundle
-        or plan.delivery.rotations.to(client.name)
+        or plan.delivery.rotations.waiting_for(client.name)
         or any(each.need.changes_files and client in each.delivered for each in plan.client_needs)
     )
-    if not has_new_files and _keeps_place(plan, client):
+    if not has_new_files and _keeps_delivery_settings(plan, client):
         return coverage.new_servers(plan, client)
     unknown = [] if client.delivery.is_complete else ["any server that an Output adds"]
     return [*_addresses(client.delivery), *unknown]
 
 
-def _keeps_place(plan: ClusterPlan, client: Client) -> bool:
+def _keeps_delivery_settings(plan: ClusterPlan, client: Client) -> bool:
     former, wanted = (
         each and replace(each, servers=(), restart=False, is_complete=True)
         for each in (plan.previous.deliveries.get(client.name), client.delivery)
@@ -126,28 +128,34 @@ def _keeps_place(plan: ClusterPlan, client: Client) -> bool:
     return former == wanted
 
 
-def _left(plan: ClusterPlan, name: str, former: Delivery) -> list[str]:
+def _dropped_servers(plan: ClusterPlan, name: str, former: Delivery) -> list[str]:
     successors = coverage.successors(plan, name)
     staying = {address for each in successors for address in _addresses(each.delivery)}
     return [each for each in _addresses(former) if each not in staying]
 
 
 def _changes_login(plan: ClusterPlan, client: Client) -> bool:
-    return any(each.hold.users for each in plan.delivery.rotations.to(client.name))
+    return any(each.hold.users for each in plan.delivery.rotations.waiting_for(client.name))
 
 
-def _activation(plan: ClusterPlan, client: Client, servers: Sequence[str]) -> Iterator[str]:
+def _describe_activation(
+    plan: ClusterPlan, client: Client, servers: Sequence[str]
+) -> Iterator[str]:
     twice = " twice" if plan.delivery.changes_password(client) else ""
     if client.kind != table.PATRONI:
-        yield from _restart(client, f"there{twice}")
+        yield from _describe_restart(client, f"there{twice}")
     elif _changes_login(plan, client):
         yield f"Patroni is reloaded there{twice}, replicas first, {_PENDING}"
-    elif new := coverage.new_servers(plan, client) if _keeps_place(plan, client) else servers:
+    elif (
+        new := coverage.new_servers(plan, client)
+        if _keeps_delivery_settings(plan, client)
+        else servers
+    ):
         where = "there" if new == servers else f"on {join_words(new)}"
         yield f"a Patroni that runs {where} with another login is reloaded, {_PENDING}"
 
 
-def _restart(client: Client, where: str) -> Iterator[str]:
+def _describe_restart(client: Client, where: str) -> Iterator[str]:
     if not (client.delivery and client.delivery.restart):
         return
     if client.kind == table.VIP_MANAGER:
@@ -159,8 +167,8 @@ def _restart(client: Client, where: str) -> Iterator[str]:
         yield f"{client.delivery.unit or 'its program'} is restarted {where}"
 
 
-def _behind(plan: ClusterPlan, client: Client, reports: Reports) -> Iterator[str]:
-    planned = _receiving(plan, client)
+def _describe_outdated(plan: ClusterPlan, client: Client, reports: Reports) -> Iterator[str]:
+    planned = _receiving_servers(plan, client)
     for address, report in reports.items():
         if report.error and report.has_answered:
             yield f"{address} may not get the files of {client.name} (" + report.error + ")"
@@ -174,7 +182,7 @@ def _behind(plan: ClusterPlan, client: Client, reports: Reports) -> Iterator[str
     ]
     if client.kind != table.PATRONI:
         if others := [each for each in due if each not in planned]:
-            yield from _restart(client, f"on {join_words(others)}")
+            yield from _describe_restart(client, f"on {join_words(others)}")
     elif due and not _changes_login(plan, client):
         yield f"Patroni is reloaded on {join_words(due)}, {_PENDING}"
 

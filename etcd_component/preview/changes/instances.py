@@ -6,12 +6,12 @@ from typing import NamedTuple
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.model.releases import number
-from etcd_component.model.words import agreeing, join_words, sentence
+from etcd_component.model.words import inflect, join_words, sentence
 from etcd_component.plan.operations import has_reached_version
 from etcd_component.plan.settings.types import Switch
 from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, StackPlan
 from etcd_component.preview.changes.certificates import changed_trust
-from etcd_component.preview.changes.phrases import located
+from etcd_component.preview.changes.phrases import names_with_addresses
 from etcd_component.preview.changes.settings import differences
 from etcd_component.remote_agent import agent_file
 from etcd_component.shared.machine.node_services import SERVICES
@@ -25,21 +25,21 @@ class _Change(NamedTuple):
     """Text that is appended unchanged, because it may quote the inventory."""
 
 
-def joining(plan: ClusterPlan) -> Iterator[str]:
+def describe_joins(plan: ClusterPlan) -> Iterator[str]:
     """Name the instances that join, or that form a new cluster."""
     reinstalled = plan.unfinished_destroy.uninstalled if plan.unfinished_destroy else ()
     new = [each.instance for each in plan.joining if each.instance not in reinstalled]
     if plan.members_to(MemberAction.FOUND) and not reinstalled:
-        names, version = join_words(located(new)), plan.cluster.settings.version
+        names, version = join_words(names_with_addresses(new)), plan.cluster.settings.version
         yield f"a new cluster of {names} with etcd {version}, TLS and authentication"
         return
-    if voters := located(instance for instance in new if not instance.learner):
+    if voters := names_with_addresses(instance for instance in new if not instance.learner):
         yield sentence(voters, "join<s|>")
-    if learners := located(instance for instance in new if instance.learner):
+    if learners := names_with_addresses(instance for instance in new if instance.learner):
         yield sentence(learners, "<joins as a learner|join as learners>")
 
 
-def moving(plan: ClusterPlan) -> Iterator[str]:
+def describe_moves(plan: ClusterPlan) -> Iterator[str]:
     """Name the members whose machines have new addresses."""
     cluster, destroy = plan.cluster, plan.unfinished_destroy
     # A destroy has deleted the steps of earlier moves, which run again and find nothing to do.
@@ -56,14 +56,14 @@ def moving(plan: ClusterPlan) -> Iterator[str]:
     yield text if len(staying) >= cluster.quorum else f"{text}, and there is no quorum until then"
 
 
-def lost(plan: ClusterPlan) -> Iterator[str]:
+def describe_lost(plan: ClusterPlan) -> Iterator[str]:
     """Name the instances that another member removes, because their nodes are lost."""
     gone = [each.instance for each in plan.members_to(MemberAction.REMOVE_LOST)]
     if gone and plan.restore:
         yield sentence([each.name for each in gone], "<is|are> removed from the cluster")
     elif gone:
         yield sentence(
-            located(gone),
+            names_with_addresses(gone),
             Text(
                 "<is|are> removed from the cluster by another member; nothing changes on"
                 " <its node|their nodes> ({etcd_lost})"
@@ -71,14 +71,14 @@ def lost(plan: ClusterPlan) -> Iterator[str]:
         )
 
 
-def changed(plan: ClusterPlan, up_to_date: Collection[str] = ()) -> Iterator[str]:
+def describe_changes(plan: ClusterPlan, up_to_date: Collection[str] = ()) -> Iterator[str]:
     """Describe the changes to existing members. Those with the same changes share a sentence."""
     names_by_changes: dict[tuple[_Change, ...], list[str]] = {}
     for member in plan.staying:
         if changes := tuple(_changes(plan, member, up_to_date)):
             names_by_changes.setdefault(changes, []).append(member.name)
     for changes, names in names_by_changes.items():
-        predicates = (agreeing(change.template, names) + change.detail for change in changes)
+        predicates = (inflect(change.template, names) + change.detail for change in changes)
         yield f"{join_words(names)} " + join_words(predicates)
 
 
@@ -89,7 +89,7 @@ def outdated_agents(plan: StackPlan) -> list[str]:
         member.name
         for cluster in plan.clusters
         for member in cluster.staying
-        if (claim := cluster.previous.of(member.name).claim) and claim.agent != program
+        if (claim := cluster.previous.instance(member.name).claim) and claim.agent != program
     ]
 
 
@@ -115,9 +115,9 @@ def _changes(
         # The steps that record its files may be deleted, so only the version can be compared.
         version = previous.version_of(instance)
         if version not in {"", cluster.settings.version}:
-            yield _version(version, cluster.settings.version)
+            yield _version_change(version, cluster.settings.version)
         return
-    yield from _services(plan.settings.services[member.name])
+    yield from _service_changes(plan.settings.services[member.name])
     if member.name in plan.settings.with_other_source:
         source = f" ({cluster.settings.install})"
         yield _Change("check<s|> <its|their> binary against another source", source)
@@ -125,23 +125,25 @@ def _changes(
         has_begun = has_reached_version(plan) or any(
             each.name in up_to_date for each in cluster.present
         )
-        yield from _restart(plan, member, has_begun=has_begun)
+        yield from _restart_changes(plan, member, has_begun=has_begun)
 
 
-def _services(switches: Mapping[str, Switch]) -> Iterator[_Change]:
+def _service_changes(switches: Mapping[str, Switch]) -> Iterator[_Change]:
     for service in SERVICES:
         if (words := service.announcement) and (switch := switches.get(service.name)):
             said = {Switch.ON: words.on, Switch.OFF: words.off, Switch.RECONFIGURE: words.changed}
             yield _Change(said[switch])
 
 
-def _restart(plan: ClusterPlan, member: MemberPlan, *, has_begun: bool) -> Iterator[_Change]:
+def _restart_changes(
+    plan: ClusterPlan, member: MemberPlan, *, has_begun: bool
+) -> Iterator[_Change]:
     """Say whether the member restarts, and why.
 
     `has_begun` says that a member already runs the declared minor version, so no snapshot is taken.
     """
     previous, cluster, instance, files = plan.previous, plan.cluster, member.instance, member.files
-    applied, desired_version = previous.of(instance.name), cluster.settings.version
+    applied, desired_version = previous.instance(instance.name), cluster.settings.version
     if applied.rollout is None:
         yield _Change("continue<s|> the interrupted update")
         return
@@ -153,7 +155,7 @@ def _restart(plan: ClusterPlan, member: MemberPlan, *, has_begun: bool) -> Itera
     reasons = (
         []
         if version == desired_version
-        else [_version(version, desired_version, has_begun=has_begun)]
+        else [_version_change(version, desired_version, has_begun=has_begun)]
     )
     before = applied.etcd_config
     same_minor = minor_of(version) == minor_of(desired_version)
@@ -178,7 +180,7 @@ def _restart(plan: ClusterPlan, member: MemberPlan, *, has_begun: bool) -> Itera
     yield _Change(f"<restarts|restart {manner}>")
 
 
-def _version(before: str, after: str, *, has_begun: bool = False) -> _Change:
+def _version_change(before: str, after: str, *, has_begun: bool = False) -> _Change:
     try:
         up = number(after) > number(before)
     except ValueError:

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.text import Text
-from etcd_component.plan.engine.retain_option import STATE_ONLY, real_removal
+from etcd_component.plan.engine.retain_option import STATE_ONLY, advise_real_removal
 from etcd_component.plan.monitor.types import MonitorAction, MonitorPlan, RemovedMonitor
 from etcd_component.preview import retain_option
 
@@ -18,10 +18,10 @@ def changes(plan: MonitorPlan) -> Iterator[str]:
     """Say whether a monitor is installed, changed, moved or removed."""
     if plan.declared and (template := _ACTIONS.get(plan.declared.action)):
         yield template.format(address=plan.declared.model.node.address)
-    yield from map(_removal, plan.removed)
+    yield from map(_describe_removal, plan.removed)
 
 
-def _removal(monitor: RemovedMonitor) -> str:
+def _describe_removal(monitor: RemovedMonitor) -> str:
     if monitor.is_lost:
         return (
             f"The monitor on {monitor.address}, which is marked lost, is removed from the state"
@@ -32,10 +32,10 @@ def _removal(monitor: RemovedMonitor) -> str:
             "The monitor on {address} is {removed}: it keeps running with its data. {way}.",
             address=monitor.address,
             removed=STATE_ONLY,
-            way=real_removal(),
+            way=advise_real_removal(),
         )
     unless = "".join(
-        f"; {clause}" for clause in retain_option.if_deleted_with([monitor.deleted_with])
+        f"; {clause}" for clause in retain_option.deleted_with_caveat([monitor.deleted_with])
     )
     action = "deleted" if monitor.deletes_data else "kept"
     return f"The monitor on {monitor.address} is removed; its data is {action}{unless}."

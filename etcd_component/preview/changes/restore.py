@@ -8,9 +8,9 @@ from etcd_component.advice.text import Text, join, parameter
 from etcd_component.model import Cluster, Restore
 from etcd_component.model.words import join_words, sentence
 from etcd_component.plan.types import ClusterPlan, RestorePlan
-from etcd_component.preview.changes.phrases import located
+from etcd_component.preview.changes.phrases import names_with_addresses
 from etcd_component.shared.backups.backup_names import BackupName
-from etcd_component.shared.values.times import how_old, utc
+from etcd_component.shared.values.times import format_utc, how_old
 
 _NAMED_SCOPES = 5
 
@@ -21,7 +21,7 @@ def changes(plan: ClusterPlan) -> Iterator[str]:
         yield "each node DELETES ITS DATA FROM BEFORE THE RESTORE (rm_former_data)"
     restore = plan.restore
     if restore and restore.wanted.done_on:
-        yield from _done_on_nodes(plan.cluster, restore.wanted)
+        yield from _describe_done_restore(plan.cluster, restore.wanted)
         yield from fence_warnings(restore)
     elif not restore and (number := plan.abandoned_restore):
         # If an update was interrupted while a member switched to the restored data, the state does
@@ -32,7 +32,7 @@ def changes(plan: ClusterPlan) -> Iterator[str]:
         )
 
 
-def replacement(plan: ClusterPlan, restore: RestorePlan, others: Sequence[str]) -> str:
+def describe_replacement(plan: ClusterPlan, restore: RestorePlan, others: Sequence[str]) -> str:
     """Say what a restore does, what is lost and what to do. `others` are the other changes."""
     wanted = restore.wanted
     if wanted.backup:
@@ -41,11 +41,11 @@ def replacement(plan: ClusterPlan, restore: RestorePlan, others: Sequence[str]) 
         ("Also", others),
         ("Lost", [*_losses(plan, restore)]),
         ("Kept", [*_copies(plan, restore)]),
-        ("PostgreSQL", [*_patroni(plan.cluster, wanted)]),
+        ("PostgreSQL", [*_effects_on_patroni(plan.cluster, wanted)]),
         *(("To do", [each]) for each in (*_precautions(plan, wanted), *fence_warnings(restore))),
     ]
     lines = (f"{label}: " + join("; ", parts) for label, parts in rows if parts)
-    return join(".\n  ", [f"ALL DATA IS REPLACED by {_source(wanted, plan.now)}", *lines])
+    return join(".\n  ", [f"ALL DATA IS REPLACED by {_describe_source(wanted, plan.now)}", *lines])
 
 
 def _losses(plan: ClusterPlan, restore: RestorePlan) -> Iterator[str]:
@@ -78,7 +78,7 @@ def _scopes(cluster: Cluster, wanted: Restore) -> list[str]:
     return sorted([*wanted.scopes, *unseen])
 
 
-def _patroni(cluster: Cluster, wanted: Restore) -> Iterator[str]:
+def _effects_on_patroni(cluster: Cluster, wanted: Restore) -> Iterator[str]:
     scopes = _scopes(cluster, wanted)
     if not scopes:
         yield "Patroni's keys, if there are any, do not go back in time"
@@ -107,7 +107,7 @@ def _precautions(plan: ClusterPlan, wanted: Restore) -> Iterator[str]:
         )
 
 
-def _done_on_nodes(cluster: Cluster, wanted: Restore) -> Iterator[str]:
+def _describe_done_restore(cluster: Cluster, wanted: Restore) -> Iterator[str]:
     yield Text(
         "restore {number} is NOT REPEATED, because it is over on {done} (another needs {again})",
         number=wanted.number,
@@ -123,7 +123,7 @@ def _done_on_nodes(cluster: Cluster, wanted: Restore) -> Iterator[str]:
         yield "the current data stays, and only the state is brought up to date"
 
 
-def _source(restore: Restore, now: float) -> str:
+def _describe_source(restore: Restore, now: float) -> str:
     if restore.survivor:
         return f"that of {restore.survivor}"
     if restore.kept:
@@ -134,12 +134,12 @@ def _source(restore: Restore, now: float) -> str:
     if name is None:
         return "the newest backup"
     age = how_old(now - name.taken)
-    return f"the backup of {utc(name.taken)}, {age}, at revision {name.revision}"
+    return f"the backup of {format_utc(name.taken)}, {age}, at revision {name.revision}"
 
 
 def fence_warnings(restore: RestorePlan) -> Iterator[str]:
     """Say what the operator must do about the members that the restore cannot stop."""
-    if lost := located(restore.to_fence):
+    if lost := names_with_addresses(restore.to_fence):
         yield (
             f"YOU MUST FENCE {join_words(lost)}: keep lost machines powered off or away from"
             " clients, or they may serve the former data"

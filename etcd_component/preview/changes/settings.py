@@ -8,7 +8,7 @@ from etcd_component.advice.text import parameter
 from etcd_component.model import Instance
 from etcd_component.render import yaml_text
 
-# Ports are reported with their names in the inventory, see `_ports`.
+# Ports are reported with their names in the inventory, see `_port_changes`.
 _ADDRESSES = frozenset(
     {
         "listen-peer-urls",
@@ -27,20 +27,20 @@ def differences(before: str, after: str, instance: Instance, *, same_minor: bool
 
     Unless both are for the `same_minor` version, options that were only renamed are ignored.
     """
-    old, new = _options(before), _options(after)
+    old, new = _parse_options(before), _parse_options(after)
     names = [
         name for name in {**old, **new} if name not in _ADDRESSES and old.get(name) != new.get(name)
     ]
     if not same_minor:
-        names = [name for name in names if not _only_renamed(name, old, new)]
+        names = [name for name in names if not _is_only_renamed(name, old, new)]
     return [
-        *_ports(old, instance),
-        *_listeners(old, new),
+        *_port_changes(old, instance),
+        *_listener_changes(old, new),
         *(_difference(name, old, new) for name in names),
     ]
 
 
-def _listeners(old: Mapping[str, Any], new: Mapping[str, Any]) -> Iterator[str]:
+def _listener_changes(old: Mapping[str, Any], new: Mapping[str, Any]) -> Iterator[str]:
     """Yield the change of the addresses that serve clients, if there is one."""
     before, after = (
         [urlsplit(url).hostname or "" for url in str(each.get("listen-client-urls", "")).split(",")]
@@ -50,7 +50,7 @@ def _listeners(old: Mapping[str, Any], new: Mapping[str, Any]) -> Iterator[str]:
         yield f"listen addresses {','.join(before)} -> {','.join(after)}"
 
 
-def _ports(old: Mapping[str, Any], instance: Instance) -> Iterator[str]:
+def _port_changes(old: Mapping[str, Any], instance: Instance) -> Iterator[str]:
     """Yield the changed ports of an instance, such as `etcd_port 2379 -> 3379`."""
     for name, key, port in (
         ("etcd_port", "advertise-client-urls", instance.client_port),
@@ -60,7 +60,7 @@ def _ports(old: Mapping[str, Any], instance: Instance) -> Iterator[str]:
             yield parameter(name) + f" {former} -> {port}"
 
 
-def _options(text: str) -> Mapping[str, Any]:
+def _parse_options(text: str) -> Mapping[str, Any]:
     options = yaml_text.load(text)
     if not isinstance(options, dict):
         return {}
@@ -69,7 +69,7 @@ def _options(text: str) -> Mapping[str, Any]:
     return {**options, "client-cert-auth": client_port.get("client-cert-auth", False)}
 
 
-def _only_renamed(name: str, old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
+def _is_only_renamed(name: str, old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
     if name in old and name in new:
         return False
     return (
@@ -80,19 +80,19 @@ def _only_renamed(name: str, old: Mapping[str, Any], new: Mapping[str, Any]) -> 
 def _difference(name: str, old: Mapping[str, Any], new: Mapping[str, Any]) -> str:
     if name not in new:
         return f"{name} no longer set"
-    if not (value := _short(new[name])):
+    if not (value := _format_short(new[name])):
         return name
     if name not in old:
         return f"{name} {value}"
-    former = _short(old[name])
+    former = _format_short(old[name])
     return f"{name} {former} -> {value}" if former else f"{name} -> {value}"
 
 
-def _short(value: Any) -> str:
+def _format_short(value: Any) -> str:
     """Return a value as text; empty if it is too long, unprintable or a mapping."""
     if isinstance(value, bool):
         return "true" if value else "false"
     if isinstance(value, list):
-        return _short(",".join(map(str, value)))
+        return _format_short(",".join(map(str, value)))
     text = "" if isinstance(value, dict) else str(value)
     return text if len(text) <= _MAX_VALUE and text.isprintable() else ""

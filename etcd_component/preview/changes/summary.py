@@ -52,11 +52,11 @@ def summarize(
     sentences: list[str] = [
         Text("Cluster {name}: {parts}.", name=each.cluster.name, parts=parts)
         for each in plan.clusters
-        if (parts := _paragraph(each, [*_of_cluster(each, up_to_date)]))
+        if (parts := _paragraph(each, [*_cluster_changes(each, up_to_date)]))
     ]
     sentences += [("Then " if sentences else "") + text + "." for text in leaving]
-    sentences += (text for each in plan.clusters for text in timers.lost_backups(each))
-    if {cluster.name for cluster in clusters} & {*from_0_1.pending(previous)}:
+    sentences += (text for each in plan.clusters for text in timers.describe_lost_backups(each))
+    if {cluster.name for cluster in clusters} & {*from_0_1.migrating_clusters(previous)}:
         sentences.append("The files of release 0.1 on the nodes are converted; all data stays.")
     elif updated := instances.outdated_agents(plan):
         is_all = len(updated) == sum(len(cluster.present) for cluster in clusters)
@@ -82,24 +82,24 @@ def summarize(
 
 def _paragraph(plan: ClusterPlan, clauses: Sequence[str]) -> str:
     if plan.restore and not plan.restore.wanted.done_on:
-        return restore.replacement(plan, plan.restore, clauses)
+        return restore.describe_replacement(plan, plan.restore, clauses)
     return join("; ", clauses)
 
 
-def _of_cluster(plan: ClusterPlan, up_to_date: Collection[str]) -> Iterator[str]:
+def _cluster_changes(plan: ClusterPlan, up_to_date: Collection[str]) -> Iterator[str]:
     if plan.adoption and plan.adoption.is_pending:
         yield from adoption.changes(plan, plan.adoption)
         return
     yield from unfinished_destroy.changes(plan)
     yield from restore.changes(plan)
-    yield from instances.moving(plan)
-    yield from instances.lost(plan)
-    yield from instances.joining(plan)
+    yield from instances.describe_moves(plan)
+    yield from instances.describe_lost(plan)
+    yield from instances.describe_joins(plan)
     if plan.mode is Mode.CREATE:
         return
-    yield from timers.backup_first(plan)
+    yield from timers.announce_backup(plan)
     yield from certificates.changes(plan)
-    yield from instances.changed(plan, up_to_date)
+    yield from instances.describe_changes(plan, up_to_date)
     yield from access.changes(plan)
     yield from adopted_settings.changes(plan)
     yield from timers.changes(plan)

@@ -7,13 +7,13 @@ from etcd_component.plan.settings.types import Switch
 from etcd_component.plan.types import ClusterPlan
 
 
-def backup_first(plan: ClusterPlan) -> Iterator[str]:
+def announce_backup(plan: ClusterPlan) -> Iterator[str]:
     """Say that a backup comes before everything else. With an expired CA, none can be taken."""
     if plan.backup_first.is_due and not plan.pki.expired_ca:
         yield "a backup is taken first"
 
 
-def lost_backups(plan: ClusterPlan) -> Iterator[str]:
+def describe_lost_backups(plan: ClusterPlan) -> Iterator[str]:
     """Yield a whole sentence on the backups that are lost with their voters."""
     if voters := plan.timers.unavailable_backups:
         yield f"Backups on the disks of {join_words(voters)} are no longer available for a restore."

@@ -7,7 +7,7 @@ from etcd_component.advice.text import Text
 from etcd_component.etcd_api import quorum
 from etcd_component.model.words import sentence
 from etcd_component.plan.types import ClusterPlan, UnfinishedDestroy
-from etcd_component.preview.changes.phrases import located
+from etcd_component.preview.changes.phrases import names_with_addresses
 from etcd_component.state.records.cluster import ClusterRecord
 
 _TAKEN_BACK = "an unfinished destroy is taken back"
@@ -30,7 +30,9 @@ def changes(plan: ClusterPlan) -> Iterator[str]:
         yield _TAKEN_BACK
     if not gone:
         return
-    again = sentence(located(gone), "<was|were> uninstalled, and <is|are> installed again")
+    again = sentence(
+        names_with_addresses(gone), "<was|were> uninstalled, and <is|are> installed again"
+    )
     if plan.restore:
         yield again
     elif not plan.cluster.settings.rm_data:
@@ -42,13 +44,13 @@ def changes(plan: ClusterPlan) -> Iterator[str]:
             again=again,
         )
     else:
-        yield again + _without_data(plan.previous, destroy)
+        yield again + _advise_on_lost_data(plan.previous, destroy)
 
 
-def _without_data(previous: ClusterRecord, destroy: UnfinishedDestroy) -> str:
+def _advise_on_lost_data(previous: ClusterRecord, destroy: UnfinishedDestroy) -> str:
     """Say what members without data need while the cluster still lists them."""
     gone = destroy.uninstalled
-    voters = [name for name in destroy.survivors if not previous.of(name).is_learner]
+    voters = [name for name in destroy.survivors if not previous.instance(name).is_learner]
     absent = [each for each in gone if not each.learner]
     if len(voters) < quorum.quorum(len(voters) + len(absent)):
         return Text(

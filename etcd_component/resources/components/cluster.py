@@ -34,7 +34,7 @@ from etcd_component.resources.components.output_types import (
     ModelExports,
     PasswordsOutput,
     TextOutput,
-    exportable,
+    make_exportable,
 )
 from etcd_component.resources.components.recorded_outputs import recorded_outputs
 from etcd_component.resources.engine import run, sdk_check
@@ -242,7 +242,7 @@ class EtcdCluster(pulumi.ComponentResource, DeprecatedAttributes[Args_co]):
         """Add the guards against deletion, finish the review, and register the outputs."""
         children.add_safeguard(self.finished)
         children.add_final_snapshot()
-        deletion_barrier.only_after(self._run, children.plan, children.steps)
+        deletion_barrier.require_finished(self._run, children.plan, children.steps)
         if own_review:
             own_review.finish([self])
         self.register_outputs(
@@ -268,7 +268,7 @@ class EtcdCluster(pulumi.ComponentResource, DeprecatedAttributes[Args_co]):
             await self.finished.urn.future()
             if self._arguments.is_unknown(attribute):
                 return pulumi.UNKNOWN
-            return pulumi.Output.secret(value) if attribute == "model" else exportable(value)
+            return pulumi.Output.secret(value) if attribute == "model" else make_exportable(value)
 
         return inputs.output(once_finished(), self.finished)
 

@@ -12,14 +12,14 @@ from typing import Any
 
 import pulumi
 
-from etcd_component.advice.text import in_argument_terms
+from etcd_component.advice.text import render_for_arguments
 from etcd_component.inventory import Configuration
 from etcd_component.inventory.arguments.assumptions import is_left_open
 from etcd_component.inventory.arguments.loading import load_arguments, load_servers
-from etcd_component.inventory.arguments.open_values import left_open
+from etcd_component.inventory.arguments.open_values import merge_placeholders
 from etcd_component.model import Cluster, Delivery
 from etcd_component.resources import sdk
-from etcd_component.resources.components.inputs import Inputs, in_thread
+from etcd_component.resources.components.inputs import Inputs, run_in_thread
 from etcd_component.resources.components.options import apply_protect
 from etcd_component.resources.components.stack_settings import unread_settings
 from etcd_component.resources.engine.run import EngineRun
@@ -49,15 +49,19 @@ class ClusterInputs(Inputs):
         # The URN resolves after the component's `depends_on`, which may set up the machines.
         await component.urn.future()
         load = partial(self._load, unread_settings(self._run))
-        assumed = await in_thread(load)
+        assumed = await run_in_thread(load)
         transport_guard.require_recorded(self._run.previous, assumed.clusters[0])
-        configuration = await machines.identified(assumed, self, self._node_paths())
-        review = await in_thread(UpdateReview(configuration, words=in_argument_terms).perform)
+        configuration = await machines.add_resource_ids(assumed, self, self._node_paths())
+        review = await run_in_thread(
+            UpdateReview(configuration, words=render_for_arguments).perform
+        )
         self._configuration = review.configuration
         if any(map(is_left_open, assumed.unknown)):
             # The children must get placeholders, or Pulumi would show an assumed value as certain.
-            with_placeholders = await in_thread(partial(load, for_resources=True))
-            self._configuration = left_open(review.configuration, assumed, with_placeholders)
+            with_placeholders = await run_in_thread(partial(load, for_resources=True))
+            self._configuration = merge_placeholders(
+                review.configuration, assumed, with_placeholders
+            )
         return self._configuration.clusters[0], review
 
     def _load(self, settings: Mapping[str, Any], *, for_resources: bool = False) -> Configuration:
@@ -83,7 +87,7 @@ class ClusterInputs(Inputs):
         The instance depends on them, so that its member leaves before its machine is deleted.
         """
         return {
-            f"{self._name}-{seq}": Sources(self.needed_by(path), self.is_output(f"{path}.address"))
+            f"{self._name}-{seq}": Sources(self.sources_of(path), self.is_output(f"{path}.address"))
             for seq, path in self._node_paths().items()
         }
 
@@ -94,7 +98,7 @@ class ClusterInputs(Inputs):
             clients[name] = {**clients[name], "hosts": hosts}
         model, values = self._configuration.clusters[0], {**self._values, "clients": clients}
         previous, offline = self._run.previous, sdk.is_mocked()
-        deliveries, warnings = await in_thread(
+        deliveries, warnings = await run_in_thread(
             lambda: load_servers(model, values, os.environ, previous=previous, offline=offline)
         )
         for warning in sorted({*warnings} - {*self._configuration.warnings}):

@@ -10,7 +10,7 @@ from typing import Any, Final, TypeVar
 import pulumi
 from pulumi.output import Unknown
 
-from etcd_component.advice.text import Text, in_argument_terms, in_both
+from etcd_component.advice.text import Text, change_in_both, render_for_arguments
 from etcd_component.inventory.arguments.table import LOGIN
 from etcd_component.inventory.arguments.tree import UNKNOWN
 from etcd_component.model.errors import ReportedError
@@ -148,7 +148,7 @@ class Inputs:
                 words = re.sub(re.escape(secret), "[secret]", words, flags=re.IGNORECASE)
             return words
 
-        return in_both(masked, text)
+        return change_in_both(masked, text)
 
     def start(self, subject: str, registration: Coroutine[Any, Any, _T]) -> asyncio.Future[_T]:
         """Run `registration` in the background, and return its future.
@@ -161,7 +161,7 @@ class Inputs:
             try:
                 return await registration
             except (ReportedError, pulumi.RunError) as error:
-                text, cause = in_argument_terms(str(error)), error
+                text, cause = render_for_arguments(str(error)), error
             except Exception as error:
                 if not sdk.is_failed_dependency(error):
                     raise
@@ -183,7 +183,7 @@ class Inputs:
         """Return whether the value at the path `place` is an Output, or part of one."""
         return place.startswith(tuple(self.sources))
 
-    def needed_by(self, node: str = "") -> list[pulumi.Resource]:
+    def sources_of(self, node: str = "") -> list[pulumi.Resource]:
         """Return the resources behind the Inputs of `node` and those that all nodes share.
 
         `node` is a path such as `nodes[0]`.
@@ -204,7 +204,7 @@ def _without_outputs(value: Any) -> Any:
     return [*map(_without_outputs, value)] if isinstance(value, list) else value
 
 
-async def in_thread(work: Callable[[], _T]) -> _T:
+async def run_in_thread(work: Callable[[], _T]) -> _T:
     """Run blocking work in a thread, so that the program's other resources can proceed."""
     return work() if sdk.is_mocked() else await asyncio.to_thread(work)
 

@@ -10,7 +10,7 @@ from typing import Any, cast
 
 import pulumi
 
-from etcd_component.advice.text import in_argument_terms
+from etcd_component.advice.text import render_for_arguments
 from etcd_component.inventory import Configuration
 from etcd_component.inventory.arguments.loading import load_monitor
 from etcd_component.model import Monitor as Model
@@ -116,11 +116,11 @@ class Monitor(pulumi.ComponentResource):
             clusters = await _children_of(args.clusters)
             models = [cluster.model for cluster in clusters]
             load = partial(load_monitor, await arguments.resolve(), models, os.environ)
-            configuration = await inputs.in_thread(
+            configuration = await inputs.run_in_thread(
                 lambda: load(previous=self._previous, offline=sdk.is_mocked())
             )
             transport_guard.require_recorded(self._previous, cast("Model", configuration.monitor))
-            await self._review_and_register(configuration, clusters, arguments.needed_by())
+            await self._review_and_register(configuration, clusters, arguments.sources_of())
             return configuration
 
         self._pending = arguments.start(resource_names.MONITOR, register_later())
@@ -140,8 +140,8 @@ class Monitor(pulumi.ComponentResource):
     ) -> None:
         # The URN resolves after the component's `depends_on`, which may set up the machine.
         await self.urn.future()
-        review = await inputs.in_thread(
-            UpdateReview(configuration, words=in_argument_terms).perform
+        review = await inputs.run_in_thread(
+            UpdateReview(configuration, words=render_for_arguments).perform
         )
         review.summarise_monitor([cluster.model for cluster in clusters])
         self._register_children(cast("Model", review.configuration.monitor), clusters, sources)
@@ -152,7 +152,7 @@ class Monitor(pulumi.ComponentResource):
     ) -> None:
         """Register the children and the outputs. `sources` are the resources behind the Inputs."""
         models = [cluster.model for cluster in clusters]
-        model = transport_guard.as_recorded_if_lost(self._previous, model)
+        model = transport_guard.keep_transport_if_lost(self._previous, model)
         plan = plan_monitor(self._previous.monitor, model, models, time.time()).declared
         assert plan is not None
         self._values = MonitorResources(self, plan, clusters, sources).values

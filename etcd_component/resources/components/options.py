@@ -6,7 +6,7 @@ import pulumi
 
 from etcd_component.model import Cluster
 from etcd_component.resources.engine.declarations import Declarations
-from etcd_component.resources.engine.placeholders import leave_secrets_open, mask_inputs
+from etcd_component.resources.engine.placeholders import mask_inputs, unmark_unknown_secrets
 from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.guards import urn_check
 
@@ -21,10 +21,10 @@ def prepare_options(
     """
     if opts and opts.depends_on:
         run.state(Declarations).has_prerequisites = True
-    opts = urn_check.same_place(run.previous, type_, name, opts)
+    opts = urn_check.with_same_urn_required(run.previous, type_, name, opts)
     if has_inputs:
         opts = opts.merge(pulumi.ResourceOptions(transformations=[mask_inputs]))
-    return opts.merge(pulumi.ResourceOptions(transformations=[leave_secrets_open]))
+    return opts.merge(pulumi.ResourceOptions(transformations=[unmark_unknown_secrets]))
 
 
 def apply_protect(model: Cluster, *, protect: bool) -> Cluster:

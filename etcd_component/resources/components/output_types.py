@@ -22,12 +22,12 @@ class KeyPair:
     serial: pulumi.Output[str]
 
 
-def exportable(value: Any) -> Any:
+def make_exportable(value: Any) -> Any:
     """Return the value with each `Identity` replaced by a `KeyPair`."""
     if isinstance(value, Identity):
         return KeyPair(value.certificate, value.key, value.serial)
     if isinstance(value, dict):
-        return {name: exportable(each) for name, each in value.items()}
+        return {name: make_exportable(each) for name, each in value.items()}
     return value
 
 

@@ -39,7 +39,7 @@ class ReviewedStack:
             pulumi.RunError: The settings are invalid, or the update is unsafe.
         """
         # Reading the state and importing the components each take 0.25 s, so do both at once.
-        with run.reading_state():
+        with run.read_state_in_background():
             import etcd_component.resources.components.monitor  # noqa: F401 - imports cluster too
             from etcd_component.resources.review.phases import UpdateReview
 
@@ -169,7 +169,7 @@ def _settings() -> tuple[GetSetting, list[str]]:
     return get, [
         *plaintext_warnings(stack_file.settings(*file)),
         *stack_file.warnings(*file),
-        *stack_file.empty_secrets(get, *file),
+        *stack_file.empty_secret_warnings(get, *file),
     ]
 
 

@@ -14,7 +14,7 @@ def camel_case(name: str) -> str:
     return re.sub(r"_(.?)", lambda match: match[1].upper(), name)
 
 
-def python_arguments(value: Any, shape: Shape | None, depth: int = 0) -> Any:
+def to_python_arguments(value: Any, shape: Shape | None, depth: int = 0) -> Any:
     """Return the inputs with their camelCase fields renamed to the Python names in `shape`.
 
     `depth` is the number of lists and maps around the objects of that shape. Values that do not
@@ -23,18 +23,18 @@ def python_arguments(value: Any, shape: Shape | None, depth: int = 0) -> Any:
     if isinstance(value, pulumi.output.Unknown):
         return pulumi.Output.from_input(value)
     if isinstance(value, pulumi.Output):
-        return value.apply(lambda known: python_arguments(known, shape, depth))
+        return value.apply(lambda known: to_python_arguments(known, shape, depth))
     if isinstance(value, list):
-        return [python_arguments(item, shape, depth - 1) for item in value]
+        return [to_python_arguments(item, shape, depth - 1) for item in value]
     if not isinstance(value, Mapping):
         return value
     if depth or shape is None:
-        return {key: python_arguments(item, shape, depth - 1) for key, item in value.items()}
+        return {key: to_python_arguments(item, shape, depth - 1) for key, item in value.items()}
     result = dict(value)
     for name, argument in shape.arguments.items():
         if camel_case(name) in result:
             given = result.pop(camel_case(name))
-            result[name] = python_arguments(given, argument.shape, len(argument.containers))
+            result[name] = to_python_arguments(given, argument.shape, len(argument.containers))
     return result
 
 

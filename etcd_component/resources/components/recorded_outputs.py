@@ -6,7 +6,7 @@ import pulumi
 
 from etcd_component.advice.terms import Terms
 from etcd_component.model import Cluster, deprecated, resource_names
-from etcd_component.resources.engine.placeholders import derived, masked
+from etcd_component.resources.engine.placeholders import mask, mask_derived
 from etcd_component.resources.steps import rotation_record
 from etcd_component.resources.steps.cluster_resources import ClusterResources
 from etcd_component.state import formats
@@ -18,10 +18,10 @@ def recorded_outputs(children: ClusterResources, *, protect: bool, retain: bool)
     key = model.settings.backup.key if model.settings.backup else None
     outputs = {
         "format": formats.CURRENT,
-        "endpoints": masked(children.endpoints),
-        "desired": children.desired.apply(lambda known: derived(str(known), known)),
+        "endpoints": mask(children.endpoints),
+        "desired": children.desired.apply(lambda known: mask_derived(str(known), known)),
         **rotation_record.outputs(plan.delivery, children.deliveries.left),
-        "backup_key": key and pulumi.Output.secret(masked([key.recipient, key.identity])),
+        "backup_key": key and pulumi.Output.secret(mask([key.recipient, key.identity])),
         "options": _options(model, protect=protect, retain=retain),
     }
     if plan.previous.has_former_outputs:

@@ -97,7 +97,7 @@ class Deliveries:
             if plan.hold:
                 self.left = left
 
-    def accepted(self, user: str, declared: pulumi.Output[str]) -> pulumi.Output[str]:
+    def accepted_password(self, user: str, declared: pulumi.Output[str]) -> pulumi.Output[str]:
         """Return the password that etcd accepts for a user after this update."""
         if user not in self._passwords:
             return declared
@@ -120,7 +120,7 @@ class Deliveries:
         line = run.current().invoked.line
         if not line.is_update:
             return self._plan.rotations
-        has_failed = await ordering.unfinished(self._steps).future() or self._has_failed_step()
+        has_failed = await ordering.find_unfinished(self._steps).future() or self._has_failed_step()
         ran = [await rerun_triggers.has_run(step) for step in self._steps]
         # With --expect-no-changes, deliver only if a step has run. Pulumi does not see a delivery,
         # so its check would pass although files on the servers changed.
@@ -154,7 +154,7 @@ class Deliveries:
         if known is None or None in known:
             return None
         bundles, passwords, owner, logins, *credentials = known
-        updated = primaries.as_updated(context.cluster, *credentials)
+        updated = primaries.updated_cluster(context.cluster, *credentials)
         hints = {each.permission.key for each in plan.clients}
         hints |= {each.keys for each in plan.rotations.unfinished}
 
@@ -188,7 +188,7 @@ class Deliveries:
         # languages is not told when the deletions end.
         is_program = pulumi.runtime.get_root_resource() is not None
         if self._context.plan.deletes_instances and is_program and not self._plan.hold:
-            interceptor.around_deletions(partial(_ending_with, running))
+            interceptor.around_deletions(partial(_wait_on_exit, running))
         else:
             await asyncio.wrap_future(running)
         if not is_resolved:
@@ -215,7 +215,9 @@ class Deliveries:
         bundles = {
             name: replace(each, password=held.passwords[0])
             for name, each in first.goal.bundles.items()
-            if name in first.goal.passwords and (held := first.left.of(name)) and held.passwords
+            if name in first.goal.passwords
+            and (held := first.left.for_client(name))
+            and held.passwords
         }
         plan = replace(first.goal.plan, rotations=CredentialRotations())
         bundles = {**first.goal.bundles, **bundles}
@@ -226,7 +228,7 @@ class Deliveries:
 
     def _start(self, procedure: Procedure) -> Future[None]:
         def run_and_report() -> None:
-            with self._warning_of_crash():
+            with self._warn_on_crash():
                 procedure.run()
             if procedure.has_acted or procedure.deployer.has_acted:
                 run.current().has_acted = True
@@ -238,21 +240,21 @@ class Deliveries:
         return running
 
     def _report(self, procedure: Procedure) -> None:
-        with self._warning_of_crash():
-            if lines := [*closing_lines.achievements(procedure)]:
+        with self._warn_on_crash():
+            if lines := [*closing_lines.describe_changes(procedure)]:
                 display.summary("\n".join(lines))
             for text in closing_lines.notes(procedure):
                 display.show(Message(text, rank=Rank.MINOR))
             for task in closing_lines.next_steps(procedure, self._context.plan):
                 display.show(task)
-        with self._warning_of_crash():
+        with self._warn_on_crash():
             unreached = warn_of_new_voters(self._context.plan, procedure.deployer.probe_failures)
             warnings = [*closing_lines.warnings(procedure), *(e.as_message() for e in unreached)]
             for warning in warnings:
-                display.show(warning.rendered(partial(render, terms=self._context.cluster.terms)))
+                display.show(warning.map_texts(partial(render, terms=self._context.cluster.terms)))
 
     @contextmanager
-    def _warning_of_crash(self) -> Iterator[None]:
+    def _warn_on_crash(self) -> Iterator[None]:
         try:
             yield
         except WorkstationError as error:
@@ -260,7 +262,7 @@ class Deliveries:
             self._warn_undelivered(str(error))
         except Exception as error:  # noqa: BLE001 - a client's server must not fail an update
             run.current().has_acted = True
-            self._warn_undelivered(f"the delivery has met an {crashes.described(error)}")
+            self._warn_undelivered(f"the delivery has met an {crashes.describe(error)}")
 
     def _warn_undelivered(self, reason: str) -> None:
         warning = Text(
@@ -282,7 +284,7 @@ def _with_servers(goal: Goal, servers: _Servers) -> Goal:
 
 
 @contextmanager
-def _ending_with(running: Future[None]) -> Iterator[None]:
+def _wait_on_exit(running: Future[None]) -> Iterator[None]:
     try:
         yield
     finally:

@@ -35,7 +35,9 @@ def redeliver(
     deployer = _deliver(plan, seen, places, visit)
     # Check all Patroni clients of these servers, and not only those in `trials`, because a visit
     # must name all clients of its server.
-    clients = [_only_on({at.address for at in places}, each) for each in patroni_clients(plan)]
+    clients = [
+        _limit_to_servers({at.address for at in places}, each) for each in patroni_clients(plan)
+    ]
     again = look(clients)
     reports = {client: {**each} for client, each in seen.reports.items()}
     for place in places:
@@ -66,7 +68,7 @@ def _deliver(
 
     def limited(payload: Payload) -> Payload:
         addresses = {at.address for at in places if at.client == payload.client.name}
-        return replace(payload, client=_only_on(addresses, payload.client))
+        return replace(payload, client=_limit_to_servers(addresses, payload.client))
 
     deployer.deliver(map(limited, payloads))
     done = {"delivered the files of the last update to": deployer.written}
@@ -87,7 +89,7 @@ def _supersedes(now: DeliveryReport, before: DeliveryReport) -> bool:
     return all(e.member in (answered if e.is_rejected else tried) for e in before.stored_logins)
 
 
-def _only_on(addresses: Collection[str], client: Client) -> Client:
+def _limit_to_servers(addresses: Collection[str], client: Client) -> Client:
     assert client.delivery
     servers = tuple(each for each in client.delivery.servers if each.address in addresses)
     return replace(client, delivery=replace(client.delivery, servers=servers))

@@ -9,11 +9,11 @@ from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Client
-from etcd_component.model.words import agreeing, join_words, sentence, some_of
+from etcd_component.model.words import inflect, join_words, sentence, some_of
 from etcd_component.plan.delivery import verification
 from etcd_component.plan.delivery.coverage import new_servers
 from etcd_component.plan.delivery.types import CredentialRotation
-from etcd_component.plan.patroni.instructions import accepting
+from etcd_component.plan.patroni.instructions import setting_to_accept
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.delivery.deployer import ClientOnServer
 from etcd_component.resources.delivery.procedure import Procedure
@@ -25,7 +25,7 @@ _OLD_PASSWORD, _TEMPORARY = "the old password", "the temporary user for the chan
 _ENDED, _VALID, _UNKNOWN = "no longer work<s|>", "stay<s|> valid for now", "may still work"
 
 
-def achievements(done: Procedure) -> Iterator[str]:
+def describe_changes(done: Procedure) -> Iterator[str]:
     """Yield a sentence for each client for which something has changed."""
     for client in done.goal.plan.clients:
         written = _addresses(client, done.deployer.written)
@@ -36,7 +36,7 @@ def achievements(done: Procedure) -> Iterator[str]:
             where = "there" if reloaded == written else f"on {some_of(reloaded)}"
             parts.append(f"{action} {where}")
         ended = (each for each in done.finished if client.name in each.successors)
-        parts += filter(None, (_ended(done, each) for each in ended))
+        parts += filter(None, (_describe_finished_rotation(done, each) for each in ended))
         if parts:
             yield f"Client {client.name}: {'; '.join(parts)}."
 
@@ -69,13 +69,13 @@ def warnings(done: Procedure) -> Iterator[Message]:
         errors = " (" + join("; ", dict.fromkeys(done.errors)) + ")" if done.errors else ""
         yield _warning(
             "rotation-unfinished",
-            *(_open_rotation(done, each) for each in stuck),
+            *(_describe_open_rotation(done, each) for each in stuck),
             "The change is not finished on all members" + errors,
             remedy=Remedy("Run {up} again when all members answer", up=UP),
         )
-    yield from _of_servers(done, [each for each in rotations if each not in stuck], reading)
+    yield from _warn_of_servers(done, [each for each in rotations if each not in stuck], reading)
     for rotation in done.finished:
-        if not rotation.successors and (what := _ended(done, rotation)):
+        if not rotation.successors and (what := _describe_finished_rotation(done, rotation)):
             yield Message(
                 f"client {rotation.client}: {what}. No server got new files, because no client with"
                 " `hosts` takes its place. A program that has used it needs new files and a reload"
@@ -96,7 +96,9 @@ def _addresses(client: Client, places: Collection[ClientOnServer]) -> list[str]:
     return [each.address for each in servers if ClientOnServer(client.name, each.address) in places]
 
 
-def _former(done: Procedure, rotation: CredentialRotation) -> tuple[list[str], list[str]]:
+def _name_former_credentials(
+    done: Procedure, rotation: CredentialRotation
+) -> tuple[list[str], list[str]]:
     """Return phrases for the users and the certificates that the end of a rotation invalidates."""
     declared = {each.user for each in done.goal.bundles.values()} | done.goal.passwords.keys()
     count = len(done.goal.plan.revoked.intersection(rotation.hold.serials))
@@ -112,32 +114,32 @@ def _replaces_password(done: Procedure, rotation: CredentialRotation) -> bool:
     It does not if an earlier update has already set the password, or if the edit was reverted.
     """
     declared = done.goal.passwords.get(rotation.client)
-    planned = done.goal.plan.rotations.of(rotation.client) or rotation
+    planned = done.goal.plan.rotations.for_client(rotation.client) or rotation
     return declared not in planned.passwords[:1]
 
 
-def _retired(done: Procedure, rotation: CredentialRotation) -> list[str]:
+def _name_retired_credentials(done: Procedure, rotation: CredentialRotation) -> list[str]:
     """Return phrases for the credentials that a finished rotation has invalidated.
 
     The list is empty after a reverted revocation.
     """
-    users, certificates = _former(done, rotation)
+    users, certificates = _name_former_credentials(done, rotation)
     if rotation.client in done.goal.passwords:
         users.append(_OLD_PASSWORD if _replaces_password(done, rotation) else _TEMPORARY)
     return [*users, *certificates]
 
 
-def _ended(done: Procedure, rotation: CredentialRotation) -> str:
-    retired = _retired(done, rotation)
+def _describe_finished_rotation(done: Procedure, rotation: CredentialRotation) -> str:
+    retired = _name_retired_credentials(done, rotation)
     return sentence(retired, _ENDED) if retired else ""
 
 
-def _open_rotation(done: Procedure, rotation: CredentialRotation) -> str:
+def _describe_open_rotation(done: Procedure, rotation: CredentialRotation) -> str:
     """Return a sentence that says which credentials of an open rotation still work.
 
     After a failed request to etcd, the sentence says only that they may still work.
     """
-    name, (users, certificates) = rotation.client, _former(done, rotation)
+    name, (users, certificates) = rotation.client, _name_former_credentials(done, rotation)
     held = _VALID if done.obstacles.get(name) else _UNKNOWN
     has_released = {*rotation.hold.users} <= {*done.released_users}
     states: dict[str, list[str]] = defaultdict(list)
@@ -158,29 +160,31 @@ def _open_rotation(done: Procedure, rotation: CredentialRotation) -> str:
     return f"client {names}: {facts or 'no login or certificate ends'}"
 
 
-def _of_servers(
+def _warn_of_servers(
     done: Procedure, waiting: list[CredentialRotation], reading: ScopesReading
 ) -> Iterator[Message]:
     """Yield one warning about the servers that are not up to date or that block a rotation.
 
     The warning covers all clients, because one server may have several clients.
     """
-    heads = [_open_rotation(done, each) for each in waiting]
+    heads = [_describe_open_rotation(done, each) for each in waiting]
     obstacles = [each for rotation in waiting for each in done.obstacles[rotation.client]]
     causes = [(each.server, str(each)) for each in obstacles]
     named = {name for each in waiting for name in each.successors}
     behind: dict[str, list[str]] = defaultdict(list)
     for client in done.goal.plan.clients:
-        faults = [*_faults(done, client, reading)]
+        faults = [*_find_faults(done, client, reading)]
         for address, line, fault in faults:
             if not any(at == address and fault in _values(said) for at, said in causes):
                 causes.append((address, line))
         ended = (each for each in done.finished if client.name in each.successors)
-        lost = " or ".join(what for each in ended for what in _retired(done, each))
+        lost = " or ".join(what for each in ended for what in _name_retired_credentials(done, each))
         if faults and (lost or client.name not in named):
             behind[lost].append(client.name)
     for lost, names in behind.items():
-        heads.insert(0 if lost else len(heads), _behind(names, lost))  # A lockout comes first.
+        heads.insert(
+            0 if lost else len(heads), _describe_outdated_servers(names, lost)
+        )  # A lockout comes first.
     if heads:
         lines = verification.merged_lines(causes)
         remedy = _AGAIN + _lockout_advice(done, waiting, reading)
@@ -195,21 +199,19 @@ def _lockout_advice(
     obstacles = (o for each in waiting if each.kind == PATRONI for o in done.obstacles[each.client])
     names = {each.prefix: each.name for each in reading.scopes}
     if scopes := sorted({names.get(p, p) for each in obstacles for p in each.prefixes}):
-        accept = accepting(scopes, done.goal.accept_demotion)
+        accept = setting_to_accept(scopes, done.goal.accept_demotion)
         return ". To lock those servers out instead, accept a demotion with " + accept
     return ""
 
 
-def _behind(clients: list[str], lost: str) -> str:
-    head = (
-        f"{agreeing('client<|s>', clients)} {join_words(clients)}: not every server is up to date"
-    )
+def _describe_outdated_servers(clients: list[str], lost: str) -> str:
+    head = f"{inflect('client<|s>', clients)} {join_words(clients)}: not every server is up to date"
     if lost:
         return f"{head}, and one that still has {lost} is locked out"
     return f"{head}; each keeps the files that it has"
 
 
-def _faults(
+def _find_faults(
     done: Procedure, client: Client, reading: ScopesReading
 ) -> Iterator[tuple[str, str, str]]:
     """Yield each fault as the server's address, the line to show, and the error in that line."""
@@ -218,7 +220,7 @@ def _faults(
         return  # No server was visited, because it is unknown which password etcd accepts.
     lenient = {address: _without_proofs(each) for address, each in reports.items()}
     others = done.deployer.reports.values()
-    for each in verification.unverified(
+    for each in verification.all_obstacles(
         client, lenient, reading, ~verification.Successor(0), others=others
     ):
         yield each.server, str(each), each.text

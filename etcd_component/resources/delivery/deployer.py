@@ -102,15 +102,15 @@ class Deployer:
         """Return the latest reports of a client, by address."""
         return {at.address: each for at, each in self.reports.items() if at.client == client}
 
-    def look(self, payloads: Iterable[Payload]) -> None:
+    def fetch_reports(self, payloads: Iterable[Payload]) -> None:
         """Fetch a report from each server without changing anything there."""
-        self._round(_targets(payloads), LOOK)
+        self._visit_all(_targets(payloads), LOOK)
 
     def deliver(self, payloads: Iterable[Payload]) -> None:
         """Write the files, reload each Patroni whose login is new, then restart other programs."""
         targets = _targets(payloads)
-        self._round(targets, WRITE)
-        due = [target for target in targets if self._to_reload(target)]
+        self._visit_all(targets, WRITE)
+        due = [target for target in targets if self._programs_to_reload(target)]
         if patronis := [target for target in due if target.payload.client.kind == PATRONI]:
             self._reload_replicas_first(patronis)
         self._restart([target for target in due if target.payload.client.kind != PATRONI])
@@ -122,9 +122,11 @@ class Deployer:
         several scopes.
         """
         reading = self._read()
-        due = [(target.place, each) for target in targets for each in self._to_reload(target)]
-        replicas = [(at, each) for at, each in due if not _leads(each, reading)]
-        primaries = [(at, each) for at, each in due if _leads(each, reading)]
+        due = [
+            (target.place, each) for target in targets for each in self._programs_to_reload(target)
+        ]
+        replicas = [(at, each) for at, each in due if not _is_primary(each, reading)]
+        primaries = [(at, each) for at, each in due if _is_primary(each, reading)]
         self._reload(targets, replicas)
         # If a scope's demotion is accepted, its old login ends anyway. So its primary is reloaded
         # even if a replica has failed.
@@ -144,7 +146,7 @@ class Deployer:
             if keys := {each.member_key for at, each in chosen if at == target.place}:
                 others = {each.member_key for each in self.reports[target.place].programs} - keys
                 visits.append(target._replace(spared=tuple(sorted(others))))
-        self._round(visits, RELOAD)
+        self._visit_all(visits, RELOAD)
 
     def _restart(self, targets: Sequence[_Target]) -> None:
         """Restart the programs other than Patroni, each vip-manager once its leader key exists.
@@ -153,7 +155,9 @@ class Deployer:
         IP. If the key does not appear in time, skip the restart and record an error.
         """
         missing = self._await_leaders({_leader_key(target) for target in targets} - {""})
-        self._round([target for target in targets if _leader_key(target) not in missing], RELOAD)
+        self._visit_all(
+            [target for target in targets if _leader_key(target) not in missing], RELOAD
+        )
         for target in targets:
             if (key := _leader_key(target)) in missing:
                 report = self.reports[target.place]
@@ -175,7 +179,7 @@ class Deployer:
             time.sleep(POLL_SECONDS)
         return keys
 
-    def _to_reload(self, target: _Target) -> list[ClientProgram]:
+    def _programs_to_reload(self, target: _Target) -> list[ClientProgram]:
         payload = target.payload
         needs_proof = (
             payload.client.kind == PATRONI and verification.Successor.LOGIN in payload.proves
@@ -192,7 +196,7 @@ class Deployer:
             for each in self.reports[place].programs
         )
 
-    def _round(self, targets: Iterable[_Target], mode: Mode) -> None:
+    def _visit_all(self, targets: Iterable[_Target], mode: Mode) -> None:
         by_login: dict[Login, list[_Target]] = defaultdict(list)
         for target in targets:
             by_login[target.server.login].append(target)
@@ -223,11 +227,11 @@ class Deployer:
                 answers = [*pool.map(ask, by_login)]
         for own, reports in zip(by_login.values(), answers, strict=True):
             for target, report in zip(own, reports, strict=True):
-                self._note(target, report)
+                self._record_report(target, report)
                 if mode == RELOAD or report.written or report.is_cut_short:
                     self.has_acted = True
 
-    def _note(self, target: _Target, report: DeliveryReport) -> None:
+    def _record_report(self, target: _Target, report: DeliveryReport) -> None:
         self.reports[target.place] = report
         if not report.has_answered:
             self._silent[target.server.login] = report.error
@@ -268,6 +272,6 @@ def _leader_key(target: _Target) -> str:
     return key if client.kind == VIP_MANAGER and key.endswith("/leader") else ""
 
 
-def _leads(program: ClientProgram, reading: ScopesReading) -> bool:
+def _is_primary(program: ClientProgram, reading: ScopesReading) -> bool:
     scope = reading.scope(program.prefix)
     return program.role == "leader" or bool(scope and scope.leader and scope.leader == program.name)

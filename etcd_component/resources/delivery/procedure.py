@@ -97,7 +97,7 @@ class Procedure:
         """Deliver, and finish each rotation whose successor is verified."""
         self.find_passwords()
         changing = [each for each in self._clients.values() if self._is_changing(each)]
-        interim = self._admit_interim(self._able_to_change(changing))
+        interim = self._admit_interim(self._select_for_interim(changing))
         self.deliver(interim)
         if moved := self._set_passwords(interim):
             self.site.announce(f"Delivering the new password of {', '.join(moved)}")
@@ -110,7 +110,7 @@ class Procedure:
         After an interrupted update, etcd may have either the previous or the declared password.
         """
         for user, declared in self.goal.passwords.items():
-            rotation = self.goal.plan.rotations.of(user)
+            rotation = self.goal.plan.rotations.for_client(user)
             candidates = dict.fromkeys([*(rotation.passwords if rotation else ()), declared])
             working = (each for each in candidates if not self.site.access.outdated({user: each}))
             try:
@@ -155,11 +155,11 @@ class Procedure:
     def _is_changing(self, client: Client) -> bool:
         return client.name in self._in_etcd and self.lacks_password(client.name)
 
-    def _able_to_change(self, clients: Sequence[Client]) -> list[str]:
+    def _select_for_interim(self, clients: Sequence[Client]) -> list[str]:
         """Return the clients that can move to an interim user, or have already begun to move."""
         if not clients:
             return []
-        self.deployer.look(map(self._payload, clients))
+        self.deployer.fetch_reports(map(self._payload, clients))
         reading, able = self.site.read_scopes(), []
         for client in clients:
             found = self._obstacles(client, reading, Successor.LOGIN)
@@ -175,7 +175,7 @@ class Procedure:
     def _admit_interim(self, users: Sequence[str]) -> Mapping[str, str]:
         self.has_acted |= bool(users)
         try:
-            return self.site.access.admit_interim(self._declared(users)) if users else {}
+            return self.site.access.admit_interim(self._declared_passwords(users)) if users else {}
         except InspectionError as error:
             self.errors.append(str(error))
             return {}
@@ -190,7 +190,7 @@ class Procedure:
         reading = self.site.read_scopes()
         for name in interim:
             self.obstacles[name] = self._obstacles(self._clients[name], reading, Successor.LOGIN)
-        passwords = self._declared(name for name in interim if not self.obstacles[name])
+        passwords = self._declared_passwords(name for name in interim if not self.obstacles[name])
         if not passwords:
             return []
         try:
@@ -217,7 +217,7 @@ class Procedure:
             return
         staying = tuple(each for each in rotations if each not in ending)
         hold = CredentialRotations(ending).hold - CredentialRotations(staying).hold
-        passwords = self._declared(self.goal.passwords.keys() & {*hold.users})
+        passwords = self._declared_passwords(self.goal.passwords.keys() & {*hold.users})
         self.has_acted = True
         try:
             self.site.access.release(hold, passwords)
@@ -238,7 +238,7 @@ class Procedure:
         for user in users:
             former = self._in_etcd.pop(user, "")
             with ignoring(InspectionError):
-                is_outdated = self.site.access.outdated(self._declared([user]))
+                is_outdated = self.site.access.outdated(self._declared_passwords([user]))
                 self._in_etcd[user] = former if is_outdated else self.goal.passwords[user]
 
     def _obstacles_to(
@@ -249,7 +249,7 @@ class Procedure:
         clients = [self._clients[name] for name in rotation.successors]
         return [
             *(each for client in clients for each in self._obstacles(client, reading, needed)),
-            *verification.without_successor(rotation, clients, reading, self.goal.accept_demotion),
+            *verification.uncovered_scopes(rotation, clients, reading, self.goal.accept_demotion),
         ]
 
     def _obstacles(
@@ -265,10 +265,10 @@ class Procedure:
             bundle = replace(bundle, user=interim)
         elif password := self._in_etcd.get(client.name):
             bundle = replace(bundle, password=password)
-        awaiting = self.goal.plan.rotations.to(client.name)
+        awaiting = self.goal.plan.rotations.waiting_for(client.name)
         former_names = tuple(each.client for each in awaiting if each.client != client.name)
         proves = verification.needed_by(self.goal.plan, *awaiting)
         return Payload(client, bundle, former_names, proves, self.goal.new_endpoints)
 
-    def _declared(self, users: Iterable[str]) -> dict[str, str]:
+    def _declared_passwords(self, users: Iterable[str]) -> dict[str, str]:
         return {user: self.goal.passwords[user] for user in users}

@@ -36,4 +36,6 @@ def read(
 
     # A transform may make the output secret. That would spread to values that the next update must
     # read from the state.
-    return command, ordering.awaited(pulumi.Output.unsecret(command.stdout.apply(seconds)))
+    return command, ordering.without_dependencies(
+        pulumi.Output.unsecret(command.stdout.apply(seconds))
+    )

@@ -56,7 +56,7 @@ class Interceptor:
             request.ClearField("sourcePosition")
         if prepare := self.preparations.get(request.name):
             prepare()
-        with self._explaining_stop():
+        with self._explain_stop():
             response = send(request, **options)
         self.seen_urns.add(response.urn)
         for listener in self.listeners:
@@ -64,7 +64,7 @@ class Interceptor:
         return response
 
     def _register_outputs(self, send: Callable[..., Any], request: Any, **options: Any) -> Any:
-        with self._explaining_stop():
+        with self._explain_stop():
             return send(request, **options)
 
     def _signal_end(self, send: Callable[..., Any], request: Any, **options: Any) -> Any:
@@ -74,7 +74,7 @@ class Interceptor:
         return call()
 
     @contextmanager
-    def _explaining_stop(self) -> Iterator[None]:
+    def _explain_stop(self) -> Iterator[None]:
         try:
             yield
         except grpc.RpcError as error:

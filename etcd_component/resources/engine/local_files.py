@@ -30,7 +30,7 @@ def sha256(source: str) -> str:
     return known[source]
 
 
-def offered(source: str) -> str:
+def offer_file(source: str) -> str:
     """Make a file available to the launcher under its hash, and return the hash.
 
     A preview only computes the hash. Raises RunError.

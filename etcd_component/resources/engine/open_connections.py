@@ -40,7 +40,7 @@ class OpenConnections:
         self._holders[login] = holder
         holder.start()
 
-    async def first_attempt(self, login: Login) -> None:
+    async def await_first_login(self, login: Login) -> None:
         """Wait until the first login has succeeded or failed."""
         if login not in self._first:
             self.hold(login)
@@ -50,7 +50,7 @@ class OpenConnections:
 def _hold(login: Login, tried: Future[None], has_ended: Callable[[], bool]) -> None:
     try:
         sharing.drop_if_dead(login, _DIAL_SECONDS)
-        client = sharing.kept_open(sharing.log_in(login, _DIAL_SECONDS))
+        client = sharing.keep_open(sharing.log_in(login, _DIAL_SECONDS))
     except (OSError, InspectionError, WorkstationError):
         log_ignored()
         return

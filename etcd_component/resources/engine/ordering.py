@@ -16,7 +16,7 @@ import pulumi
 _Value = TypeVar("_Value")
 
 
-def unfinished(resources: Iterable[pulumi.Resource]) -> pulumi.Output[list[pulumi.Resource]]:
+def find_unfinished(resources: Iterable[pulumi.Resource]) -> pulumi.Output[list[pulumi.Resource]]:
     """Wait for the resources, and return those that failed or were skipped.
 
     In a preview the result is empty.
@@ -44,15 +44,15 @@ def after(
     The resource depends only on those that did not succeed, so that the engine skips it then.
     """
     return pulumi.ResourceOptions.merge(
-        opts, pulumi.ResourceOptions(depends_on=unfinished(resources))
+        opts, pulumi.ResourceOptions(depends_on=find_unfinished(resources))
     )
 
 
-def awaited(value: pulumi.Output[_Value]) -> pulumi.Output[_Value]:
+def without_dependencies(value: pulumi.Output[_Value]) -> pulumi.Output[_Value]:
     """Return `value` without its dependencies, unless a dependency failed or was skipped."""
 
     async def chosen() -> Any:
-        if await unfinished(await value.resources()).future():
+        if await find_unfinished(await value.resources()).future():
             return value
         plain = await value.future() if await value.is_known() else pulumi.UNKNOWN
         return pulumi.Output.secret(plain) if await value.is_secret() else plain

@@ -9,18 +9,18 @@ from etcd_component.inventory.arguments.assumptions import has_placeholder
 from etcd_component.model import resource_types
 
 
-def masked(value: Any) -> Any:
+def mask(value: Any) -> Any:
     """Return the Input with each string that contains a placeholder made unknown in a preview."""
     if not pulumi.runtime.is_dry_run():
         return value
     if isinstance(value, pulumi.Output):
-        return value.apply(masked)
+        return value.apply(mask)
     if isinstance(value, Mapping):
-        return {key: masked(item) for key, item in value.items()}
-    return [*map(masked, value)] if isinstance(value, list) else derived(value, value)
+        return {key: mask(item) for key, item in value.items()}
+    return [*map(mask, value)] if isinstance(value, list) else mask_derived(value, value)
 
 
-def derived(source: object, value: Any) -> Any:
+def mask_derived(source: object, value: Any) -> Any:
     """Return `value`, or an unknown in a preview if `source` contains a placeholder."""
     if value is None or not (has_placeholder(source) and pulumi.runtime.is_dry_run()):
         return value
@@ -30,10 +30,10 @@ def derived(source: object, value: Any) -> Any:
 
 def mask_inputs(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult:
     """Mask the inputs of a component's child. This is a Pulumi transformation."""
-    return pulumi.ResourceTransformationResult(masked(args.props), args.opts)
+    return pulumi.ResourceTransformationResult(mask(args.props), args.opts)
 
 
-def leave_secrets_open(
+def unmark_unknown_secrets(
     args: pulumi.ResourceTransformationArgs,
 ) -> pulumi.ResourceTransformationResult | None:
     """Send each unknown secret as a plain unknown. This transformation follows `mask_inputs`.

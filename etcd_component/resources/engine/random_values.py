@@ -14,7 +14,7 @@ import pulumi
 import pulumi_tls as tls
 
 from etcd_component.resources.engine import ordering, rerun_triggers
-from etcd_component.resources.steps.commands import persisted_value
+from etcd_component.resources.steps.commands import persist_value
 
 
 def stash(
@@ -29,14 +29,14 @@ def stash(
     if rerun_triggers.is_stashed_without_key(name):
         # The value was configured, or release 0.2 generated it. No key is needed, because the
         # recorded value replaces the one made from these zero bytes.
-        return persisted_value(name, make(pulumi.Output.from_input(bytes(32))), opts=opts)
+        return persist_value(name, make(pulumi.Output.from_input(bytes(32))), opts=opts)
     unprotected = opts.merge(pulumi.ResourceOptions(protect=False))
     key = tls.PrivateKey(name, algorithm="ECDSA", ecdsa_curve="P256", opts=unprotected)
     random = key.private_key_pem.apply(lambda pem: hashlib.sha256(f"{name}{pem}".encode()).digest())
     # Depend on the key even after the value is recorded. A destroy that is refused still deletes
     # the resources that nothing depends on.
     opts = opts.merge(pulumi.ResourceOptions(depends_on=[key]))
-    return persisted_value(name, make(ordering.awaited(random)), opts=opts)
+    return persist_value(name, make(ordering.without_dependencies(random)), opts=opts)
 
 
 def identifier(random: pulumi.Output[bytes]) -> pulumi.Output[str]:

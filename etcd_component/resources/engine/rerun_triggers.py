@@ -11,10 +11,10 @@ registered with an input that is made up, or taken from the state instead of the
   recorded login.
 - A Command must not run just because the launcher is from another release. `kept_launcher` keeps
   the recorded launcher.
-- A Command must not run for a command line that matters only to its next run. `line_unless_idle`
+- A Command must not run for a command line that matters only to its next run. `choose_update_line`
   keeps the recorded line.
-- A Command must not run until its first change. `deferred` passes its line as `update`, without
-  `create`.
+- A Command must not run until its first change. `deferred_scripts` passes its line as `update`,
+  without `create`.
 
 Other steps are run again by a number in their command line or input that the node does not need for
 the work itself: see `Steps.counters`, `Steps.move`, `Steps.generation` and `clock_reading`.
@@ -30,7 +30,7 @@ from typing import Any
 import pulumi
 
 from etcd_component.inventory.arguments.assumptions import has_placeholder
-from etcd_component.remote_agent.command_line import proves, with_sudo, without_sudo
+from etcd_component.remote_agent.command_line import has_proof, with_sudo, without_sudo
 from etcd_component.resources.engine import local_files, ordering, run
 from etcd_component.resources.engine.transport import (
     DEFAULT_LOGGING,
@@ -42,7 +42,7 @@ from etcd_component.ssh import Login, launcher_stub
 from etcd_component.ssh.settings import own_values
 from etcd_component.state.former_inputs import CommandInputs, FormerInputs, UploadInputs
 from etcd_component.state.steps import SCRIPTS
-from etcd_component.state.values import has_ciphertext, replace_secrets, revealed
+from etcd_component.state.values import has_ciphertext, replace_secrets, reveal
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,7 +65,7 @@ class Scripts:
         return Scripts(*(None if script is None else line(script) for script in scripts))
 
 
-def _former() -> FormerInputs:
+def _former_inputs() -> FormerInputs:
     return run.current().former_inputs
 
 
@@ -74,15 +74,15 @@ def first_value(name: str, value: pulumi.Input[Any]) -> pulumi.Input[Any]:
 
     `ignore_changes` is not enough, because `--replace` takes the input of the current run.
     """
-    recorded = _former().stashes.get(name)
+    recorded = _former_inputs().stashes.get(name)
     if recorded is None or has_ciphertext(recorded):
         return value
-    return replace_secrets(recorded, lambda secret: pulumi.Output.secret(revealed(secret)))
+    return replace_secrets(recorded, lambda secret: pulumi.Output.secret(reveal(secret)))
 
 
 def is_stashed_without_key(name: str) -> bool:
     """Return whether a Stash has a recorded value, but no private key of the same name."""
-    former = _former()
+    former = _former_inputs()
     return bool(former.stashes.get(name)) and name not in former.keys
 
 
@@ -91,7 +91,7 @@ def clock_reading(name: str, *, again: bool) -> tuple[int, str]:
 
     `again` increments the counter, which makes the Command run.
     """
-    count, printed = _former().readings.get(name, (0, ""))
+    count, printed = _former_inputs().readings.get(name, (0, ""))
     return (count + 1 if again else count), printed
 
 
@@ -107,7 +107,7 @@ def is_new_output(name: str, stdout: str) -> bool:
 
     Each run prints a different output, and a Command that did not run keeps its previous one.
     """
-    before = _former().commands.get(name)
+    before = _former_inputs().commands.get(name)
     return stdout != (before.stdout if before else "")
 
 
@@ -128,7 +128,7 @@ class RerunTriggers:
 
     `switch-transport` cannot read arguments, so it may have recorded the login in another form.
     """
-    _inputs: FormerInputs = field(default_factory=_former, init=False)
+    _inputs: FormerInputs = field(default_factory=_former_inputs, init=False)
     _equivalent_logins: dict[Login | None, Login | None] = field(default_factory=dict, init=False)
 
     def logging(self, name: str, *, again: bool = False) -> str | None:
@@ -149,7 +149,7 @@ class RerunTriggers:
         if before is None or not before.create:
             return None
         is_explicit = bool(before.logging)
-        if again or name in self.must_run or not proves(before.stdout):
+        if again or name in self.must_run or not has_proof(before.stdout):
             is_explicit = not is_explicit
         return DEFAULT_LOGGING if is_explicit else None
 
@@ -181,11 +181,11 @@ class RerunTriggers:
         gives the same values. A program may still name them, which changes nothing for this person.
         """
         if not self.login.uses_openssh:
-            return interchangeable(recorded, self.login)
+            return interchangeable_login(recorded, self.login)
         if recorded is None or recorded == self.login or not self.has_arguments:
             return None
         if recorded not in self._equivalent_logins:
-            is_same = recorded.host == self.login.host and recorded == own_values.left_open(
+            is_same = recorded.host == self.login.host and recorded == own_values.omit_configured(
                 self.login
             )
             self._equivalent_logins[recorded] = recorded if is_same else None
@@ -202,7 +202,7 @@ class RerunTriggers:
         has_delete = isinstance(before, CommandInputs) and bool(before.delete)
         if before is None or before.launcher in {"", launcher_stub.for_step(has_delete=has_delete)}:
             return None
-        return ordering.awaited(is_unchanged()), before.launcher
+        return ordering.without_dependencies(is_unchanged()), before.launcher
 
     def is_unchanged(
         self, name: str, scripts: Scripts, stdin: pulumi.Input[str] | None, ignored: Sequence[str]
@@ -261,7 +261,7 @@ class RerunTriggers:
             return pulumi.Output.from_input(False)
         return _is_same_upload(before, source, path)
 
-    def line_unless_idle(
+    def choose_update_line(
         self, name: str, update: pulumi.Output[str], former: Scripts, stdin: pulumi.Input[str]
     ) -> pulumi.Output[str]:
         """Return the `update` script for a Command, keeping `former.update` if it need not run.
@@ -277,12 +277,14 @@ class RerunTriggers:
         def chosen(line: str) -> pulumi.Input[str]:
             if before.update == line:
                 return line
-            is_idle = ordering.awaited(self.is_unchanged(name, former, stdin, ["create"]))
+            is_idle = ordering.without_dependencies(
+                self.is_unchanged(name, former, stdin, ["create"])
+            )
             return is_idle.apply(lambda stays: (former.update or line) if stays else line)
 
         return update.apply(chosen)
 
-    def deferred(
+    def deferred_scripts(
         self, name: str, line: pulumi.Input[str], stdin: pulumi.Input[str] | None
     ) -> Scripts | None:
         """Return the scripts of a Command that first runs when an input changes, or else None.
@@ -300,7 +302,7 @@ class RerunTriggers:
         update: pulumi.Output[Any] = stays.apply(lambda waits: line if waits else None)
         return Scripts(create, update)
 
-    def copied_to(self, name: str) -> str:
+    def recorded_remote_path(self, name: str) -> str:
         """Return the remote path that the state records for an upload, or an empty string."""
         before = self._inputs.uploads.get(name)
         return before.path if before else ""
@@ -321,7 +323,7 @@ class RerunTriggers:
         return name in self._inputs.commands
 
 
-def interchangeable(login: Login | None, current: Login) -> Login | None:
+def interchangeable_login(login: Login | None, current: Login) -> Login | None:
     """Return the recorded `login` if a step may keep it instead of `current`, or else None.
 
     Both must be for the same machine: another address, port or host key counts as another machine.
@@ -332,10 +334,10 @@ def interchangeable(login: Login | None, current: Login) -> Login | None:
         return None
     if current.lacks_host_key or not current.is_personal or login.uses_openssh:
         return None
-    return login if _same_machine(login.host_key, current.host_key) else None
+    return login if _may_be_same_machine(login.host_key, current.host_key) else None
 
 
-def _same_machine(recorded: str | None, current: str | None) -> bool:
+def _may_be_same_machine(recorded: str | None, current: str | None) -> bool:
     """Return whether two host keys may belong to the same machine.
 
     A machine has one key of each type, and two people's known_hosts files may hold different types.

@@ -102,7 +102,7 @@ _MOCKED: ContextVar[EngineRun] = ContextVar("run")
 
 
 @contextmanager
-def one_run() -> Iterator[None]:
+def share_mocked_run() -> Iterator[None]:
     """Make all components under mocks share one run of an empty stack."""
     token = _MOCKED.set(EngineRun())
     try:
@@ -114,7 +114,8 @@ def one_run() -> Iterator[None]:
 def current() -> EngineRun:
     """Return the run of the calling program. The first call reads the state. Raises RunError.
 
-    Tests share Pulumi's mocks, so under mocks each call returns a new run, except within `one_run`.
+    Tests share Pulumi's mocks, so under mocks each call returns a new run, except within
+    `share_mocked_run`.
     """
     if sdk.is_mocked():
         # Imported only here, because the import takes a tenth of a second.
@@ -126,7 +127,7 @@ def current() -> EngineRun:
 
 
 @contextmanager
-def reading_state() -> Iterator[None]:
+def read_state_in_background() -> Iterator[None]:
     """Read the state in a thread while the body of the `with` runs. Raises RunError.
 
     This saves time, because the read mostly waits for Pulumi.

@@ -17,8 +17,8 @@ from etcd_component.resources.messages import display
 
 def require_interfaces() -> None:
     """Raise RunError if a private name is missing. Call this before anything is registered."""
-    if missing := ", ".join(_missing()):
-        raise _unsupported_sdk(f"lacks {missing}, which etcd-component needs")
+    if missing := ", ".join(_find_missing_interfaces()):
+        raise _unsupported_sdk_error(f"lacks {missing}, which etcd-component needs")
 
 
 def require_intercepted(component: pulumi.ComponentResource) -> None:
@@ -36,7 +36,7 @@ def require_intercepted(component: pulumi.ComponentResource) -> None:
 
     def check(urn: str) -> None:
         if urn not in seen_urns:
-            raise _unsupported_sdk(
+            raise _unsupported_sdk_error(
                 "registers resources in a way that etcd-component cannot observe, so Pulumi could"
                 " delete resources after a failed step"
             )
@@ -44,7 +44,7 @@ def require_intercepted(component: pulumi.ComponentResource) -> None:
     sdk.require(component, component.urn, check)
 
 
-def _unsupported_sdk(problem: str) -> pulumi.RunError:
+def _unsupported_sdk_error(problem: str) -> pulumi.RunError:
     return display.run_error(
         f"Pulumi's Python SDK {metadata.version('pulumi')} {problem}. No cluster was changed."
         " Fix: upgrade etcd-component, or install"
@@ -52,7 +52,7 @@ def _unsupported_sdk(problem: str) -> pulumi.RunError:
     )
 
 
-def _missing() -> Iterator[str]:
+def _find_missing_interfaces() -> Iterator[str]:
     # Check the class, because an Output instance returns another Output for any attribute.
     for name in ("future", "is_known", "resources"):
         if not hasattr(pulumi.Output, name):

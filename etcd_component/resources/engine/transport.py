@@ -84,11 +84,11 @@ def command(  # noqa: PLR0913 - one for each input of a step
 ) -> StepCommand:
     """Register a step that runs these scripts on a machine."""
     texts = {"create": create, "update": update, "delete": delete, "stdin": stdin}
-    inputs = {key: placeholders.derived(route.login.host, text) for key, text in texts.items()}
+    inputs = {key: placeholders.mask_derived(route.login.host, text) for key, text in texts.items()}
     inputs |= {"triggers": triggers, "logging": logging}
     if route.login.uses_openssh:
         script = _script(name, route, has_delete=delete is not None)
-        return _local(name, _interpreter(route, script), opts, **inputs)
+        return _register_local_command(name, _interpreter(route, script), opts, **inputs)
     connection = _route_connection(route)
     return remote.Command(
         name, connection=connection, add_previous_output_in_env=False, opts=opts, **inputs
@@ -108,7 +108,7 @@ def upload(
 
     Raises RunError if the launcher cannot be given the file.
     """
-    current, path = route.login, placeholders.derived(route.login.host, path)
+    current, path = route.login, placeholders.mask_derived(route.login.host, path)
     if not current.uses_openssh:
         return remote.CopyToRemote(
             name,
@@ -118,11 +118,11 @@ def upload(
             triggers=triggers,
             opts=opts,
         )
-    sha256, sudo = local_files.offered(source), _from_login(route, lambda login: login.sudo)
+    sha256, sudo = local_files.offer_file(source), _from_login(route, lambda login: login.sudo)
     create = pulumi.Output.all(path, sudo).apply(lambda it: receive(it[0], sha256, sudo=it[1]))
     script = _script(name, route, has_delete=False)
     program = [*_interpreter(route, script, upload=sha256), pulumi.Output.concat("target=", path)]
-    return _local(name, program, opts, create=create, triggers=triggers)
+    return _register_local_command(name, program, opts, create=create, triggers=triggers)
 
 
 def frozen_upload(name: str, login: Login, opts: pulumi.ResourceOptions) -> pulumi.CustomResource:
@@ -130,7 +130,7 @@ def frozen_upload(name: str, login: Login, opts: pulumi.ResourceOptions) -> pulu
     if login.uses_openssh:
         stub = launcher_stub.for_step(has_delete=False)
         program = _interpreter(Route(login), stub, upload=launcher.NO_FILE, target="")
-        return _local(name, program, opts)
+        return _register_local_command(name, program, opts)
     return remote.CopyToRemote(
         name,
         connection=_connection(login),
@@ -140,7 +140,7 @@ def frozen_upload(name: str, login: Login, opts: pulumi.ResourceOptions) -> pulu
     )
 
 
-def _local(
+def _register_local_command(
     name: str, program: Sequence[Any], opts: pulumi.ResourceOptions, **inputs: Any
 ) -> local.Command:
     opts = opts.merge(_HIDE_LAUNCHER_DIFF)
@@ -168,19 +168,19 @@ def _interpreter(route: Route, script: pulumi.Input[str], **more: str) -> list[A
     Only single words are Outputs, because the plugin drops a list that is unknown as a whole.
     """
     current = launcher.interpreter(_with_placeholders(route.login), **more)
-    words: list[Any] = [placeholders.derived(word, word) for word in current]
+    words: list[Any] = [placeholders.mask_derived(word, word) for word in current]
     if route.kept:
         keeps, recorded = route.kept
         for at, word in enumerate(launcher.interpreter(recorded, **more)):
             if word != current[at]:
-                words[at] = keeps.apply(partial(_chosen, word, words[at]))
+                words[at] = keeps.apply(partial(_choose, word, words[at]))
     first = launcher.SCRIPT_INDEX + 2
-    words[first:] = [placeholders.derived(route.login.host, word) for word in words[first:]]
+    words[first:] = [placeholders.mask_derived(route.login.host, word) for word in words[first:]]
     words[launcher.SCRIPT_INDEX] = script
     return words
 
 
-def _chosen(recorded: Any, current: Any, is_kept: object) -> Any:
+def _choose(recorded: Any, current: Any, is_kept: object) -> Any:
     return recorded if is_kept else current
 
 
@@ -200,7 +200,7 @@ def _from_login(route: Route, part: Callable[[Login], Any]) -> Any:
 
 
 def _route_connection(route: Route) -> Any:
-    return placeholders.derived(route.login.host, _from_login(route, _connection))
+    return placeholders.mask_derived(route.login.host, _from_login(route, _connection))
 
 
 def _connection(login: Login) -> remote.ConnectionArgs:

@@ -23,7 +23,7 @@ def barrier(
     """
 
     async def fail() -> Sequence[pulumi.Resource]:
-        if not await ordering.unfinished(earlier).future():
+        if not await ordering.find_unfinished(earlier).future():
             await _remove_members(context, deferral.leaving)
         sdk.show_errors_once()
         raise display.run_error(render(str(deferral.problem), context.cluster.terms))

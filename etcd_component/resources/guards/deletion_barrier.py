@@ -14,7 +14,7 @@ from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.messages import display
 
 
-def only_after(run: EngineRun, plan: ClusterPlan, steps: Sequence[pulumi.Resource]) -> None:
+def require_finished(run: EngineRun, plan: ClusterPlan, steps: Sequence[pulumi.Resource]) -> None:
     """Prevent the deletion of members and of other clusters if one of `steps` was left out.
 
     `--target` and `--exclude` leave out steps without an error. This guard then fails the program,
@@ -44,4 +44,4 @@ def only_after(run: EngineRun, plan: ClusterPlan, steps: Sequence[pulumi.Resourc
             )
 
     if deletes():
-        ordering.unfinished(steps).apply(check)
+        ordering.find_unfinished(steps).apply(check)

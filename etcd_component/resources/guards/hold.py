@@ -24,7 +24,7 @@ from etcd_component.resources.steps.instance.steps import Steps
 from etcd_component.shared.access.hold import Hold
 
 
-def before(
+def place_before(
     steps: Steps,
     name: str,
     create: pulumi.Input[str],
@@ -47,7 +47,7 @@ def before(
     will_run = steps.machine.reruns.will_run(name, Scripts(create), stdin, ())
 
     async def placed() -> Sequence[pulumi.Resource]:
-        if failed := await ordering.unfinished([after]).future():
+        if failed := await ordering.find_unfinished([after]).future():
             return failed
         # Wait for the CA bundle. It is an output of `Pki`, whose outputs also record the credential
         # rotations in the state.

@@ -34,7 +34,7 @@ def wait_before(
     departures = [each for each in plan.departures if each.change is change]
     if patroni is None or not departures:
         return pulumi.ResourceOptions()
-    unfinished, failed = ordering.unfinished(earlier), run.current().failed
+    unfinished, failed = ordering.find_unfinished(earlier), run.current().failed
 
     async def waited() -> Sequence[pulumi.Resource]:
         # Skip the wait only after a real failure. A new step that `--target` leaves out is
@@ -45,13 +45,13 @@ def wait_before(
         with sdk.as_run_error():
             wait = await asyncio.to_thread(patroni.required_wait, departures)
         if wait:
-            await sit_out(plan, wait)
+            await wait_with_progress(plan, wait)
         return []
 
     return pulumi.ResourceOptions(depends_on=pulumi.Output.from_input(waited()))
 
 
-async def sit_out(plan: ClusterPlan, wait: Wait) -> None:
+async def wait_with_progress(plan: ClusterPlan, wait: Wait) -> None:
     """Announce a wait, and show its progress until it is over."""
     text = f"{plan.place}: {wait.text}.\n  " + wait.advice + "."
     # A wait removes the risk, so its message is minor. Without a wait, Patroni may be left with no

@@ -17,7 +17,10 @@ import pulumi
 from etcd_component.advice.text import join, render
 from etcd_component.model import Delivery
 from etcd_component.plan.delivery import reachability_problems
-from etcd_component.plan.delivery.reachability import assume_primaries, wait_for_reached_voter
+from etcd_component.plan.delivery.reachability import (
+    assume_primaries,
+    compute_wait_for_reached_voter,
+)
 from etcd_component.plan.delivery.reachability_types import RemovalCheck
 from etcd_component.plan.patroni.types import Departure
 from etcd_component.plan.types import ClusterPlan
@@ -75,7 +78,7 @@ def guard_removal(
     removals = current.state(_Removals)
     if not (is_package or removals.is_guarded):
         removals.is_guarded = True
-        interceptor.around_deletions(partial(_checking_first, removals))
+        interceptor.around_deletions(partial(_check_before_deletions, removals))
 
     async def prepare() -> Sequence[pulumi.Resource]:
         await pulumi.Output.from_input(settled).future()
@@ -100,7 +103,7 @@ def guard_removal(
 async def _resolve_servers(plan: ClusterPlan, servers: Servers) -> Mapping[str, Delivery]:
     """Return the servers by client, assuming those of the last update where they are unknown."""
     declared = plan.cluster.settings.deliveries
-    resolved = asyncio.ensure_future(servers.resolved())
+    resolved = asyncio.ensure_future(servers.await_deliveries())
     is_complete = all(each.is_complete for each in declared.values())
     await asyncio.wait([resolved], timeout=None if is_complete else _OUTPUTS_SECONDS)
     known = resolved.result() if resolved.done() else declared
@@ -116,7 +119,9 @@ def _read_scopes(context: ClusterContext, credentials: Sequence[Any] | None) -> 
     assert context.patroni
     reading = ScopesReading(error="this update has left out the cluster's credentials")
     if credentials and None not in credentials:
-        with scopes.ScopeReader(primaries.as_updated(context.cluster, *credentials), {}) as reader:
+        with scopes.ScopeReader(
+            primaries.updated_cluster(context.cluster, *credentials), {}
+        ) as reader:
             reading = reader.read([each.permission.key for each in context.plan.delivery.clients])
     earlier = context.patroni.reading.result()
     if reading.error:
@@ -125,7 +130,7 @@ def _read_scopes(context: ClusterContext, credentials: Sequence[Any] | None) -> 
 
 
 @contextmanager
-def _checking_first(removals: Sequence[_Removal]) -> Iterator[None]:
+def _check_before_deletions(removals: Sequence[_Removal]) -> Iterator[None]:
     with sdk.as_run_error():
         asyncio.run(_admit_or_refuse(removals))
     yield
@@ -140,9 +145,9 @@ async def _admit_or_refuse(removals: Sequence[_Removal]) -> None:
     checks = await _check_all(removals)
     if not _find_refusals(checks):
         waits = [
-            known_members.sit_out(each.plan, wait)
+            known_members.wait_with_progress(each.plan, wait)
             for each, check in checks
-            if (wait := wait_for_reached_voter(each.departure, check))
+            if (wait := compute_wait_for_reached_voter(each.departure, check))
         ]
         if waits:
             await asyncio.gather(*waits)
@@ -154,7 +159,7 @@ async def _admit_or_refuse(removals: Sequence[_Removal]) -> None:
     for each, check in checks:
         for warning in reachability_problems.warn_before_removal(each.plan, each.departure, check):
             in_terms = partial(render, terms=each.plan.cluster.terms)
-            display.show(warning.as_message().rendered(in_terms))
+            display.show(warning.as_message().map_texts(in_terms))
 
 
 async def _check_all(removals: Sequence[_Removal]) -> list[tuple[_Removal, RemovalCheck]]:

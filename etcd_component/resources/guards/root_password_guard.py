@@ -4,11 +4,15 @@ from collections.abc import Mapping
 
 from etcd_component.advice.text import render
 from etcd_component.model import Cluster
-from etcd_component.plan.access.root_password import unannounced_change, unchanged, unknown_former
+from etcd_component.plan.access.root_password import (
+    check_against_current,
+    unchanged_warning,
+    unknown_former_problem,
+)
 from etcd_component.resources.messages import display
 
 
-def checked_passwords(
+def check_passwords(
     cluster: Cluster,
     current: Mapping[str, str],
     before: Mapping[str, str],
@@ -25,11 +29,17 @@ def checked_passwords(
     passwords = [current["password"], before.get("password", "")]
     is_first = cluster.settings.root_password_generation == 1 or current["begun"] == owner
     is_known = passwords[0] and (passwords[1] or is_first)
-    error = unannounced_change(cluster, passwords[0]) if is_known else unknown_former(cluster)
+    error = (
+        check_against_current(cluster, passwords[0])
+        if is_known
+        else unknown_former_problem(cluster)
+    )
     if error:
         raise display.run_error(
             render(str(error) + ". Root's password stays as it is", cluster.terms)
         )
     if passwords[0] == passwords[1]:
-        display.warn(render(str(unchanged(cluster, is_recorded=is_recorded)), cluster.terms))
+        display.warn(
+            render(str(unchanged_warning(cluster, is_recorded=is_recorded)), cluster.terms)
+        )
     return [password for password in dict.fromkeys(passwords) if password]

@@ -15,11 +15,11 @@ def require_recorded(previous: StackRecord, model: Cluster | Monitor) -> None:
 
     The steps would change their resource type, so Pulumi would delete the recorded steps.
     """
-    if problem := transport_switch.of_component(previous, model, run.stack_name()):
+    if problem := transport_switch.check_component(previous, model, run.stack_name()):
         raise display.run_error(render(str(problem), model.terms))
 
 
-def as_recorded_if_lost(previous: StackRecord, monitor: Monitor) -> Monitor:
+def keep_transport_if_lost(previous: StackRecord, monitor: Monitor) -> Monitor:
     """Return the monitor, with the transport that the state records if its machine is lost.
 
     The steps of a lost machine stay in the state as they are, so they must keep their type.

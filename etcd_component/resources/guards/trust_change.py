@@ -39,7 +39,7 @@ class TrustGuard:
         self._watch: TrustChangeWatch | None = None
         self._proven = context.patroni.ready_for_tls_change if context.patroni else frozenset()
 
-    def before(self, name: str, earlier: Sequence[pulumi.Resource]) -> pulumi.ResourceOptions:
+    def check_before(self, name: str, earlier: Sequence[pulumi.Resource]) -> pulumi.ResourceOptions:
         """Return options that make a member's step wait for `earlier`, and then for the check."""
         if name not in self._pending:
             return pulumi.ResourceOptions()
@@ -48,7 +48,7 @@ class TrustGuard:
             context = self._context
             if not await _may_have_patroni(context.patroni):
                 return []
-            failed = await ordering.unfinished(earlier).future()
+            failed = await ordering.find_unfinished(earlier).future()
             owner, logins = await context.owner.future(), await context.root.logins.future()
             if owner and logins and not failed:
                 await self._check(name, Members(context.cluster, owner, logins))
@@ -61,7 +61,7 @@ class TrustGuard:
         plan = self._context.plan
         unchanged = self._pending[self._pending.index(name) :]
         changed = [each for each in self._voters if each not in unchanged]
-        self._watch = self._watch or TrustChangeWatch.of(
+        self._watch = self._watch or TrustChangeWatch.from_plan(
             plan, members, restarts=self._restarts, proven=self._proven
         )
         display.progress(f"Checking Patroni's connections before {name} changes")
@@ -71,12 +71,12 @@ class TrustGuard:
             # Warn only at the last member. Before that, Patroni still has an unchanged member, and
             # a later check may succeed.
             if len(unchanged) == 1:
-                text = f"{plan.place}: " + outcomes.unproven(name, error, plan)
+                text = f"{plan.place}: " + outcomes.unproven_warning(name, error, plan)
                 display.show(Message(text, rank=Rank.URGENT))
         except outcomes.StopError as stop:
             sdk.show_errors_once()
             is_shared = len(run.current().state(Declarations).models) > 1
-            new_files = stop.new_files(plan, run.stack_name(), is_shared=is_shared)
+            new_files = stop.advise_on_new_files(plan, run.stack_name(), is_shared=is_shared)
             message = stop.message(name, restarts=self._restarts, new_files=new_files)
             text = render(message, plan.cluster.terms)
             raise display.run_error(f"{plan.place}: " + text) from None

@@ -10,7 +10,7 @@ from etcd_component.resources.messages import display
 from etcd_component.state.records.stack import StackRecord
 
 
-def same_place(
+def with_same_urn_required(
     previous: StackRecord, kind: str, name: str, opts: pulumi.ResourceOptions | None
 ) -> pulumi.ResourceOptions:
     """Return `opts` that register a component only if its URN or an alias matches the state.

@@ -3,14 +3,14 @@
 import pulumi
 
 from etcd_component.advice.message import Message, Rank
-from etcd_component.advice.text import in_both
+from etcd_component.advice.text import change_in_both
 from etcd_component.model import message_protocol
 from etcd_component.shared.io.printable import printable_message
 
 
 def show(message: Message) -> None:
     """Show a note or a warning. Under `etcd-cluster`, send its fields and not only its text."""
-    message = message.rendered(_printed)
+    message = message.map_texts(_printed)
     text = message_protocol.encode(message) if message_protocol.request() else str(message)
     if message.rank is Rank.NOTE:
         pulumi.info(text)
@@ -46,7 +46,7 @@ def run_error(text: str, kind: type[pulumi.RunError] = pulumi.RunError) -> pulum
 
     The message keeps both wordings, for an inventory and for arguments.
     """
-    return kind(in_both(printable_message, _with_typed_commands(text)))
+    return kind(change_in_both(printable_message, _with_typed_commands(text)))
 
 
 def _printed(text: str) -> str:

@@ -27,7 +27,7 @@ class _RunState:
     """The address and the SSH port of each step's machine, by step name."""
 
 
-def explained(name: str, address: str, port: int) -> pulumi.ResourceOptions:
+def explain_on_error(name: str, address: str, port: int) -> pulumi.ResourceOptions:
     """Return options that explain a connection error of the step `name` to this address."""
     if not run.can_hook():
         return pulumi.ResourceOptions()
@@ -35,7 +35,7 @@ def explained(name: str, address: str, port: int) -> pulumi.ResourceOptions:
     state = current.state(_RunState)
     state.machines[name] = address, port
     if state.hook is None:
-        sign_of_life = cache(partial(signs_of_life.of_machine, current.previous))
+        sign_of_life = cache(partial(signs_of_life.find_for_machine, current.previous))
         report = partial(_report, current, sign_of_life)
         state.hook = pulumi.ErrorHook("etcd-ssh", report)
     return pulumi.ResourceOptions(hooks=pulumi.ResourceHookBinding(on_error=[state.hook]))

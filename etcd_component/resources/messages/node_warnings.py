@@ -55,7 +55,7 @@ def hooks() -> pulumi.ResourceOptions:
     current = run.current()
 
     async def ran(step: pulumi.ResourceHookArgs) -> None:  # The SDK needs a function with a name.
-        await _ran(current, step)
+        await _show_new_warnings(current, step)
 
     state = current.state(_RunState)
     if state.hook is None:
@@ -65,7 +65,7 @@ def hooks() -> pulumi.ResourceOptions:
     return pulumi.ResourceOptions(hooks=binding)
 
 
-async def _ran(current: EngineRun, step: pulumi.ResourceHookArgs) -> None:
+async def _show_new_warnings(current: EngineRun, step: pulumi.ResourceHookArgs) -> None:
     # Unwrap the output, which a program may have marked as secret. It is safe to show, because the
     # agent prints no secrets.
     old, new = [
@@ -102,11 +102,11 @@ def follow_deletions() -> None:
     state = current.state(_RunState)
     if not (state.follows_deletions or message_protocol.runs_under_cli()):
         state.follows_deletions = True
-        interceptor.around_deletions(partial(_following, current))
+        interceptor.around_deletions(partial(_follow_journals, current))
 
 
 @contextmanager
-def _following(current: EngineRun) -> Iterator[None]:
+def _follow_journals(current: EngineRun) -> Iterator[None]:
     possible = () if current.failed else current.previous.deletions
     deleted = (each for each in possible if each.name not in current.state(RegisteredSteps).names)
     logins, context = {each.login for each in deleted}, copy_context()

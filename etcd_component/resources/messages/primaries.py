@@ -28,7 +28,12 @@ from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.ssh.errors import WorkstationError
 from etcd_component.status.collect import renewals, scopes
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
-from etcd_component.status.output.primaries import compared, protection, uncompared, unproven
+from etcd_component.status.output.primaries import (
+    advise_on_new_voters,
+    compare_primaries,
+    describe_unchecked,
+    describe_unproven,
+)
 
 
 class _Comparisons(list[Callable[[], tuple[str, bool]]]):
@@ -55,10 +60,10 @@ def report(
     async def prepare(known: Sequence[Any]) -> Any:
         before = await asyncio.wrap_future(patroni.reading)
         if not any(each.servers for each in before.scopes):
-            if text := uncompared(plan, before):
+            if text := describe_unchecked(plan, before):
                 display.summary(text)
             return
-        updated = as_updated(plan.cluster, *known[2:])
+        updated = updated_cluster(plan.cluster, *known[2:])
         joined = 0 if known[0] else time.time()
         # The plugin for other languages is not told when the deletions end, so there the comparison
         # runs before them.
@@ -68,8 +73,10 @@ def report(
             waits = bool(known[0]) or current.may_affect_clients(plan)
             text, is_warning = _compare(before, updated, waits=waits)
             if is_package and not is_warning and _deletes_later(plan):
-                text = unproven(updated.name, "users and members are removed after its last look")
-            lines = text, protection(plan, before, joined, time.time())
+                text = describe_unproven(
+                    updated.name, "users and members are removed after its last look"
+                )
+            lines = text, advise_on_new_voters(plan, before, joined, time.time())
             return join("\n  ", filter(None, lines)), is_warning
 
         if is_package:
@@ -78,10 +85,12 @@ def report(
             return
         comparisons = current.state(_Comparisons)
         if not comparisons:
-            interceptor.around_deletions(partial(_comparing_afterwards, comparisons))
+            interceptor.around_deletions(partial(_compare_after_deletions, comparisons))
         comparisons.append(compare)
 
-    pulumi.Output.all(ordering.unfinished(steps).apply(len), finished, *credentials).apply(prepare)
+    pulumi.Output.all(ordering.find_unfinished(steps).apply(len), finished, *credentials).apply(
+        prepare
+    )
 
 
 def _deletes_later(plan: ClusterPlan) -> bool:
@@ -89,7 +98,7 @@ def _deletes_later(plan: ClusterPlan) -> bool:
     return plan.deletes_instances or takes_access
 
 
-def as_updated(
+def updated_cluster(
     cluster: Cluster, ca: str, certificate: str, key: str, password: str
 ) -> DesiredCluster:
     """Return the addresses and credentials with which to reach a cluster after its steps."""
@@ -104,7 +113,7 @@ def as_updated(
 
 
 @contextmanager
-def _comparing_afterwards(comparisons: _Comparisons) -> Iterator[None]:
+def _compare_after_deletions(comparisons: _Comparisons) -> Iterator[None]:
     try:
         yield
     finally:
@@ -117,10 +126,12 @@ def _compare(before: ScopesReading, cluster: DesiredCluster, *, waits: bool) -> 
         with scopes.ScopeReader(cluster, {}) as reader:
             read = partial(reader.read, [each.prefix for each in before.scopes])
             after, stopped = (
-                renewals.awaited(read, before) if waits else (renewals.confirmed(read), None)
+                renewals.wait_for_leaders(read, before)
+                if waits
+                else (renewals.read_confirmed(read), None)
             )
     except WorkstationError as error:
         after, stopped = ScopesReading(error=str(error)), set()
     except Exception as error:  # noqa: BLE001 - a report must not fail a finished update
-        after, stopped = ScopesReading(error=crashes.described(error)), set()
-    return compared(cluster.name, before, after, stopped)
+        after, stopped = ScopesReading(error=crashes.describe(error)), set()
+    return compare_primaries(cluster.name, before, after, stopped)

@@ -49,7 +49,7 @@ def report(
         return
     cluster, shown = plan.cluster, run.current().state(ShownWarnings)
     if pulumi.runtime.is_dry_run():
-        cluster = before_update(plan.previous, cluster)
+        cluster = with_previous_ports(plan.previous, cluster)
 
     @functools.cache
     def unreachable() -> asyncio.Future[dict[str, Message]]:
@@ -61,7 +61,7 @@ def report(
         # The check for drift knows the cause, so its warning is the better one.
         if warning and not await shown.is_in_drift_report(warning):
             shown.add(warning)
-            display.show(warning.rendered(lambda text: render(text, cluster.terms)))
+            display.show(warning.map_texts(lambda text: render(text, cluster.terms)))
 
     done = [] if pulumi.runtime.is_dry_run() else [resource.urn for resource in finished]
     for name, member in members.items():
@@ -72,16 +72,19 @@ def report(
 
 
 async def _find_silent(cluster: Cluster) -> dict[str, Message]:
-    """Return the warnings of `silent`. A local failure gets its own, and fails no update."""
+    """Return the warnings of `find_unreachable`.
+
+    A local failure gets its own, and fails no update.
+    """
     try:
         # Use a thread, so that the event loop can go on registering resources.
-        return await asyncio.get_running_loop().run_in_executor(None, silent, cluster)
+        return await asyncio.get_running_loop().run_in_executor(None, find_unreachable, cluster)
     except WorkstationError as error:
         display.warn(f"the members' client ports were not checked, because {error}")
         return {}
 
 
-def before_update(previous: ClusterRecord, cluster: Cluster) -> Cluster:
+def with_previous_ports(previous: ClusterRecord, cluster: Cluster) -> Cluster:
     """Return the cluster with the client ports that its members use before the update.
 
     Omit members that an interrupted update may not have restarted yet, because the state has lost
@@ -90,12 +93,12 @@ def before_update(previous: ClusterRecord, cluster: Cluster) -> Cluster:
     instances = (
         replace(each, client_port=urlsplit(applied.client_url).port or each.client_port)
         for each in cluster.instances
-        if not (applied := previous.of(each.name)).has_other_files
+        if not (applied := previous.instance(each.name)).has_other_files
     )
     return replace(cluster, instances=tuple(instances))
 
 
-def silent(cluster: Cluster) -> dict[str, Message]:
+def find_unreachable(cluster: Cluster) -> dict[str, Message]:
     """Return a warning for each instance whose client port does not answer, by name.
 
     A firewall may block the client ports for this machine only. So a member that a node can reach
@@ -106,10 +109,10 @@ def silent(cluster: Cluster) -> dict[str, Message]:
     hidden = [each for each in instances if _is_behind_own_proxy(each.node.login)]
     direct = [each for each in instances if each not in hidden]
     with ThreadPoolExecutor(len(instances) or 1) as pool:
-        obstacles = pool.map(lambda each: _obstacle_of_nodes(each, instances), hidden)
+        obstacles = pool.map(lambda each: _probe_from_nodes(each, instances), hidden)
         errors = list(pool.map(_connect, direct))
         suspects = [
-            (instance, _described(error))
+            (instance, _describe_error(error))
             for instance, error in zip(direct, errors, strict=True)
             if error and (None in errors or isinstance(error, ConnectionRefusedError))
         ]
@@ -133,7 +136,7 @@ def _is_behind_own_proxy(login: Login) -> bool:
     return login.uses_openssh and route.is_proxied(login)
 
 
-def _obstacle_of_nodes(instance: Instance, instances: Sequence[Instance]) -> str:
+def _probe_from_nodes(instance: Instance, instances: Sequence[Instance]) -> str:
     """Return why the nodes cannot connect to a member.
 
     Return an empty string if one node can connect, or if no node answers.
@@ -141,7 +144,9 @@ def _obstacle_of_nodes(instance: Instance, instances: Sequence[Instance]) -> str
     peers = [each for each in instances if each is not instance][:2]
     found = ""
     for asked in (instance, *peers):
-        seen = signs_of_life.obstacle(asked.node.login, instance.node.address, instance.client_port)
+        seen = signs_of_life.connect_error(
+            asked.node.login, instance.node.address, instance.client_port
+        )
         if seen == "":
             return ""
         found = found or seen or ""
@@ -164,7 +169,7 @@ def _connect(instance: Instance) -> OSError | None:
     return None
 
 
-def _described(error: OSError) -> str:
+def _describe_error(error: OSError) -> str:
     if isinstance(error, ConnectionRefusedError):
         return "connection refused"
     return "timeout" if isinstance(error, TimeoutError) else error.strerror or str(error)

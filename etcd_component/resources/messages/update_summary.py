@@ -11,7 +11,7 @@ from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.engine import run
 from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.messages import display
-from etcd_component.status.output.update_summary import done
+from etcd_component.status.output.update_summary import build
 
 
 class HeldSummaries:
@@ -64,7 +64,7 @@ def report(
     def summarise(known: Sequence[Any]) -> None:
         current = run.current()
         is_whole = current.invoked.line.is_whole_update
-        describe = partial(done, plan, known[0], is_whole=is_whole)
+        describe = partial(build, plan, known[0], is_whole=is_whole)
 
         def show(deletes: bool) -> None:
             if text := describe(deletes=deletes):

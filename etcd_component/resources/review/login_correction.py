@@ -9,8 +9,8 @@ from functools import partial
 
 from etcd_component.observe.clients import stored_logins
 from etcd_component.observe.nodes import last_sound_data
-from etcd_component.plan.delivery.login_verdicts import to_correct
-from etcd_component.plan.delivery.stored_logins import deferral
+from etcd_component.plan.delivery.login_verdicts import trials_to_correct
+from etcd_component.plan.delivery.stored_logins import find_deferral
 from etcd_component.plan.types import StackPlan
 from etcd_component.resources.delivery import before_steps
 
@@ -24,17 +24,17 @@ def correct_logins(stack: StackPlan) -> StackPlan:
         return stack
     views = {**stack.observed.logins}
     for plan in stack.clusters:
-        if trials := to_correct(stack, plan):
+        if trials := trials_to_correct(stack, plan):
             seen = views[plan.cluster.name]
-            visit = stored_logins.visitor(seen)
-            look = partial(stored_logins.reports, plan, seen, send=visit)
+            visit = stored_logins.make_visitor(seen)
+            look = partial(stored_logins.collect_reports, plan, seen, send=visit)
             views[plan.cluster.name] = before_steps.redeliver(plan, seen, trials, visit, look)
-    return _with_deferrals(replace(stack, observed=replace(stack.observed, logins=views)))
+    return _defer_unsafe_steps(replace(stack, observed=replace(stack.observed, logins=views)))
 
 
-def _with_deferrals(stack: StackPlan) -> StackPlan:
+def _defer_unsafe_steps(stack: StackPlan) -> StackPlan:
     """Defer the steps that are unsafe because a login still fails."""
-    clusters = tuple(replace(plan, deferral=deferral(stack, plan)) for plan in stack.clusters)
+    clusters = tuple(replace(plan, deferral=find_deferral(stack, plan)) for plan in stack.clusters)
     # Such an update removes members itself and ends before the stage DELETIONS, so the data of the
     # remaining members must be inspected now.
     shrinking = tuple(plan for plan in clusters if plan.deferral and plan.deferral.leaving)

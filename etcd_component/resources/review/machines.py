@@ -20,7 +20,7 @@ from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.messages import display
 
 
-async def identified(
+async def add_resource_ids(
     configuration: Configuration, arguments: Inputs, places: Mapping[int, str]
 ) -> Configuration:
     """Add the nodes' `resource_ids` to the configuration.
@@ -41,12 +41,12 @@ async def identified(
     return machines.with_nodes(configuration, nodes)
 
 
-def asked(plan: StackPlan, run: EngineRun) -> StackPlan:
+def query_changed(plan: StackPlan, run: EngineRun) -> StackPlan:
     """Query new, moved and replaced machines, and return the plan with their answers.
 
     An update waits while the machines boot. A preview does not.
     """
-    wanted, configuration = machines.to_ask(plan), plan.configuration
+    wanted, configuration = machines.list_to_ask(plan), plan.configuration
     if not wanted or configuration.unknown or (plan.run.is_preview and not configuration.drift):
         return plan
     stop = threading.Event()
@@ -58,7 +58,7 @@ def asked(plan: StackPlan, run: EngineRun) -> StackPlan:
     return replace(plan, observed=replace(plan.observed, machines=answers))
 
 
-def recognised(plan: StackPlan, run: EngineRun) -> StackPlan:
+def apply_answers(plan: StackPlan, run: EngineRun) -> StackPlan:
     """Return a new plan that includes what the machines' answers have revealed.
 
     That is the host keys trusted on first use, and the previous address of a monitor that has
@@ -93,7 +93,7 @@ def _with_moved_monitor(configuration: Configuration, run: EngineRun) -> Configu
         not monitor
         or configuration.unknown
         or is_offline
-        or not run.previous.monitor.displaced_by(monitor)
+        or not run.previous.monitor.address_displaced_by(monitor)
     ):
         return configuration
     with run.key_directory("etcd-machines-") as directory:

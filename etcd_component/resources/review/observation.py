@@ -9,9 +9,9 @@ from etcd_component.observe.clients import patroni, reachability, stored_logins
 from etcd_component.observe.connections import outdated_logins, uploads
 from etcd_component.observe.connections.ssh_banner import silent_ports
 from etcd_component.observe.existing_etcd import running_etcd
-from etcd_component.observe.existing_etcd.adoption import inspected
+from etcd_component.observe.existing_etcd.adoption import inspect_cluster
 from etcd_component.observe.nodes import last_sound_data
-from etcd_component.observe.nodes.unreachable import with_absent_marked, with_kept_preferences
+from etcd_component.observe.nodes.unreachable import mark_absent, mark_kept_preferences
 from etcd_component.observe.restore.restore_progress import with_progress
 from etcd_component.observe.restore.restore_scopes import with_scopes
 from etcd_component.observe.restore.restore_source import FoundBackup, locate
@@ -25,34 +25,34 @@ from etcd_component.resources.review.result import GuardedRemoval
 _Warn = Callable[[str], None]
 
 
-def absent_machines(stack: StackPlan) -> StackPlan:
+def mark_absent_machines(stack: StackPlan) -> StackPlan:
     """Leave out the machines that are down, if the update must not wait for them."""
     if not _may_connect(stack):
         return stack
     clusters, listed = [], {}
     for plan in stack.clusters:
-        cluster, members = with_absent_marked(plan)
-        clusters.append(with_kept_preferences(plan, cluster))
+        cluster, members = mark_absent(plan)
+        clusters.append(mark_kept_preferences(plan, cluster))
         if members:
             listed[cluster.name] = members
     seen = replace(stack.observed, beside_absent=listed)
     return replace(_with_clusters(stack, clusters), observed=seen)
 
 
-def leaving_members(plan: StackPlan) -> StackPlan:
+def try_leaving_logins(plan: StackPlan) -> StackPlan:
     """Try the logins of the members that leave after an unfinished destroy."""
-    outdated = outdated_logins.of_leaving_members(plan) if _may_connect(plan) else ()
+    outdated = outdated_logins.find_for_leaving_members(plan) if _may_connect(plan) else ()
     return replace(plan, observed=replace(plan.observed, outdated_logins=outdated))
 
 
-def connections(plan: StackPlan) -> StackPlan:
+def try_connections(plan: StackPlan) -> StackPlan:
     """Try the SSH ports, and then the uploads."""
     hanging = () if _is_booting(plan) else silent_ports(plan.configuration)
     trials = uploads.observe(plan) if _may_connect(plan) and not hanging else {}
     return replace(plan, observed=replace(plan.observed, silent_ports=hanging, uploads=trials))
 
 
-def adoptions(stack: StackPlan, warn: _Warn) -> StackPlan:
+def inspect_adoptions(stack: StackPlan, warn: _Warn) -> StackPlan:
     """Inspect the members of each adopted cluster to complete its model.
 
     Connect even if `drift` is off, because the resources of an adoption depend on what runs on the
@@ -64,9 +64,11 @@ def adoptions(stack: StackPlan, warn: _Warn) -> StackPlan:
         if not plan.adopting:
             clusters.append(plan.cluster)
             continue
-        found = inspected(plan, stack.configuration.checksums)
+        found = inspect_cluster(plan, stack.configuration.checksums)
         version = found.cluster.settings.version
-        if version != plan.cluster.settings.version and (advice := releases.advice(version)):
+        if version != plan.cluster.settings.version and (
+            advice := releases.vulnerability_warning(version)
+        ):
             warn(f"{plan.place}: " + advice)
         for warning in dependent_units.warnings(found.waiting.items()):
             warn(warning)
@@ -74,12 +76,12 @@ def adoptions(stack: StackPlan, warn: _Warn) -> StackPlan:
         waiting[plan.cluster.name] = found.waiting
         stopped += found.stopped
         if found.waiting and _may_connect(stack) and not stack.configuration.unknown:
-            views[plan.cluster.name] = patroni.before_adoption(found.cluster, found.waiting)
+            views[plan.cluster.name] = patroni.read_before_adoption(found.cluster, found.waiting)
     seen = replace(stack.observed, to_adopt=waiting, stopped_in_adoption=stopped, patroni=views)
     return replace(_with_clusters(stack, clusters), observed=seen)
 
 
-def restores(
+def complete_restores(
     stack: StackPlan, run: EngineRun, announce: Callable[[str, FoundBackup], None]
 ) -> StackPlan:
     """Complete each pending restore with its progress and its backup. Raises InvalidInventory."""
@@ -100,7 +102,7 @@ def restores(
     return replace(stack, observed=replace(stack.observed, not_restored=behind))
 
 
-def other_etcd(stack: StackPlan) -> StackPlan:
+def find_other_etcd(stack: StackPlan) -> StackPlan:
     """In a preview, look for an etcd that already runs on the machines of a new cluster."""
     if not (stack.run.is_preview and _may_connect(stack)) or stack.observed.silent_ports:
         return stack
@@ -108,11 +110,11 @@ def other_etcd(stack: StackPlan) -> StackPlan:
     return replace(stack, observed=replace(stack.observed, other_etcd=names))
 
 
-def patroni_logins(stack: StackPlan) -> StackPlan:
+def try_patroni_logins(stack: StackPlan) -> StackPlan:
     """Try the logins that the Patronis in `hosts` have stored, if the update ends their tokens."""
     if not _may_connect(stack):
         return stack
-    pending = stored_logins.restart_pending(stack)
+    pending = stored_logins.find_pending_restarts(stack)
     stack = replace(stack, observed=replace(stack.observed, restart_pending=pending))
     if pending:
         # Only now is it known that a voter stops, so the learners may not have been queried yet.
@@ -130,9 +132,9 @@ def prepare_removal_check(stack: StackPlan, plan: ClusterPlan) -> GuardedRemoval
     return None
 
 
-def deletions(plan: StackPlan) -> StackPlan:
+def inspect_deletions(plan: StackPlan) -> StackPlan:
     """Try the logins of Pulumi's deletions, and inspect the data of each cluster that shrinks."""
-    seen = replace(plan.observed, outdated_logins=outdated_logins.of_deletions(plan))
+    seen = replace(plan.observed, outdated_logins=outdated_logins.find_for_deletions(plan))
     return last_sound_data.observe(replace(plan, observed=seen))
 
 
@@ -150,4 +152,6 @@ def _is_booting(plan: StackPlan) -> bool:
     This is never so in an update, which has waited for its machines.
     """
     answers = plan.observed.machines.items()
-    return plan.run.is_preview and any(machine.delay(answer) for machine, answer in answers)
+    return plan.run.is_preview and any(
+        machine.reason_to_wait(answer) for machine, answer in answers
+    )

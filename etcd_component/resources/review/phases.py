@@ -19,7 +19,7 @@ from etcd_component.observe.clients import known_members, scopes
 from etcd_component.observe.clients.client_servers import PreviewLook
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.plan.build import plan_stack
-from etcd_component.plan.checks import BEFORE_CORRECTION, OF_MACHINES, CheckStage, checked
+from etcd_component.plan.checks import BEFORE_CORRECTION, OF_MACHINES, CheckStage, run_stages
 from etcd_component.plan.delivery.early_edits import Evidence
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview import removals
@@ -84,7 +84,7 @@ class UpdateReview:
             self._start_drift()
         self._publish_results()
         node_warnings.follow_deletions()
-        self._describe(self._in_context(self._plan))
+        self._describe(self._with_run_context(self._plan))
         return self
 
     def finish(self, clusters: Sequence[_Registered]) -> None:
@@ -99,7 +99,7 @@ class UpdateReview:
             self._run.state(ShownWarnings).expect_drift_report(shown)
         if self._servers:
             finished.apply(partial(self._show_servers, self._servers))
-        if not self._whole_stack and self._in_context(self._plan).run.undeclared:
+        if not self._whole_stack and self._with_run_context(self._plan).run.undeclared:
             finished.apply(self._check_undeclared)
         finished.apply(self._check_deletions)
         self.check_logins(finished)
@@ -111,7 +111,7 @@ class UpdateReview:
 
     def summarise_monitor(self, clusters: Sequence[Cluster]) -> None:
         """Show in a preview what changes for the monitor of a configuration that has no cluster."""
-        self._report.monitor_summary(self._plan, clusters)
+        self._report.show_monitor_summary(self._plan, clusters)
 
     def _require_workstation(self) -> None:
         """Raise WorkstationError before any step if the files for `ssh` cannot be written."""
@@ -123,13 +123,13 @@ class UpdateReview:
 
     def _plan_update(self) -> None:
         """Compare the configuration with the state, and gather the facts for the edit's checks."""
-        plan = self._in_context(planning.first_plan(self._requested, self._run))
+        plan = self._with_run_context(planning.first_plan(self._requested, self._run))
         self._plan = edit.observe(plan, may_connect=self._may_connect)
 
     def _observe_and_check(self) -> None:
         """Run each stage of checks, after asking the machines for the facts that it needs."""
         for stage in filter(self._applies, BEFORE_CORRECTION):
-            plan = self._observed_for(stage, self._plan) if self._has_machines else self._plan
+            plan = self._observe_for(stage, self._plan) if self._has_machines else self._plan
             self._plan = self._check(stage, plan)
 
     def _correct_patroni_logins(self) -> None:
@@ -143,23 +143,25 @@ class UpdateReview:
             return self._plan.run.is_preview
         return self._has_machines or stage not in OF_MACHINES
 
-    def _observed_for(self, stage: CheckStage, plan: StackPlan) -> StackPlan:
+    def _observe_for(self, stage: CheckStage, plan: StackPlan) -> StackPlan:
         """Return the plan with the facts from the machines that the checks of a stage need."""
         match stage:
             case CheckStage.MACHINES:
-                return machines.asked(plan, self._run)
+                return machines.query_changed(plan, self._run)
             case CheckStage.ABSENT:
-                return observation.absent_machines(machines.recognised(plan, self._run))
+                return observation.mark_absent_machines(machines.apply_answers(plan, self._run))
             case CheckStage.UNDO_DESTROY:
-                return observation.leaving_members(plan)
+                return observation.try_leaving_logins(plan)
             case CheckStage.CONNECTIONS:
-                return observation.connections(plan)
+                return observation.try_connections(plan)
             case CheckStage.OBSERVED:
-                plan = observation.adoptions(plan, self._report.warn)
-                plan = observation.restores(plan, self._run, self._report.backup_to_restore)
-                return observation.other_etcd(plan)
+                plan = observation.inspect_adoptions(plan, self._report.warn)
+                plan = observation.complete_restores(
+                    plan, self._run, self._report.show_backup_to_restore
+                )
+                return observation.find_other_etcd(plan)
             case CheckStage.STORED_LOGINS:
-                return observation.patroni_logins(plan)
+                return observation.try_patroni_logins(plan)
         return plan
 
     def _start_drift(self) -> None:
@@ -198,38 +200,42 @@ class UpdateReview:
         if context.is_preview or not context.is_update or not self._may_connect:
             return None
         pool = ThreadPoolExecutor(1)
-        reading = pool.submit(scopes.before_update, self._plan, plan)
+        reading = pool.submit(scopes.read_before_update, self._plan, plan)
         pool.shutdown(wait=False)
         return PatroniBaseline(
             reading,
-            required_wait=partial(known_members.wait_now, plan, reading),
+            required_wait=partial(known_members.find_wait, plan, reading),
             ready_for_tls_change=Evidence(self._plan, plan).proven_scopes(),
             guarded_removal=observation.prepare_removal_check(self._plan, plan),
         )
 
     def _describe(self, plan: StackPlan) -> None:
         if plan.clusters:
-            self._report.summary(plan, self._drift)
-            self._report.client_notices(plan)
-        self._report.configuration(plan)
+            self._report.show_summary(plan, self._drift)
+            self._report.show_client_notices(plan)
+        self._report.show_settings_warnings(plan)
         self._check(CheckStage.ADVICE, plan)
 
     async def _show_drift(self, observer: DriftObserver, _: object) -> Any:
         reports = await asyncio.to_thread(observer.reports)
         observer.clean_up()
-        self._report.drift(self._plan, reports, observer.problem)
+        self._report.show_drift(self._plan, reports, observer.problem)
 
     async def _show_servers(self, look: PreviewLook, _: object) -> Any:
         with sdk.as_run_error():
-            self._report.servers(self._plan, await asyncio.to_thread(look.seen))
+            self._report.show_outdated_servers(
+                self._plan, await asyncio.to_thread(look.wait_for_reports)
+            )
 
     async def _check_undeclared(self, _: object) -> Any:
-        if await sdk.end_of_program() and (names := self._in_context(self._plan).run.undeclared):
+        if await sdk.end_of_program() and (
+            names := self._with_run_context(self._plan).run.undeclared
+        ):
             self._run.state(Declarations).reported_missing.update(names)
-            plan = checked(self._dropping(names), CheckStage.UNDECLARED)
+            plan = run_stages(self._plan_deletion(names), CheckStage.UNDECLARED)
             self._report.warn(*plan.warnings, *plan.refusals)
             if not plan.refusals:
-                for text in removals.leaving(plan.previous):
+                for text in removals.describe_leaving(plan.previous):
                     self._report.show(Message(text, rank=Rank.MINOR))
             if self._may_connect and not plan.refusals:
                 await self._guard_primaries(names)
@@ -242,29 +248,31 @@ class UpdateReview:
         """
         line = self._run.invoked.line
         if not self._plan.run.is_preview and (line.is_whole_update or not line.command):
-            interceptor.around_deletions(partial(self._refusing_demotions, names))
+            interceptor.around_deletions(partial(self._refuse_demotions, names))
         elif line.is_update or not line.command:
             dropped = await asyncio.to_thread(self._check_dropped, names)
             self._report.warn(*dropped.refusals, *dropped.warnings)
 
     @contextmanager
-    def _refusing_demotions(self, names: Set[str]) -> Iterator[None]:
-        self._report.problems(self._check_dropped(names), CheckStage.DROPPED)
+    def _refuse_demotions(self, names: Set[str]) -> Iterator[None]:
+        self._report.show_problems(self._check_dropped(names), CheckStage.DROPPED)
         yield
 
     def _check_dropped(self, names: Set[str]) -> StackPlan:
         dropped = names - self._run.state(Declarations).names
         with sdk.as_run_error():
-            return checked(edit.observe(self._dropping(dropped)), CheckStage.DROPPED)
+            return run_stages(edit.observe(self._plan_deletion(dropped)), CheckStage.DROPPED)
 
-    def _dropping(self, names: Set[str]) -> StackPlan:
-        return plan_stack(self._plan.previous.only(names), Configuration((), ()), self._plan.now)
+    def _plan_deletion(self, names: Set[str]) -> StackPlan:
+        return plan_stack(
+            self._plan.previous.with_only(names), Configuration((), ()), self._plan.now
+        )
 
     async def _check_deletions(self, _: object) -> Any:
-        plan = self._in_context(self._plan)
+        plan = self._with_run_context(self._plan)
         if self._may_connect:
             with sdk.as_run_error():
-                plan = await asyncio.to_thread(observation.deletions, plan)
+                plan = await asyncio.to_thread(observation.inspect_deletions, plan)
         self._check(CheckStage.DELETIONS, plan)
 
     async def _check_logins(self, _: object) -> Any:
@@ -277,11 +285,11 @@ class UpdateReview:
 
         Raises InvalidInventory or RunError if a check refuses the update.
         """
-        plan = checked(self._in_context(plan), stage)
-        self._report.problems(plan, stage)
+        plan = run_stages(self._with_run_context(plan), stage)
+        self._report.show_problems(plan, stage)
         return plan
 
-    def _in_context(self, plan: StackPlan) -> StackPlan:
+    def _with_run_context(self, plan: StackPlan) -> StackPlan:
         return replace(plan, run=planning.context(self._run, whole_stack=self._whole_stack))
 
 

@@ -27,7 +27,8 @@ from etcd_component.state.records.stack import StackRecord
 def first_plan(configuration: Configuration, run: EngineRun) -> StackPlan:
     """Plan the clusters with their recorded version and adoption, and mark them as reviewed."""
     clusters = tuple(
-        _completed(run.previous.cluster(each.name), each) for each in configuration.clusters
+        _complete_from_record(run.previous.cluster(each.name), each)
+        for each in configuration.clusters
     )
     run.state(ReviewedClusters).mark(cluster.name for cluster in clusters)
     for cluster in clusters:
@@ -72,7 +73,7 @@ def context(run: EngineRun, *, whole_stack: bool) -> RunContext:
     )
 
 
-def _completed(previous: ClusterRecord, cluster: Cluster) -> Cluster:
+def _complete_from_record(previous: ClusterRecord, cluster: Cluster) -> Cluster:
     return adopted_cluster.from_record(previous, _with_running_version(previous, cluster))
 
 

@@ -25,9 +25,13 @@ from etcd_component.plan.patroni import demotions
 from etcd_component.plan.problem import Problem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview import already_done, dependent_units, drift_warnings, removals, zones
-from etcd_component.preview.changes.adoption import changed_settings, former_stack
-from etcd_component.preview.changes.clients import connection_resets, notices
-from etcd_component.preview.changes.deliveries import catching_up, login_corrections, unreached
+from etcd_component.preview.changes.adoption import describe_settings, describe_takeover
+from etcd_component.preview.changes.clients import announce_connection_resets, notices
+from etcd_component.preview.changes.deliveries import (
+    describe_catch_up,
+    login_corrections,
+    warn_of_unreached,
+)
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.restore import fence_warnings
 from etcd_component.preview.changes.summary import summarize
@@ -53,21 +57,21 @@ class Reporter:
 
     def show(self, message: Message) -> None:
         """Show a message after `words` has rewritten it."""
-        display.show(message.rendered(self.words))
+        display.show(message.map_texts(self.words))
 
     def warn(self, *messages: str | Problem) -> None:
         """Show each message as a warning."""
         for each in messages:
             self.show(each.as_message() if isinstance(each, Problem) else Message(each))
 
-    def configuration(self, plan: StackPlan) -> None:
+    def show_settings_warnings(self, plan: StackPlan) -> None:
         """Show the warnings about the settings, which recur until the settings are edited."""
         for each in plan.configuration.warnings:
             code = code_of(each)
             rank = Rank.URGENT if code == DEMOTION_ACCEPTED else Rank.MINOR
             self.show(Message(each, code=code, rank=rank))
 
-    def backup_to_restore(self, cluster: str, backup: FoundBackup) -> None:
+    def show_backup_to_restore(self, cluster: str, backup: FoundBackup) -> None:
         """Show which backup a restore uses.
 
         The text includes the backup's age, and so differs between a preview and its update.
@@ -81,7 +85,7 @@ class Reporter:
         for each in filter(None, messages):
             display.info(self.words(each))
 
-    def problems(self, plan: StackPlan, stage: CheckStage) -> None:
+    def show_problems(self, plan: StackPlan, stage: CheckStage) -> None:
         """Show the result of a stage. Raises InvalidInventory or RunError if it has refused."""
         if not plan.refusals:
             restored = {each.place for each in plan.clusters if each.restore}
@@ -93,7 +97,7 @@ class Reporter:
         lines = self.words(join("\n", map(str, plan.refusals)))
         match stage:
             case CheckStage.REPLACEMENT:
-                raise RefusedReplacement.of(plan)
+                raise RefusedReplacement.from_plan(plan)
             case CheckStage.UNDO_DESTROY | CheckStage.DROPPED:
                 raise display.run_error(lines)
             case CheckStage.CONNECTIONS:
@@ -107,14 +111,14 @@ class Reporter:
             case CheckStage.PRECONDITION | CheckStage.EDIT:
                 # Show the warnings about the settings, because a value without effect may be the
                 # cause.
-                self.configuration(plan)
+                self.show_settings_warnings(plan)
         raise InvalidInventory(each.as_error() for each in plan.refusals)
 
-    def summary(self, plan: StackPlan, drift: DriftObserver | None) -> None:
+    def show_summary(self, plan: StackPlan, drift: DriftObserver | None) -> None:
         """Show which members leave, and in a preview all that changes."""
         clusters, occupants = plan.configuration.clusters, plan.observed.occupants
-        reviewed = review_scope.concerned(plan)
-        leaving = [*removals.leaving(reviewed, plan.clusters, occupants=occupants)]
+        reviewed = review_scope.records_under_review(plan)
+        leaving = [*removals.describe_leaving(reviewed, plan.clusters, occupants=occupants)]
         # A removal deletes data, so it is shown as a warning. A preview makes it part of the
         # summary.
         removal = Message(
@@ -128,7 +132,7 @@ class Reporter:
                     for text in fence_warnings(each.restore):
                         self.show(Message(text, rank=Rank.URGENT))
             return
-        changes = self._changes(plan, leaving, drift)
+        changes = self._describe_changes(plan, leaving, drift)
         if leaving:
             self.show(replace(removal, headline=changes, is_summary=True))
         else:
@@ -137,14 +141,16 @@ class Reporter:
             display.summary(self.words(text))
         for cluster in clusters:
             if waiting := plan.observed.to_adopt.get(cluster.name):
-                self.info(changed_settings(cluster, waiting), *former_stack(cluster, waiting))
-        self.info(*removals.safeguards(plan.previous, clusters))
+                self.info(describe_settings(cluster, waiting), *describe_takeover(cluster, waiting))
+        self.info(*removals.announce_safeguards(plan.previous, clusters))
 
-    def _changes(self, plan: StackPlan, leaving: list[str], drift: DriftObserver | None) -> str:
+    def _describe_changes(
+        self, plan: StackPlan, leaving: list[str], drift: DriftObserver | None
+    ) -> str:
         configuration, whole_stack = plan.configuration, plan.run.whole_stack
         knows_monitor = whole_stack or configuration.monitor is not None
         monitor = _monitor(plan, configuration.clusters) if knows_monitor else None
-        done = _up_to_date(plan, drift)
+        done = _find_restarted_members(plan, drift)
         text, has_changes = summarize(plan, leaving, monitor_plan=monitor, up_to_date=done)
         names = {cluster.name for cluster in configuration.clusters}
         others = (self.run.state(Declarations).names | plan.run.undeclared) - names
@@ -157,13 +163,13 @@ class Reporter:
             text += f" Not known before the update, which checks them: {unknown}."
         return text
 
-    def monitor_summary(self, plan: StackPlan, clusters: Sequence[Cluster]) -> None:
+    def show_monitor_summary(self, plan: StackPlan, clusters: Sequence[Cluster]) -> None:
         """Show in a preview what changes for the monitor of these clusters."""
         if plan.run.is_preview:
             for change in monitor_changes(_monitor(plan, clusters)):
                 display.summary(self.words(change))
 
-    def client_notices(self, stack: StackPlan) -> None:
+    def show_client_notices(self, stack: StackPlan) -> None:
         """Show what the update requires of clients.
 
         An update shows these notices before it begins, because after a failure the state may no
@@ -178,23 +184,23 @@ class Reporter:
                 is_judged=is_judged,
                 update_follows=bool(request and request.update_follows),
                 seen=stack.observed.patroni.get(plan.cluster.name),
-                commands=ClientCommands.of(stack, plan),
+                commands=ClientCommands.from_plan(stack, plan),
             ):
                 rank = Rank.URGENT if notice.need.interrupts else Rank.NOTE
                 self.show(Message(notice.text, rank=rank, afterwards=notice.afterwards))
             seen = stack.observed.patroni.get(plan.cluster.name)
-            self.info(connection_resets(plan, seen, Evidence(stack, plan).proven_scopes()))
+            self.info(announce_connection_resets(plan, seen, Evidence(stack, plan).proven_scopes()))
 
-    def servers(self, stack: StackPlan, further: Seen) -> None:
+    def show_outdated_servers(self, stack: StackPlan, further: Seen) -> None:
         """Show in a preview which servers of clients are not up to date."""
         seen = {**stack.observed.servers, **further}
         for plan in stack.clusters:
             reports = seen.get(plan.cluster.name, {})
-            if text := catching_up(plan, reports):
+            if text := describe_catch_up(plan, reports):
                 display.summary(self.words(text))
-            self.warn(*unreached(plan, reports))
+            self.warn(*warn_of_unreached(plan, reports))
 
-    def drift(self, stack: StackPlan, reports: Iterable[Report], failure: str = "") -> None:
+    def show_drift(self, stack: StackPlan, reports: Iterable[Report], failure: str = "") -> None:
         """Show the drift in the status reports. `failure` says why a cluster was not observed."""
         plans = {plan.cluster.name: plan for plan in stack.clusters}
         for report in reports:
@@ -206,18 +212,18 @@ class Reporter:
             # Skip a cluster whose members move, because they were queried at their previous
             # addresses.
             if not plan.moving:
-                self._drift_of_members(plan, report)
+                self._show_member_drift(plan, report)
         if failure:
             self.info("drift was not checked: " + failure)
 
-    def _drift_of_members(self, plan: ClusterPlan, report: Report) -> None:
-        for each in drift_warnings.warnings(report, already_done.remaining(plan, report)):
+    def _show_member_drift(self, plan: ClusterPlan, report: Report) -> None:
+        for each in drift_warnings.warnings(report, already_done.remaining_plan(plan, report)):
             self.run.state(ShownWarnings).add(each)
             self.show(each)
         self.info(already_done.remark(plan, report))
         if (line := self.run.invoked.line).is_whole_update:
             self.info(
-                zones.leader_transfer(
+                zones.announce_leader_transfer(
                     plan.cluster, report.leader, only_with_changes=line.limits_changes
                 )
             )
@@ -227,7 +233,7 @@ def _monitor(plan: StackPlan, clusters: Sequence[Cluster]) -> MonitorPlan:
     return plan_monitor(plan.previous.monitor, plan.configuration.monitor, clusters, plan.now)
 
 
-def _up_to_date(stack: StackPlan, drift: DriftObserver | None) -> set[str]:
+def _find_restarted_members(stack: StackPlan, drift: DriftObserver | None) -> set[str]:
     """Return the members that an interrupted update has restarted, perhaps without a record.
 
     Only after such an update does the summary wait for the answers of the nodes.
@@ -239,5 +245,5 @@ def _up_to_date(stack: StackPlan, drift: DriftObserver | None) -> set[str]:
         name
         for report in (drift.reports() if drift and resumed else ())
         if (plan := resumed.get(report.cluster.name))
-        for name in already_done.up_to_date(plan, report)
+        for name in already_done.up_to_date_members(plan, report)
     }

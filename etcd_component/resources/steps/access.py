@@ -52,7 +52,7 @@ def _command(steps: Steps, subcommand: str, *options: str | Sequence[str]) -> pu
     raised = [(flag, str(number)) for flag, number in numbers if number]
     off = [] if context.cluster.settings.requires_login else ["--auth-off"]
     return context.owner.apply(
-        lambda owner: machine.agent(subcommand, (*subject, owner), *raised, *off, *options)
+        lambda owner: machine.agent_line(subcommand, (*subject, owner), *raised, *off, *options)
     )
 
 
@@ -174,7 +174,7 @@ class DeclaredAccess:
         stdin = pulumi.Output.concat(steps.context.root.logins, *lines)
         if create is not None and (held.users or held.roles):
             after = after.merge(
-                hold.before(
+                hold.place_before(
                     steps,
                     name,
                     create,
@@ -214,10 +214,10 @@ def _password(
         return pulumi.Output.secret(user.password)
     name = resource_names.user_password(context.cluster.name, user.name, user.password_generation)
     stash = random_values.stash(name, random_values.password, opts)
-    return stash.output.apply(_present)
+    return stash.output.apply(_require_password)
 
 
-def _present(password: str | None) -> str:
+def _require_password(password: str | None) -> str:
     if password is None:
         raise ValueError("the state has lost a generated password")
     return password

@@ -38,7 +38,7 @@ def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi
     return [context.remember("adopted", value, opts, permanent=not adoption.is_corrected)]
 
 
-def authenticated(
+def record_authentication(
     context: ClusterContext, enabled: pulumi.Resource, opts: pulumi.ResourceOptions
 ) -> list[pulumi.Resource]:
     """Record that authentication was enabled on a cluster that was adopted without it."""

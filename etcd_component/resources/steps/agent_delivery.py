@@ -10,7 +10,12 @@ import pulumi
 from etcd_component.advice.terms import Terms
 from etcd_component.model import resource_names
 from etcd_component.remote_agent import agent_file
-from etcd_component.remote_agent.command_line import DIRECTORY, log_in, start, with_option
+from etcd_component.remote_agent.command_line import (
+    DIRECTORY,
+    login_script,
+    start_script,
+    with_option,
+)
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import ordering, run
 from etcd_component.resources.engine.rerun_triggers import Scripts
@@ -62,12 +67,15 @@ def claim(
     agent, node = resource_names.of_step(name, "agent"), resource_names.of_step(name, "node")
     contact = resource_names.of_step(name, "login")
     again: pulumi.Output[bool] | None = None
-    current_path, recorded_path = f"{prefix}{user}{suffix}", machine.reruns.copied_to(agent)
+    current_path, recorded_path = (
+        f"{prefix}{user}{suffix}",
+        machine.reruns.recorded_remote_path(agent),
+    )
     more = pulumi.ResourceOptions.merge(_HIDDEN, more)
     ignored = more.ignore_changes or []
 
     def is_unchanged(lines: Scripts) -> pulumi.Output[bool]:
-        return machine.reruns.is_unchanged(node, lines, start(program), ignored)
+        return machine.reruns.is_unchanged(node, lines, start_script(program), ignored)
 
     def lines_for(path: pulumi.Output[str]) -> Scripts:
         lines, terms = scripts(path), machine.terms
@@ -80,18 +88,18 @@ def claim(
         recorded = lines_for(pulumi.Output.from_input(recorded_path))
         if machine.reruns.has_current_login(contact):
             # `switch-transport` recorded the current login, but did not prepare its home directory.
-            keeps = ordering.awaited(is_unchanged(recorded))
+            keeps = ordering.without_dependencies(is_unchanged(recorded))
             again = keeps.apply(lambda kept: not kept)
         elif machine.reruns.recorded_login(node):
-            keeps = ordering.awaited(is_unchanged(recorded))
+            keeps = ordering.without_dependencies(is_unchanged(recorded))
     path = pulumi.Output.from_input(keeps).apply(
         lambda kept: recorded_path if kept else current_path
     )
     login = machine.run(
         contact,
-        create=ready.apply(lambda _: machine.first_contact()),
+        create=ready.apply(lambda _: machine.first_contact_line()),
         # Run again for a new generation, because the machine may then lack the directory.
-        stdin=log_in(program) + (f"# {generation[1:]}\n" if generation else ""),
+        stdin=login_script(program) + (f"# {generation[1:]}\n" if generation else ""),
         keep_login=keeps,
         again=again,
         opts=pulumi.ResourceOptions.merge(options([]), _HIDDEN),
@@ -103,7 +111,7 @@ def claim(
         create=lines.create,
         update=lines.update,
         delete=lines.delete,
-        stdin=start(program),
+        stdin=start_script(program),
         machine=first_address or machine.address,
         opts=pulumi.ResourceOptions.merge(options([uploaded]), more),
     )

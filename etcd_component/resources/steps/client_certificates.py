@@ -47,7 +47,7 @@ class ClientCertificates(pulumi.ComponentResource):
         identity = pki.issue(self._plan, ordering.after(after, pulumi.ResourceOptions(parent=self)))
         # Wait for the certificate without depending on it. With a dependency, a destroy would
         # delete the list of serial numbers early, although the nodes may still refuse the destroy.
-        current = ordering.awaited(identity.serial)
+        current = ordering.without_dependencies(identity.serial)
         # The Command's output collects the serial number of each run. A serial number is hex, and
         # so safe in a shell.
         local.Command(

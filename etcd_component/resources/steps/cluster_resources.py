@@ -105,7 +105,7 @@ class ClusterResources:
         self.clients = certificates.clients
         self.root_password = context.root.password
         self.passwords = {
-            user: self.deliveries.accepted(user, password)
+            user: self.deliveries.accepted_password(user, password)
             for user, password in granted.declared.passwords.items()
         }
         # `status` compares the cluster with this document. It resolves only once it is applied, so

@@ -14,7 +14,12 @@ import pulumi
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
 from etcd_component.model import Node
-from etcd_component.remote_agent.command_line import as_root, command_line, no_proof, proves
+from etcd_component.remote_agent.command_line import (
+    command_line,
+    has_proof,
+    no_proof_message,
+    sudo_prefix,
+)
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import placeholders, rerun_triggers, run, step_log, transport
 from etcd_component.resources.engine.registered_steps import RegisteredSteps
@@ -55,7 +60,7 @@ class Machine:
         self.login = node.login
         self.address = node.address
         self.reruns = RerunTriggers(node.login, lost, must_run, defer, terms is Terms.ARGUMENTS)
-        self._sudo = as_root(sudo=node.login.sudo)
+        self._sudo = sudo_prefix(sudo=node.login.sudo)
         self._format_record = format_record
         self._holds_connection = format_record is not None and not lost and run.keeps_connections()
         if format_record is not None and self._holds_connection:
@@ -65,7 +70,7 @@ class Machine:
     def _hold_connection(self, _: object) -> None:
         run.current().connections.hold(self.login)
 
-    def _after_connection(
+    def _wait_for_connection(
         self, opts: pulumi.ResourceOptions, will_run: Callable[[], pulumi.Output[bool]]
     ) -> pulumi.ResourceOptions:
         """Make `opts` wait for the format record, and for the shared login if the step will run."""
@@ -76,18 +81,20 @@ class Machine:
         async def prerequisites() -> list[pulumi.Resource]:
             resources = await format_record.future() or []
             if self._holds_connection and await will_run().future():
-                await run.current().connections.first_attempt(self.login)
+                await run.current().connections.await_first_login(self.login)
             return resources
 
         return opts.merge(
             pulumi.ResourceOptions(depends_on=pulumi.Output.from_input(prerequisites()))
         )
 
-    def derived(self, value: Any) -> Any:
+    def mask_if_host_unknown(self, value: Any) -> Any:
         """Return `value`, or an unknown Output if a preview has only a placeholder for the host."""
-        return placeholders.derived(self.login.host, value)
+        return placeholders.mask_derived(self.login.host, value)
 
-    def agent(self, subcommand: str, subject: Sequence[str], *options: str | Sequence[str]) -> str:
+    def agent_line(
+        self, subcommand: str, subject: Sequence[str], *options: str | Sequence[str]
+    ) -> str:
         """Return the command line of one run of the agent.
 
         `subject` holds the options that say what the run is for. They never change, so they are on
@@ -95,20 +102,22 @@ class Machine:
         """
         return command_line([*self._sudo, self.program, subcommand, *subject], options)
 
-    def first_contact(self, *argv: str, options: Sequence[str | Sequence[str]] = ()) -> str:
+    def first_contact_line(self, *argv: str, options: Sequence[str | Sequence[str]] = ()) -> str:
         """Return a command line that runs the script on standard input, and so needs no agent."""
         return command_line([*self._sudo, "sh", "-s", *(["--", *argv] if argv else [])], options)
 
-    def through_upload(
+    def uploaded_agent_line(
         self, path: pulumi.Output[str], subject: Any, step: str, check: str, options: Sequence[Any]
     ) -> pulumi.Output[str]:
         """Return the command line that claims or uninstalls with the uploaded agent at `path`.
 
-        The line expects the script `command_line.start` on standard input. `subject` and `options`
-        may hold Outputs.
+        The line expects the script `command_line.start_script` on standard input. `subject` and
+        `options` may hold Outputs.
         """
         return pulumi.Output.all(path, subject, options).apply(
-            lambda known: self.first_contact(step, known[0], check, *known[1], options=known[2])
+            lambda known: self.first_contact_line(
+                step, known[0], check, *known[1], options=known[2]
+            )
         )
 
     def run(  # noqa: PLR0913 - one for each input of a step
@@ -144,7 +153,7 @@ class Machine:
         scripts = Scripts() if self.lost else Scripts(create, update, delete)
         deferred = None
         if scripts.create is not None:
-            deferred = self.reruns.deferred(name, scripts.create, stdin)
+            deferred = self.reruns.deferred_scripts(name, scripts.create, stdin)
         scripts = deferred or scripts
         kept = None
         ignored = opts.ignore_changes or []
@@ -155,9 +164,9 @@ class Machine:
         ):
             keeps, recorded, scripts = other
             kept = keeps, recorded
-        opts = opts.merge(lost_connections.explained(name, self.address, self.login.port))
+        opts = opts.merge(lost_connections.explain_on_error(name, self.address, self.login.port))
         opts = opts.merge(node_warnings.hooks()).merge(step_log.hooks())
-        opts = self._after_connection(opts, will_run)
+        opts = self._wait_for_connection(opts, will_run)
         logging: pulumi.Input[Any] = self.reruns.logging(name)
         if again is not None:
             logging = again.apply(lambda runs: self.reruns.logging(name, again=runs))
@@ -178,7 +187,7 @@ class Machine:
         )
         if not self.lost and create is not None and not pulumi.runtime.is_dry_run():
             node_warnings.follow_step(command)
-            proven = command.stdout.apply(lambda text: text if proves(text or "") else "")
+            proven = command.stdout.apply(lambda text: text if has_proof(text or "") else "")
             step_log.follow(name, proven, stdin)
             self._require_proof(
                 command, name, shown=isinstance(stdin, str), deferred=bool(deferred)
@@ -204,13 +213,13 @@ class Machine:
         """
 
         def check(stdout: str | None) -> None:
-            if not proves(stdout or ""):
+            if not has_proof(stdout or ""):
                 if self.login.uses_openssh:
                     # Close the shared connection, which would keep a forced command even after the
                     # user has removed it.
                     sharing.drop(self.login)
                 where = "@".join(filter(None, (self.login.user, self.login.host)))
-                error = no_proof(name, where, (stdout or "") if shown else None)
+                error = no_proof_message(name, where, (stdout or "") if shown else None)
                 raise display.run_error(render(error, self.terms))
 
         if deferred:
@@ -236,7 +245,7 @@ class Machine:
             # element does not.
             opts = opts.merge(pulumi.ResourceOptions(replace_on_changes=["triggers"]))
         is_copied = partial(self.reruns.is_copied, name, source, path)
-        opts = self._after_connection(opts, lambda: is_copied().apply(lambda stays: not stays))
+        opts = self._wait_for_connection(opts, lambda: is_copied().apply(lambda stays: not stays))
         kept = self.reruns.login_of_copy(name, source, path)
         return transport.upload(
             name,
@@ -244,16 +253,16 @@ class Machine:
             source=source,
             path=path,
             triggers=triggers,
-            opts=opts.merge(lost_connections.explained(name, self.address, self.login.port)),
+            opts=opts.merge(lost_connections.explain_on_error(name, self.address, self.login.port)),
         )
 
     def freeze_copy(self, name: str, opts: pulumi.ResourceOptions) -> pulumi.CustomResource:
         """Register a copy that is in the state already, with `opts` that ignore all changes."""
-        opts = self._after_connection(opts, lambda: pulumi.Output.from_input(False))
+        opts = self._wait_for_connection(opts, lambda: pulumi.Output.from_input(False))
         return transport.frozen_upload(name, self.login, opts)
 
 
-def persisted_value(
+def persist_value(
     name: str,
     value: pulumi.Input[Any],
     *,
@@ -266,7 +275,7 @@ def persisted_value(
     the value is secret. Without `permanent`, the Stash takes the value of this run instead.
 
     Later runs pass the recorded value, which has no dependencies. So that the Stash does not change
-    then, pass an Output through `ordering.awaited` first.
+    then, pass an Output through `ordering.without_dependencies` first.
     """
     # Updating a Stash keeps its output; only a replacement takes the new value.
     changes = (

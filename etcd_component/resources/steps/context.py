@@ -11,7 +11,7 @@ from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.engine.transport import FormatRecord
 from etcd_component.resources.review.result import PatroniBaseline
 from etcd_component.resources.steps.client_certificates import ClientCertificates
-from etcd_component.resources.steps.commands import persisted_value
+from etcd_component.resources.steps.commands import persist_value
 from etcd_component.resources.steps.pki import Pki
 from etcd_component.resources.steps.root_password import RootCredentials
 
@@ -58,6 +58,6 @@ class ClusterContext:
         *,
         permanent: bool = True,
     ) -> pulumi.Stash:
-        """Register a Stash that keeps a fact about the cluster; see `persisted_value`."""
+        """Register a Stash that keeps a fact about the cluster; see `persist_value`."""
         name = resource_names.record(self.cluster.name, kind)
-        return persisted_value(name, value, permanent=permanent, opts=opts)
+        return persist_value(name, value, permanent=permanent, opts=opts)

@@ -5,7 +5,7 @@ from dataclasses import astuple
 import pulumi
 
 from etcd_component.resources.engine import ordering
-from etcd_component.resources.steps.commands import persisted_value
+from etcd_component.resources.steps.commands import persist_value
 from etcd_component.resources.steps.context import ClusterContext
 
 
@@ -17,7 +17,7 @@ def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi
     """
     plan, cluster = context.plan, context.cluster
     stashes = [
-        persisted_value(each.stash_name(cluster.name), [*astuple(each)], opts=opts)
+        persist_value(each.stash_name(cluster.name), [*astuple(each)], opts=opts)
         for each in plan.fencing.left_behind
     ]
     if plan.restore_number:

@@ -36,7 +36,7 @@ class HeldAccess:
         """Return the users that lack their new password, or all users if authentication is off."""
         if not passwords:
             return set()
-        return {*self._on_a_voter("outdated-logins", passwords).document["outdated"]}
+        return {*self._call_any_voter("outdated-logins", passwords).document["outdated"]}
 
     def admit_interim(self, passwords: Mapping[str, str]) -> dict[str, str]:
         """Give each user an interim user, and return their names by user.
@@ -45,12 +45,12 @@ class HeldAccess:
         """
         if not passwords:
             return {}
-        return {**self._on_a_voter("interim-users", passwords).document["interim"]}
+        return {**self._call_any_voter("interim-users", passwords).document["interim"]}
 
     def set_passwords(self, passwords: Mapping[str, str]) -> None:
         """Set the new passwords, which invalidates the previous ones. The interim users stay."""
         if passwords:
-            self._on_a_voter("retire", passwords)
+            self._call_any_voter("retire", passwords)
 
     def release(self, ended: Hold, passwords: Mapping[str, str]) -> None:
         """Apply the changes that were deferred by `ended`, a part of the hold.
@@ -65,11 +65,13 @@ class HeldAccess:
             named = {"--interim": ended.users, "--user": users, "--role": roles}
             flags = [word for flag in named for name in named[flag] for word in (flag, name)]
             due = {name: passwords[name] for name in ended.users if name in passwords}
-            self._on_a_voter("retire", due, flags)
+            self._call_any_voter("retire", due, flags)
 
         def fault(member: Instance) -> CallError | None:
             try:
-                self._call(Agent.of(member, self._owner), ["release"], json.dumps(asdict(ended)))
+                self._call(
+                    Agent.from_instance(member, self._owner), ["release"], json.dumps(asdict(ended))
+                )
             except CallError as error:
                 return error
             return None
@@ -77,12 +79,12 @@ class HeldAccess:
         if ended and (errors := [*filter(None, for_each(fault, cluster.present))]):
             raise PartlyReleasedError(calls.summary(errors))
 
-    def _on_a_voter(
+    def _call_any_voter(
         self, command: str, passwords: Mapping[str, str], flags: Sequence[str] = ()
     ) -> CallAnswer:
         off = [] if self._cluster.settings.requires_login else ["--auth-off"]
         stdin = self._logins + "".join(login_line(*each) for each in passwords.items())
-        voters = (Agent.of(each, self._owner) for each in self._cluster.voters)
+        voters = (Agent.from_instance(each, self._owner) for each in self._cluster.voters)
         return calls.first_answer(voters, lambda at: self._call(at, [command, *off, *flags], stdin))
 
     def _call(self, agent: Agent, words: Sequence[str], stdin: str) -> CallAnswer:

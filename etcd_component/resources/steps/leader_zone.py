@@ -30,7 +30,7 @@ from etcd_component.state import results
 
 def configure(plan: ClusterPlan, instances: Iterable[Instance]) -> list[pulumi.Resource]:
     """Tell each node which voters its leader transfers prefer, if a leader's zone is set."""
-    zones = Zones.of(plan.cluster)
+    zones = Zones.from_cluster(plan.cluster)
     voters = (PLACEHOLDER,) if has_placeholder(str(zones)) else plan.zones.preferred_leaders
     commands: list[pulumi.Resource] = []
     for instance in (each for each in instances if not each.steps.model.lost):
@@ -44,7 +44,7 @@ def configure(plan: ClusterPlan, instances: Iterable[Instance]) -> list[pulumi.R
                 steps.machine.run(name, create=None, opts=frozen)
         elif is_due(plan.cluster, steps.model):
             flags = (("--voter", each) for each in voters)
-            commands.append(services.step(steps, LEADER_ZONE, *flags, opts=opts))
+            commands.append(services.register_step(steps, LEADER_ZONE, *flags, opts=opts))
     return commands
 
 
@@ -56,7 +56,9 @@ def with_leader_placed(
     Pulumi deletes resources later, so a member that leaves is not the leader by then.
     """
     cluster = context.cluster
-    voters = Zones.of(cluster).preferred(each.name for each in cluster.voters if not each.is_absent)
+    voters = Zones.from_cluster(cluster).preferred_leaders(
+        each.name for each in cluster.voters if not each.is_absent
+    )
     if not voters or pulumi.runtime.is_dry_run() or sdk.is_mocked():
         return steps
     line = run.current().invoked.line
@@ -64,7 +66,7 @@ def with_leader_placed(
         return steps
 
     async def place() -> Sequence[pulumi.Resource]:
-        failed = await ordering.unfinished(steps).future()
+        failed = await ordering.find_unfinished(steps).future()
         owner, logins = await context.owner.future(), await context.root.logins.future()
         if failed or not (owner and logins):
             return steps
@@ -72,18 +74,18 @@ def with_leader_placed(
         # With a saved plan or --expect-no-changes, transfer only if a step has run. Pulumi does not
         # see the transfer, and would report that the cluster is unchanged.
         if any(ran) or not line.limits_changes:
-            await _place_and_report(cluster, voters, owner, logins)
+            await _transfer_and_report(cluster, voters, owner, logins)
         return steps
 
     return pulumi.Output.from_input(place())
 
 
-async def _place_and_report(
+async def _transfer_and_report(
     cluster: Cluster, voters: Sequence[str], owner: str, logins: str
 ) -> None:
     zone = cluster.settings.leader_zone
     try:
-        leader = await asyncio.to_thread(_place, cluster, voters, owner, logins)
+        leader = await asyncio.to_thread(_transfer_leader, cluster, voters, owner, logins)
     except InspectionError as error:
         run.current().has_acted = True
         warning = Text(
@@ -100,13 +102,13 @@ async def _place_and_report(
             display.summary(f"Cluster {cluster.name}: {leader} in zone {zone} took over as leader.")
 
 
-def _place(cluster: Cluster, voters: Sequence[str], owner: str, logins: str) -> str:
+def _transfer_leader(cluster: Cluster, voters: Sequence[str], owner: str, logins: str) -> str:
     """Transfer the leadership to one of `voters`, and return the new leader.
 
     Return an empty string if one of `voters` already leads. Raises InspectionError.
     """
     options = [word for name in voters for word in ("--voter", name)]
-    agents = (Agent.of(each, owner) for each in cluster.voters if each.name in voters)
+    agents = (Agent.from_instance(each, owner) for each in cluster.voters if each.name in voters)
     answer = calls.first_answer(agents, lambda at: at.call("place-leader", *options, stdin=logins))
     node_warnings.show(run.current(), f"{answer.agent.name}-place-leader", answer.output)
     result = results.decode(answer.output)

@@ -13,7 +13,7 @@ from etcd_component.plan.monitor.types import DeclaredMonitor
 from etcd_component.remote_agent import agent_file
 from etcd_component.render import MONITOR_PROGRAM, fingerprint
 from etcd_component.resources.engine import ordering, random_values, transport
-from etcd_component.resources.engine.placeholders import masked
+from etcd_component.resources.engine.placeholders import mask
 from etcd_component.resources.engine.rerun_triggers import Scripts
 from etcd_component.resources.steps import agent_delivery, pki
 from etcd_component.resources.steps.cluster_resources import ClusterResources
@@ -61,9 +61,9 @@ class MonitorResources:
 
         self._create_credentials(resource_names.MONITOR)
         monitored = [MonitoredCluster.from_model(cluster.model, "", "", "") for cluster in clusters]
-        config = _complete(plan.files)
-        dashboards = _complete(bundle.vmui_dashboards(monitored))
-        claimed = self._child([self._claim_node()])
+        config = _join_files(plan.files)
+        dashboards = _join_files(bundle.vmui_dashboards(monitored))
+        claimed = self._child_options([self._claim_node()])
         # Hide the diff, because the dashboards are thousands of lines of JSON.
         hidden = claimed.merge(pulumi.ResourceOptions(hide_diffs=["stdin"]))
         installed = [
@@ -75,7 +75,7 @@ class MonitorResources:
         ]
         self._serve(config, installed)
 
-    def _child(self, after: Sequence[pulumi.Resource]) -> pulumi.ResourceOptions:
+    def _child_options(self, after: Sequence[pulumi.Resource]) -> pulumi.ResourceOptions:
         return pulumi.ResourceOptions(parent=self._parent, depends_on=list(after)).merge(
             self._frozen
         )
@@ -89,7 +89,7 @@ class MonitorResources:
         self._own_secrets: dict[str, pulumi.Input[str]] = {}
         if not self._model.is_local:
             stash = random_values.stash(f"{name}-password", random_values.password, child)
-            ca, certificate, key = pki.listener(self._plan, name, self._parent)
+            ca, certificate, key = pki.issue_monitor_certificate(self._plan, name, self._parent)
             self.values = self._model.url, ca, HTTP_USER, stash.output
             self._own_secrets = {
                 "tls/ca.crt": ca,
@@ -108,7 +108,7 @@ class MonitorResources:
         """Run the agent's command `step`, or install the `files` of that kind."""
         command, kind = (step, []) if files is None else ("files", [("--kind", step)])
         create = self._owner.apply(
-            lambda owner: self._machine.agent(command, owner, *kind, *options)
+            lambda owner: self._machine.agent_line(command, owner, *kind, *options)
         )
         name = resource_names.of_step(self._name, step)
         return self._machine.run(name, create=create, stdin=files, opts=opts)
@@ -126,7 +126,7 @@ class MonitorResources:
         removal = ["--remove-data"] if model.rm_data else []
 
         def scripts(path: pulumi.Output[str]) -> Scripts:
-            line = partial(self._machine.through_upload, path, self._owner)
+            line = partial(self._machine.uploaded_agent_line, path, self._owner)
             return Scripts(
                 create=line("claim", agent_file.sha256(), options),
                 delete=line("uninstall", "/etc/etcd-monitor/owner", removal),
@@ -144,7 +144,9 @@ class MonitorResources:
             self._name,
             scripts=scripts,
             ready=self._owner,
-            options=lambda after: ordering.after(steps, self._child([*after, *self._sources])),
+            options=lambda after: ordering.after(
+                steps, self._child_options([*after, *self._sources])
+            ),
             more=pulumi.ResourceOptions(protect=protect or None, aliases=aliases),
             first_address=self._plan.first_address,
         )
@@ -152,7 +154,7 @@ class MonitorResources:
     def _secrets(self) -> pulumi.Output[str]:
         monitored = pulumi.Output.all(*(cluster.monitored for cluster in self._clusters))
         files = pulumi.Output.all(monitored.apply(bundle.certificates), self._own_secrets)
-        return pulumi.Output.secret(files.apply(lambda known: _complete(known[0] | known[1])))
+        return pulumi.Output.secret(files.apply(lambda known: _join_files(known[0] | known[1])))
 
     def _serve(self, config: str, installed: Sequence[pulumi.Resource]) -> None:
         """Start the services, and restart them when the configuration changes.
@@ -166,14 +168,14 @@ class MonitorResources:
         def line(known: Sequence[Any]) -> str:
             owner, text, *pems = known
             options = ("--of", fingerprint(text)), ("--after", fingerprint(*pems))
-            return self._machine.agent("serve", owner, *options)
+            return self._machine.agent_line("serve", owner, *options)
 
-        known = pulumi.Output.all(self._owner, masked(config), *authorities, *certificates)
+        known = pulumi.Output.all(self._owner, mask(config), *authorities, *certificates)
         name = resource_names.of_step(self._name, "serve")
-        self._machine.run(name, create=known.apply(line), opts=self._child(installed))
+        self._machine.run(name, create=known.apply(line), opts=self._child_options(installed))
 
 
-def _complete(files: Mapping[str, str]) -> str:
+def _join_files(files: Mapping[str, str]) -> str:
     """Join the files, with an empty last section `end`.
 
     Without that section the agent refuses the input as truncated.

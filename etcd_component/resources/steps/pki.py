@@ -29,7 +29,7 @@ from etcd_component.plan.pki.types import (
 )
 from etcd_component.render import crl, csr
 from etcd_component.resources.engine import run
-from etcd_component.resources.engine.placeholders import derived, masked
+from etcd_component.resources.engine.placeholders import mask, mask_derived
 from etcd_component.resources.messages import certificate_expiry, display
 from etcd_component.resources.steps import rotation_record
 from etcd_component.shared.pki.certificates import LOGIN_UNIT
@@ -148,7 +148,7 @@ class Pki(pulumi.ComponentResource):
         certificate_expiry.warn_pem(subject, pem, _ROTATE)
         return _Authority(
             pulumi.Output.from_input(pem),
-            None if key is None else pulumi.Output.secret(masked(key)),
+            None if key is None else pulumi.Output.secret(mask(key)),
         )
 
     def _generate(self, ca: GeneratedCa) -> _Authority:
@@ -173,7 +173,7 @@ class Pki(pulumi.ComponentResource):
                 common_name=name, organization=_ORGANISATION, organizational_unit=unit
             ),
             allowed_uses=["cert_signing", "crl_signing", "digital_signature"],
-            validity_period_hours=_hours(ca.validity, _CA, name),
+            validity_period_hours=_validity_hours(ca.validity, _CA, name),
             is_ca_certificate=True,
             set_subject_key_id=True,
             opts=pulumi.ResourceOptions.merge(child, own),
@@ -211,14 +211,14 @@ class Pki(pulumi.ComponentResource):
             )
         )
         names = member and str(member.cert_names)
-        hours = _hours(plan.validity, _LEAF, name)
+        hours = _validity_hours(plan.validity, _LEAF, name)
         certificate = tls.LocallySignedCert(
             name,
             ca_cert_pem=self._signer.certificate,
             ca_private_key_pem=self._signer.key,
-            cert_request_pem=derived(names, request),
+            cert_request_pem=mask_derived(names, request),
             allowed_uses=["client_auth", "digital_signature", *(["server_auth"] if member else [])],
-            validity_period_hours=derived(names, hours),
+            validity_period_hours=mask_derived(names, hours),
             early_renewal_hours=self._settings.cert_renew_days * _HOURS,
             set_subject_key_id=True,
             opts=opts,
@@ -237,7 +237,7 @@ class Pki(pulumi.ComponentResource):
         )
 
 
-def listener(
+def issue_monitor_certificate(
     plan: DeclaredMonitor, name: str, parent: pulumi.Resource
 ) -> Sequence[pulumi.Output[str]]:
     """Generate the monitor's own CA. Return it, the server's certificate and its key in PEM."""
@@ -250,7 +250,7 @@ def listener(
             common_name="etcd-monitor-ca", organization=_ORGANISATION
         ),
         allowed_uses=["cert_signing", "digital_signature"],
-        validity_period_hours=_hours(plan.ca_validity, _CA, f"{name}-ca"),
+        validity_period_hours=_validity_hours(plan.ca_validity, _CA, f"{name}-ca"),
         is_ca_certificate=True,
         set_subject_key_id=True,
         opts=child,
@@ -270,7 +270,7 @@ def listener(
         ca_private_key_pem=authority.private_key_pem,
         cert_request_pem=request.cert_request_pem,
         allowed_uses=["digital_signature", "server_auth"],
-        validity_period_hours=_hours(plan.certificate_validity, _LEAF, name),
+        validity_period_hours=_validity_hours(plan.certificate_validity, _LEAF, name),
         early_renewal_hours=_MONITOR_RENEW_DAYS * _HOURS,
         set_subject_key_id=True,
         opts=child,
@@ -295,7 +295,7 @@ def _former_files(plan: FormerFilesPlan) -> object:
     return {name: asdict(files) for name, files in plan.by_client.items()}
 
 
-def _hours(validity: Validity, kind: str, name: str) -> int:
+def _validity_hours(validity: Validity, kind: str, name: str) -> int:
     """Return the planned validity, or a different one if a saved plan expects a new certificate.
 
     If a certificate's names were unknown in the saved plan, its validity was unknown too. The
@@ -322,7 +322,7 @@ def _require_not_revoked(
 
 
 def _crl(ca_cert: str, ca_key: str, serials: Sequence[str]) -> str:
-    signed = crl.signed(ca_cert, ca_key, (int(serial, 16) for serial in serials))
+    signed = crl.sign(ca_cert, ca_key, (int(serial, 16) for serial in serials))
     return base64.b64encode(signed).decode()
 
 

@@ -20,7 +20,7 @@ from etcd_component.model.resource_names import RESTORE_STEPS, Step
 from etcd_component.plan.types import ClusterPlan, RestorePlan
 from etcd_component.remote_agent.command_line import DIRECTORY
 from etcd_component.render import access, root_certificate
-from etcd_component.render.backup import settings, stores
+from etcd_component.render.backup import settings, store_arguments
 from etcd_component.resources.engine import ordering
 from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.steps import restore_readings
@@ -65,7 +65,7 @@ def register(
     # Wait for `ready` too, because `restore-prepare` deletes the Patroni keys that were passed to
     # the seed. In a repeated attempt the other members have already stopped, so after `stopped`
     # alone the keys would arrive before that deletion.
-    passed = restore_readings.passed_on(
+    passed = restore_readings.pass_to_seed(
         context, first.steps.model, wanted.number, [*ready, *stopped]
     )
     logins = pulumi.Output.all(root.logins, passed).apply(lambda known: known[0])
@@ -120,7 +120,7 @@ def _prepare(
     else:
         source.append(("--source", restore.begun_source or wanted.backup or wanted.kept))
         backup = cluster.settings.backup
-        secrets["targets"] = stores(backup, cluster.settings) if backup else {}
+        secrets["targets"] = store_arguments(backup, cluster.settings) if backup else {}
 
     # The document is secret, because the password is.
     def document(password: str, key: str, now: int, of_users: Mapping[str, str]) -> str:

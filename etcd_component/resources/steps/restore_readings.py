@@ -20,7 +20,7 @@ from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.shared.io.parallel import for_each
 
 
-def passed_on(
+def pass_to_seed(
     context: ClusterContext, seed: Instance, number: int, after: Sequence[pulumi.Resource]
 ) -> pulumi.Output[None]:
     """Pass the keys to the seed after `after`, and return an Output that resolves then.
@@ -33,7 +33,7 @@ def passed_on(
     async def pass_on() -> None:
         if not others or pulumi.runtime.is_dry_run() or sdk.is_mocked():
             return
-        failed, owner = await ordering.unfinished(after).future(), await context.owner.future()
+        failed, owner = await ordering.find_unfinished(after).future(), await context.owner.future()
         if failed or not owner:
             return
         for fault in await asyncio.to_thread(transfer, others, seed, owner, number):
@@ -56,14 +56,20 @@ def transfer(others: Sequence[Instance], seed: Instance, owner: str, number: int
 
     def read(instance: Instance) -> object:
         try:
-            return Agent.of(instance, owner).call("restore-read", *options).document["reading"]
+            return (
+                Agent.from_instance(instance, owner)
+                .call("restore-read", *options)
+                .document["reading"]
+            )
         except CallError as error:
             faults.append(error.named)
             return None
 
     readings = [each for each in for_each(read, others) if each]
     try:
-        Agent.of(seed, owner).call("restore-receive", *options, stdin=json.dumps(readings))
+        Agent.from_instance(seed, owner).call(
+            "restore-receive", *options, stdin=json.dumps(readings)
+        )
     except CallError as error:
         faults.append(error.named)
     return faults

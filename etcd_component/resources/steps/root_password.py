@@ -11,8 +11,8 @@ import pulumi
 from etcd_component.model import ROOT, Cluster, resource_names
 from etcd_component.plan.access.types import RootPasswordPlan
 from etcd_component.resources.engine import ordering, random_values
-from etcd_component.resources.guards.root_password_guard import checked_passwords
-from etcd_component.resources.steps.commands import persisted_value
+from etcd_component.resources.guards.root_password_guard import check_passwords
+from etcd_component.resources.steps.commands import persist_value
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,28 +48,28 @@ def root_credentials(
     begun = owner if plan.is_first else ""
     given = settings.root_password
     if given and plan.is_corrected:
-        current = persisted_value(name, _record(given, owner), permanent=False, opts=opts)
+        current = persist_value(name, _record(given, owner), permanent=False, opts=opts)
     elif given:
-        current = persisted_value(name, _record(given, begun), opts=protected)
+        current = persist_value(name, _record(given, begun), opts=protected)
     else:
         current = random_values.stash(
             name, lambda random: _record(random_values.password(random), begun), protected
         )
     if plan.releases_next:
         abandoned = resource_names.root_password(cluster.name, number + 1)
-        persisted_value(abandoned, _record(""), opts=opts)
+        persist_value(abandoned, _record(""), opts=opts)
     before: pulumi.Input[dict[str, str]] = {}
     if number > 1:
         # If the previous generation's Stash is created only now, it is empty, because root never
         # had that password.
-        before = persisted_value(
+        before = persist_value(
             resource_names.root_password(cluster.name, number - 1),
             _record(""),
             opts=opts,
         ).output
     is_recorded = plan.is_recorded or not pulumi.runtime.is_dry_run()
     passwords = pulumi.Output.all(current.output, before, owner).apply(
-        lambda known: checked_passwords(cluster, *known, is_recorded=is_recorded)
+        lambda known: check_passwords(cluster, *known, is_recorded=is_recorded)
     )
     return RootCredentials(
         passwords.apply(lambda known: known[0]),
@@ -85,7 +85,7 @@ def _record(
 
     `begun` is the stack's ID if the cluster was created with this generation, and otherwise empty.
     """
-    begun = ordering.awaited(pulumi.Output.from_input(begun))
+    begun = ordering.without_dependencies(pulumi.Output.from_input(begun))
     return {"password": pulumi.Output.secret(password), "begun": begun}
 
 

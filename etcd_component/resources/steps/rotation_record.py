@@ -23,10 +23,13 @@ def outputs(plan: DeliveryPlan, rotations: pulumi.Input[CredentialRotations]) ->
         return dict.fromkeys(("handovers", "held_passwords"), pulumi.UNKNOWN)
     known = pulumi.Output.from_input(rotations)
     passwords = known.apply(lambda it: {each.client: [*each.passwords] for each in it.unfinished})
-    return {"handovers": known.apply(_public), "held_passwords": pulumi.Output.secret(passwords)}
+    return {
+        "handovers": known.apply(_without_passwords),
+        "held_passwords": pulumi.Output.secret(passwords),
+    }
 
 
-def _public(rotations: CredentialRotations) -> dict[str, Any]:
+def _without_passwords(rotations: CredentialRotations) -> dict[str, Any]:
     unfinished = [
         {
             "client": each.client,

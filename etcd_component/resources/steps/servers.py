@@ -61,7 +61,7 @@ class Servers:
             {stored_servers.OUTPUT: pulumi.Output.from_input(self._record())}
         )
 
-    async def resolved(self) -> dict[str, Delivery]:
+    async def await_deliveries(self) -> dict[str, Delivery]:
         """Return the deliveries by client. A delivery with an unknown host is incomplete.
 
         The Outputs in `hosts` may depend on the cluster's own outputs, which therefore must not
@@ -84,7 +84,7 @@ class Servers:
             return deliveries
         # Wait for the cluster's dependencies, which may set up the logins.
         await component.urn.future()
-        return await asyncio.to_thread(self._settled, deliveries)
+        return await asyncio.to_thread(self._complete_logins, deliveries)
 
     def _without_clashes(self, deliveries: dict[str, Delivery]) -> dict[str, Delivery]:
         """Omit, with a warning, each server from an Output whose files clash with other files.
@@ -95,7 +95,7 @@ class Servers:
         cluster = replace(self._cluster, settings=settings.with_deliveries(deliveries))
         declarations = self._run.state(Declarations)
         declarations.set_model(cluster)
-        for clash in delivery_clashes.of_cluster(cluster, declarations.models):
+        for clash in delivery_clashes.find(cluster, declarations.models):
             if not settings.deliveries[clash.client].is_complete:
                 display.warn(
                     f"{clash.client} gets no files: " + clash.problem + ". Fix: " + clash.fix
@@ -105,7 +105,7 @@ class Servers:
                 deliveries[clash.client] = replace(delivery, servers=others, is_complete=False)
         return deliveries
 
-    def _settled(self, deliveries: Mapping[str, Delivery]) -> dict[str, Delivery]:
+    def _complete_logins(self, deliveries: Mapping[str, Delivery]) -> dict[str, Delivery]:
         declared = self._cluster.settings.deliveries
         recorded = [server for each in self._recorded.values() for server in each.servers]
         known = [*(each.node for each in self._cluster.present), *recorded]
@@ -119,7 +119,7 @@ class Servers:
             if may_boot:
                 display.progress(f"waiting for the new server {server.address}")
             logins = (each.login for each in known)
-            return server_logins.settled(server, logins, directory, stop, may_boot=may_boot)
+            return server_logins.resolve_keys(server, logins, directory, stop, may_boot=may_boot)
 
         servers = [*{server for each in deliveries.values() for server in each.servers}]
         with self._run.key_directory("etcd-servers-") as directory:
@@ -127,7 +127,7 @@ class Servers:
         return {name: each.with_each_server(found.__getitem__) for name, each in deliveries.items()}
 
     async def _record(self) -> object:
-        deliveries = await self.resolved()
+        deliveries = await self.await_deliveries()
         if pulumi.runtime.is_dry_run():
             # The update may learn host keys, so a saved plan must leave the record unknown.
             return pulumi.UNKNOWN
@@ -135,4 +135,4 @@ class Servers:
             name: each.assuming(self._recorded.get(name)) for name, each in deliveries.items()
         }
         lasting = record if self._connects or sdk.is_mocked() else self._recorded
-        return pulumi.Output.secret(stored_servers.encoded(lasting, self._cluster.terms))
+        return pulumi.Output.secret(stored_servers.encode(lasting, self._cluster.terms))

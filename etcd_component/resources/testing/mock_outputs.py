@@ -39,7 +39,7 @@ def install() -> None:
         response = context.copy().run(register, request)
         if request.custom and resource_types.PACKAGE in request.parent:
             inputs = MessageToDict(request.object)
-            outputs = of_resource(request.type, inputs, is_preview=is_preview)
+            outputs = for_resource(request.type, inputs, is_preview=is_preview)
             response.id = outputs.pop("id", "" if is_preview else request.name)
             response.object.Clear()
             response.object.update(inputs | outputs)
@@ -48,13 +48,13 @@ def install() -> None:
     vars(monitor).update({__name__: True, "RegisterResource": completed})
 
 
-def of_resource(kind: str, inputs: Mapping[str, Any], *, is_preview: bool) -> dict[str, Any]:
+def for_resource(kind: str, inputs: Mapping[str, Any], *, is_preview: bool) -> dict[str, Any]:
     """Return the outputs of a new resource besides its inputs, or none for other providers."""
     if kind == resource_types.STASH:
         return {"output": inputs.get("input")}
     if is_preview:
         return {}
-    inputs = unwrapped(inputs)
+    inputs = unwrap_secrets(inputs)
     if steps.kind_of({"type": kind, "inputs": inputs}) is steps.StepKind.COMMAND:
         return {"stdout": mock_run.output(inputs) if inputs.get("create") else "", "stderr": ""}
     if kind == resource_types.LOCAL_COMMAND:
@@ -69,9 +69,9 @@ def of_resource(kind: str, inputs: Mapping[str, Any], *, is_preview: bool) -> di
     return makers[kind](inputs) if kind in makers else {}
 
 
-def unwrapped(value: Any) -> Any:
+def unwrap_secrets(value: Any) -> Any:
     """Return a value that the mocks received, with its secrets as plain values."""
-    return replace_secrets(value, lambda secret: unwrapped(secret.get("value")))
+    return replace_secrets(value, lambda secret: unwrap_secrets(secret.get("value")))
 
 
 def _key(_: Mapping[str, Any]) -> dict[str, Any]:
@@ -102,7 +102,7 @@ def _request(inputs: Mapping[str, Any]) -> Any:
     ]
     if names:
         builder = builder.add_extension(x509.SubjectAlternativeName(names), critical=False)
-    return _signed(builder, inputs["privateKeyPem"])
+    return _sign(builder, inputs["privateKeyPem"])
 
 
 def _certificate(inputs: Mapping[str, Any]) -> dict[str, Any]:
@@ -121,11 +121,11 @@ def _certificate(inputs: Mapping[str, Any]) -> dict[str, Any]:
         end,
         [*request.extensions],
     ).add_extension(constraints, critical=True)
-    certificate = _signed(builder, inputs.get("caPrivateKeyPem") or inputs["privateKeyPem"])
+    certificate = _sign(builder, inputs.get("caPrivateKeyPem") or inputs["privateKeyPem"])
     return {"id": str(serial), "certPem": _pem(certificate), "validityEndTime": end.isoformat()}
 
 
-def _signed(builder: Any, key_pem: str) -> Any:
+def _sign(builder: Any, key_pem: str) -> Any:
     key = serialization.load_pem_private_key(key_pem.encode(), password=None)
     return builder.sign(
         key, None if isinstance(key, ed25519.Ed25519PrivateKey) else hashes.SHA256()

@@ -12,7 +12,7 @@ from pulumi.runtime import MockCallArgs, MockResourceArgs, Mocks
 
 from etcd_component.debug_log.errors import ignoring
 from etcd_component.model import resource_types
-from etcd_component.resources.engine.run import one_run
+from etcd_component.resources.engine.run import share_mocked_run
 from etcd_component.resources.testing import mock_outputs
 
 
@@ -61,7 +61,7 @@ class EtcdMocks(Mocks):
         Returns:
             The resource's ID and outputs.
         """
-        inputs = mock_outputs.unwrapped(args.inputs)
+        inputs = mock_outputs.unwrap_secrets(args.inputs)
         self.resources.append(MockedResource(args.typ, args.name, inputs))
         outputs = dict(args.inputs)
         # Do not guess the output of the program's own Commands.
@@ -69,7 +69,7 @@ class EtcdMocks(Mocks):
             is_preview = pulumi.runtime.is_dry_run()
             # `others` may have answered with a key that cannot sign.
             with ignoring(ValueError):
-                outputs |= mock_outputs.of_resource(args.typ, args.inputs, is_preview=is_preview)
+                outputs |= mock_outputs.for_resource(args.typ, args.inputs, is_preview=is_preview)
         if self._others:
             id_, theirs = self._others.new_resource(args)
             outputs |= {**theirs, "id": id_}
@@ -146,7 +146,7 @@ class EtcdMocks(Mocks):
                 raise
             return resolve()
 
-        with one_run():
+        with share_mocked_run():
             pulumi.runtime.test(whole)()  # type: ignore[no-untyped-call]
         return exports
 

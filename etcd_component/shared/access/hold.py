@@ -56,7 +56,7 @@ class Hold:
         """Return whether `name` is a held user, or the interim user of a held user."""
         return lasting_user(name) in self.users
 
-    def among(self, present: Names) -> Names:
+    def select_held(self, present: Names) -> Names:
         """Return the users and roles in `present` that are held."""
         roles = (name for name in present.roles if name in self.roles)
         return Names(tuple(filter(self.keeps_user, present.users)), tuple(roles))

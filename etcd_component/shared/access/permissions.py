@@ -27,7 +27,7 @@ class RangePermission:
     end: str = ""
 
     @classmethod
-    def of(cls, access: str, key: bytes, end: bytes = b"") -> RangePermission:
+    def from_bytes(cls, access: str, key: bytes, end: bytes = b"") -> RangePermission:
         """Build a permission from a range in bytes, as etcd's API gives it."""
         return cls(access, *(each.decode(errors="surrogateescape") for each in (key, end)))
 
@@ -40,12 +40,12 @@ class RangePermission:
     def described_span(self) -> str:
         """The range as text for messages."""
         key, end = self.span
-        first = _readable(key)
+        first = _format_key(key)
         if not end:
             return first
         if end == NO_END:
             return f"every key from {first}" if first else "every key"
-        return f"{first}..." if end == prefix_end(key) else f"{first} to {_readable(end)}"
+        return f"{first}..." if end == prefix_end(key) else f"{first} to {_format_key(end)}"
 
     def __str__(self) -> str:
         return f"{self.access} on {self.described_span}"
@@ -60,13 +60,13 @@ class RangePermission:
         return {"permType": self.access.upper(), **self.span_as_json()}
 
 
-def desired(grants: Iterable[RangePermission]) -> list[RangePermission]:
+def merge_grants(grants: Iterable[RangePermission]) -> list[RangePermission]:
     """Merge the grants into one permission for each range, which is all that etcd stores."""
     accesses: dict[tuple[bytes, bytes], str] = {}
     for grant in grants:
         is_same = accesses.get(grant.span, grant.access) == grant.access
         accesses[grant.span] = grant.access if is_same else "readwrite"
-    return [RangePermission.of(access, *span) for span, access in accesses.items()]
+    return [RangePermission.from_bytes(access, *span) for span, access in accesses.items()]
 
 
 def covers(rights: Iterable[RangePermission], access: str, first: bytes, end: bytes) -> bool:
@@ -87,10 +87,10 @@ def parse_permissions(answer: Mapping[str, Any]) -> list[RangePermission]:
     """
     try:
         return [
-            RangePermission.of(
+            RangePermission.from_bytes(
                 str(record.get("permType") or "READ").lower(),
-                _decoded(record.get("key")),
-                _decoded(record.get("range_end")),
+                _from_base64(record.get("key")),
+                _from_base64(record.get("range_end")),
             )
             for record in answer.get("perm") or ()
         ]
@@ -98,9 +98,9 @@ def parse_permissions(answer: Mapping[str, Any]) -> list[RangePermission]:
         raise UnexpectedAnswer("the permissions cannot be read") from None
 
 
-def _decoded(text: str | None) -> bytes:
+def _from_base64(text: str | None) -> bytes:
     return base64.b64decode(text or "", validate=True)
 
 
-def _readable(key: bytes) -> str:
+def _format_key(key: bytes) -> str:
     return key.replace(b"\0", b"").decode(errors="backslashreplace")

@@ -14,12 +14,12 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Edit, EditKind, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text, aside, either
 from etcd_component.etcd_api import minors
-from etcd_component.etcd_api.versions import minor_of, older
+from etcd_component.etcd_api.versions import is_older, minor_of
 from etcd_component.shared.adoption import adoption_access, adoption_services, adoption_ways
 from etcd_component.shared.adoption.adoption_release import can_switch
 from etcd_component.shared.adoption.adoption_ways import MOVE
 from etcd_component.shared.adoption.found import Found, Wanted, certificates_in
-from etcd_component.shared.machine.dependent_units import BINDS_TO, REQUISITE, running_with
+from etcd_component.shared.machine.dependent_units import BINDS_TO, REQUISITE, select_running
 from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.machine.service import SERVICE_USER
@@ -51,7 +51,7 @@ def endpoint(url: str) -> tuple[str, int]:
         return host, port
 
 
-def listener(url: str) -> tuple[str, int]:
+def bind_address(url: str) -> tuple[str, int]:
     """Return the address and the port that etcd binds to for a URL."""
     host, port = endpoint(url)
     return "127.0.0.1" if host == "localhost" else host, port
@@ -76,7 +76,7 @@ def choose(running: Sequence[Found], wanted: Wanted) -> Found | MachineFinding:
     at_port = [each for each in candidates if port in {endpoint(url)[1] for url in each.peer_urls}]
     if at_port or len(candidates) == 1:
         chosen = max(at_port or candidates, key=lambda found: bool(found.unit))
-        return _taken_unit(running, chosen, wanted) or chosen
+        return _find_unit_conflict(running, chosen, wanted) or chosen
     names = ", ".join(f"{found.name} at {','.join(found.peer_urls)}" for found in candidates)
     return MachineFinding(
         Coded(
@@ -93,7 +93,9 @@ def choose(running: Sequence[Found], wanted: Wanted) -> Found | MachineFinding:
     )
 
 
-def _taken_unit(running: Sequence[Found], chosen: Found, wanted: Wanted) -> MachineFinding | None:
+def _find_unit_conflict(
+    running: Sequence[Found], chosen: Found, wanted: Wanted
+) -> MachineFinding | None:
     """Return a finding if another etcd runs under the unit name that the adoption needs.
 
     The adoption would replace that unit, and so stop a member of another cluster.
@@ -150,16 +152,21 @@ def obstacles(found: Found) -> list[MachineFinding]:
             unit=found.unit,
             why=found.unreadable,
         )
-        return [MachineFinding(problem, adoption_ways.plain_settings())]
+        return [MachineFinding(problem, adoption_ways.simplify_settings())]
     # Skip the checks that need the API if the release or TLS is an obstacle: the API was then not
     # queried, or answers differently.
-    basic = [*_release(found), *(list(_transport(found)) or _authorities(found))]
-    return [*basic, *_layout(found), *_further_urls(found), *(() if basic else _cluster(found))]
+    basic = [*_release_obstacles(found), *(list(_tls_obstacles(found)) or _ca_obstacles(found))]
+    return [
+        *basic,
+        *_layout_obstacles(found),
+        *_extra_url_obstacles(found),
+        *(() if basic else _cluster_obstacles(found)),
+    ]
 
 
-def _release(found: Found) -> Iterator[MachineFinding]:
+def _release_obstacles(found: Found) -> Iterator[MachineFinding]:
     oldest = minors.SUPPORTED.get(minor_of(found.version), minors.OLDEST).adoptable_from
-    if found.version and older(found.version, oldest):
+    if found.version and is_older(found.version, oldest):
         yield MachineFinding(
             Coded(
                 "adopt-version-too-old",
@@ -169,7 +176,7 @@ def _release(found: Found) -> Iterator[MachineFinding]:
             ),
             MOVE,
         )
-    elif older(minors.NEWEST.name, minor_of(found.version)) or "-" in found.version:
+    elif is_older(minors.NEWEST.name, minor_of(found.version)) or "-" in found.version:
         yield MachineFinding(
             Coded(
                 "adopt-version-unsupported",
@@ -180,7 +187,7 @@ def _release(found: Found) -> Iterator[MachineFinding]:
         )
 
 
-def _transport(found: Found) -> Iterator[MachineFinding]:
+def _tls_obstacles(found: Found) -> Iterator[MachineFinding]:
     for kind, port in (("client", found.client), ("peer", found.peer)):
         plain = [url for url in port.listens if not _has_tls(url)]
         if len(plain) == len(port.listens):
@@ -221,7 +228,7 @@ def _has_tls(url: str) -> bool:
     return url.startswith("https://")
 
 
-def _authorities(found: Found) -> Iterator[MachineFinding]:
+def _ca_obstacles(found: Found) -> Iterator[MachineFinding]:
     client_cas, peer_cas = map(certificates_in, (found.client.ca_pem, found.peer.ca_pem))
     if {*client_cas} != {*peer_cas}:
         # The two CAs cannot be merged: if both ports trusted both, any client could act as a
@@ -238,7 +245,7 @@ def _authorities(found: Found) -> Iterator[MachineFinding]:
         )
 
 
-def _layout(found: Found) -> Iterator[MachineFinding]:
+def _layout_obstacles(found: Found) -> Iterator[MachineFinding]:
     settings, usual = found.settings, f"{found.data_dir}/member/wal"
     if posixpath.normpath(settings.get("wal-dir", usual)) != usual:
         yield MachineFinding(
@@ -273,7 +280,7 @@ def _layout(found: Found) -> Iterator[MachineFinding]:
         )
 
 
-def _further_urls(found: Found) -> Iterator[MachineFinding]:
+def _extra_url_obstacles(found: Found) -> Iterator[MachineFinding]:
     if http := found.settings.get("listen-client-http-urls"):
         # The clients of that URL cannot switch to the client port before the adoption, because that
         # port serves no HTTP while this flag is set.
@@ -303,18 +310,18 @@ def _further_urls(found: Found) -> Iterator[MachineFinding]:
             )
 
 
-def _cluster(found: Found) -> Iterator[MachineFinding]:
+def _cluster_obstacles(found: Found) -> Iterator[MachineFinding]:
     # A NOSPACE alarm does not block the adoption of a member that this package installed. Its root
     # password may be lost, so the adoption itself resets the password and frees space; see
-    # `_quota`.
+    # `_quota_mismatches`.
     alarm = {Trouble.NOSPACE_HISTORY} if found.is_full and not found.installed else ()
     # Before the adoption no stack has root's login. The table of operations treats that like a lost
     # state.
-    decision = table.in_trouble(Operation.ADOPTION, {Trouble.LOST_STATE, *alarm})
+    decision = table.decide_in_trouble(Operation.ADOPTION, {Trouble.LOST_STATE, *alarm})
     if decision.is_refused:
         yield MachineFinding(
             Coded(decision.rule, "the member is unhealthy: {why}", why=found.unhealthy),
-            decision.named(decision.remedy),
+            decision.append_rule(decision.remedy),
         )
     elif found.unhealthy or not found.cluster_id:
         yield MachineFinding(
@@ -340,7 +347,7 @@ def _cluster(found: Found) -> Iterator[MachineFinding]:
     minor = minor_of(found.cluster_version)
     if not found.installed and minor not in {"", minor_of(found.version)}:
         # etcd does not support a rolling upgrade from 3.4 with authentication on.
-        is_too_old = older(minor, minors.OLDEST.name)
+        is_too_old = is_older(minor, minors.OLDEST.name)
         yield MachineFinding(
             Coded(
                 "adopt-during-upgrade",
@@ -350,7 +357,7 @@ def _cluster(found: Found) -> Iterator[MachineFinding]:
             ),
             MOVE if is_too_old else adoption_ways.finish_upgrade(found.version),
         )
-    if found.is_on("enable-v2") and minors.like(minor_of(found.version)).has_api_v2:
+    if found.is_on("enable-v2") and minors.record_or_newest(minor_of(found.version)).has_api_v2:
         # Turning enable-v2 off is not enough: etcd 3.6 panics at the v2 entries that stay in the
         # WAL.
         yield MachineFinding(
@@ -364,7 +371,7 @@ def _cluster(found: Found) -> Iterator[MachineFinding]:
                 "clients may log in by the name of their certificate (client-cert-auth), and would"
                 " be refused",
             ),
-            adoption_ways.passwords(),
+            adoption_ways.switch_to_passwords(),
         )
     elif found.access.problem:
         yield MachineFinding(
@@ -373,7 +380,7 @@ def _cluster(found: Found) -> Iterator[MachineFinding]:
                 "its gRPC gateway does not answer ({problem})",
                 problem=found.access.problem,
             ),
-            adoption_ways.gateway(),
+            adoption_ways.enable_gateway(),
         )
 
 
@@ -404,25 +411,25 @@ def mismatches(found: Found, wanted: Wanted) -> list[MachineFinding]:
         )
         return [MachineFinding(problem, fix)]
     return [
-        *_identity(found, wanted),
-        *_quota(found, wanted),
-        *_addresses(found, wanted),
-        *_listeners(found, wanted),
-        *_certificates(found, wanted),
-        *_admission(found, wanted),
-        *_dependents(found, wanted),
+        *_identity_mismatches(found, wanted),
+        *_quota_mismatches(found, wanted),
+        *_address_mismatches(found, wanted),
+        *_listener_mismatches(found, wanted),
+        *_certificate_mismatches(found, wanted),
+        *_admission_mismatches(found, wanted),
+        *_dependent_mismatches(found, wanted),
         *adoption_access.mismatches(found, wanted),
         *adoption_services.mismatches(found, wanted),
     ]
 
 
-def _dependents(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
+def _dependent_mismatches(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     """Yield a finding for each dependent unit that the adoption would stop or break.
 
     If the unit's name or user changes, the adoption stops and starts etcd instead of restarting it.
     """
     is_renamed = bool(wanted.cluster and Paths(wanted.cluster).unit != found.unit)
-    stopped = running_with(found.dependents, BINDS_TO)
+    stopped = select_running(found.dependents, BINDS_TO)
     for dependent in found.dependents:
         if dependent in stopped and (is_renamed or found.user != SERVICE_USER):
             yield MachineFinding(
@@ -445,7 +452,7 @@ def _dependents(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
             )
 
 
-def _identity(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
+def _identity_mismatches(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     if found.data_dir != wanted.data_dir:
         yield MachineFinding(
             Coded(
@@ -502,7 +509,7 @@ def has_room(found: Found, limit: int) -> bool:
     return quota.fits(found.database_size, limit) and not keeps_alarm
 
 
-def _quota(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
+def _quota_mismatches(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     if wanted.quota and not has_room(found, wanted.quota):
         yield MachineFinding(
             Coded(
@@ -512,11 +519,11 @@ def _quota(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
                 size=found.database_size >> 20,
                 quota=wanted.quota >> 20,
             ),
-            Remedy("set {enough} or more", enough=quota.enough_for(found.database_size)),
+            Remedy("set {enough} or more", enough=quota.propose_edit(found.database_size)),
         )
 
 
-def _addresses(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
+def _address_mismatches(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     own, (address, peer_port) = found.peer_urls[0], endpoint(found.peer_urls[0])
     if own != wanted.peer_url:
         fix = by_hand(
@@ -575,13 +582,13 @@ def _addresses(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
             )
 
 
-def _listeners(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
+def _listener_mismatches(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     if wanted.listens is None:
         return
-    # `_addresses` reports a port that differs.
+    # `_address_mismatches` reports a port that differs.
     ports = {endpoint(url)[1] for url in wanted.listens}
     urls = [url for url in found.client.listens + found.peer.listens if endpoint(url)[1] in ports]
-    if closing := closed(urls, wanted.listens):
+    if closing := find_closed_urls(urls, wanted.listens):
         yield MachineFinding(
             Coded(
                 "adopt-listener-closed",
@@ -594,7 +601,7 @@ def _listeners(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
             ),
         )
     metrics = found.settings.get("listen-metrics-urls", "")
-    if metrics and closed(metrics.split(","), wanted.listens):
+    if metrics and find_closed_urls(metrics.split(","), wanted.listens):
         yield MachineFinding(
             Coded(
                 "adopt-metrics-closed",
@@ -609,16 +616,18 @@ def _listeners(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
         )
 
 
-def closed(before: Iterable[str], after: Iterable[str]) -> list[str]:
+def find_closed_urls(before: Iterable[str], after: Iterable[str]) -> list[str]:
     """Return the URLs in `before` that etcd does not serve once it listens on `after`."""
-    kept = set(map(listener, after))
+    kept = set(map(bind_address, after))
     wide = {port for host, port in kept if host in EVERYWHERE}
-    return [url for url in before if listener(url) not in kept and listener(url)[1] not in wide]
+    return [
+        url for url in before if bind_address(url) not in kept and bind_address(url)[1] not in wide
+    ]
 
 
-def _certificates(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
+def _certificate_mismatches(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     client = found.client
-    if wanted.names is not None and (names := _missing(client.names, wanted.names)):
+    if wanted.names is not None and (names := _find_missing(client.names, wanted.names)):
         yield MachineFinding(
             Coded(
                 "adopt-cert-names-lost",
@@ -628,11 +637,11 @@ def _certificates(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
             Remedy(
                 "add {names} to {cert_names}",
                 cert_names=Edit("etcd_cert_names", EditKind.SET),
-                names=_quoted(names),
+                names=_quote_all(names),
             ),
         )
     trusted = certificates_in(wanted.ca_pem or "")
-    if wanted.ca_pem is not None and _missing(certificates_in(client.ca_pem), trusted):
+    if wanted.ca_pem is not None and _find_missing(certificates_in(client.ca_pem), trusted):
         yield MachineFinding(
             Coded(
                 "adopt-ca-undeclared",
@@ -659,7 +668,7 @@ def _certificates(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
             ),
         )
     revoked = client.revoked + found.peer.revoked
-    if wanted.revoked is not None and (serials := _missing(revoked, wanted.revoked)):
+    if wanted.revoked is not None and (serials := _find_missing(revoked, wanted.revoked)):
         yield MachineFinding(
             Coded(
                 "adopt-revocations-lost", "certificates that it has revoked would be accepted again"
@@ -667,7 +676,7 @@ def _certificates(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
             Remedy(
                 "add {serials} to {revoked}",
                 revoked=Edit("etcd_revoked", EditKind.SET),
-                serials=_quoted(serials),
+                serials=_quote_all(serials),
             ),
         )
     address = endpoint(wanted.peer_url)[0]
@@ -688,7 +697,7 @@ def _certificates(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
         )
 
 
-def _admission(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
+def _admission_mismatches(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     """Yield a finding for each flag with which this member would reject adopted members.
 
     Members are adopted one at a time, so the remaining ones must accept the new certificates.
@@ -706,7 +715,9 @@ def _admission(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
         if allowed and names is not None and not {*allowed.lower().split(",")} & {*names}:
             fix = adoption_ways.delete_setting(flag)
             if flag.endswith("hostname") and not wanted.keeps_certificate:
-                add = Text("add {name} to {etcd_cert_names}", name=_quoted(allowed.split(",")[:1]))
+                add = Text(
+                    "add {name} to {etcd_cert_names}", name=_quote_all(allowed.split(",")[:1])
+                )
                 fix = Remedy("{add}, or {delete}", add=Manual(Action.OTHER, add), delete=aside(fix))
             yield MachineFinding(
                 Coded(
@@ -719,9 +730,9 @@ def _admission(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
             )
 
 
-def _missing(present: Iterable[str], declared: Iterable[str]) -> list[str]:
+def _find_missing(present: Iterable[str], declared: Iterable[str]) -> list[str]:
     return sorted({*present} - {*declared})
 
 
-def _quoted(words: Iterable[str]) -> str:
+def _quote_all(words: Iterable[str]) -> str:
     return ", ".join(f'"{word}"' for word in words)

@@ -52,12 +52,12 @@ def mismatches(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
             Remedy("delete {edit}{later}", edit=Edit("etcd_auth", EditKind.DELETE), later=later),
         )
     if wanted.users is not None:
-        yield from _root(found)
-        yield from _users(found, wanted.users)
-        yield from _rights(found, wanted)
+        yield from _root_mismatches(found)
+        yield from _user_mismatches(found, wanted.users)
+        yield from _permission_mismatches(found, wanted)
 
 
-def _root(found: Found) -> Iterator[MachineFinding]:
+def _root_mismatches(found: Found) -> Iterator[MachineFinding]:
     access, fix = (
         found.access,
         Remedy(
@@ -86,7 +86,7 @@ def _root(found: Found) -> Iterator[MachineFinding]:
         )
 
 
-def _users(found: Found, is_given: dict[str, bool]) -> Iterator[MachineFinding]:
+def _user_mismatches(found: Found, is_given: dict[str, bool]) -> Iterator[MachineFinding]:
     access = found.access
     recorded = found.installed.users if found.installed else ()
     for name in sorted(is_given.keys() & (access.users if access.is_listed else recorded)):
@@ -126,7 +126,7 @@ def _users(found: Found, is_given: dict[str, bool]) -> Iterator[MachineFinding]:
             )
 
 
-def _rights(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
+def _permission_mismatches(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     for name, roles in sorted(wanted.user_roles.items()):
         if lost := sorted({*found.access.users.get(name, ())} - {*roles}):
             problem = Coded(

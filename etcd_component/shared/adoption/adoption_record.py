@@ -67,7 +67,7 @@ class NodeAdoption:
         """Whether the former unit runs the member, or may run it."""
         return self.is_foreign and self.stage not in {SWITCHED, FINISHED}
 
-    def at(self, stage: str) -> NodeAdoption:
+    def with_stage(self, stage: str) -> NodeAdoption:
         """Return a copy at `stage`. SWITCHED becomes FINISHED if the adoption finished before."""
         has_finished = self.has_finished or stage == FINISHED
         stage = FINISHED if has_finished and stage == SWITCHED else stage

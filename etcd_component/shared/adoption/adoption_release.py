@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from etcd_component.etcd_api.versions import minor_of, older
+from etcd_component.etcd_api.versions import is_older, minor_of
 
 
 def can_switch(running: str, desired: str) -> bool:
@@ -11,4 +11,4 @@ def can_switch(running: str, desired: str) -> bool:
     That must be the running release or a later patch of it. The releases of a minor version share
     their data format, so the former unit can still take the member back.
     """
-    return minor_of(running) == minor_of(desired) and not older(desired, running)
+    return minor_of(running) == minor_of(desired) and not is_older(desired, running)

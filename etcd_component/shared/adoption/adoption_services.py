@@ -48,10 +48,10 @@ def mismatches(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
             ),
         )
     if installed.backup:
-        yield from _backups(installed.backup, services)
+        yield from _backup_mismatches(installed.backup, services)
 
 
-def _backups(settings: str, wanted: WantedServices) -> Iterator[MachineFinding]:
+def _backup_mismatches(settings: str, wanted: WantedServices) -> Iterator[MachineFinding]:
     present = json.loads(settings)
     if not wanted.targets:
         yield MachineFinding(

@@ -33,11 +33,11 @@ def _in_turn(change: str) -> Remedy:
     return by_hand(Action.OTHER, words)
 
 
-def _prepared(first: str, change: str) -> Remedy:
+def _rolling_change_after(first: str, change: str) -> Remedy:
     return Remedy("{first}; then, {change}", first=_step(first), change=_in_turn(change))
 
 
-def _or_move(words: str) -> Remedy:
+def _step_or_move(words: str) -> Remedy:
     return Remedy("{step}, or {move}", step=_step(words), move=aside(MOVE))
 
 
@@ -66,21 +66,21 @@ def remove_member(member_id: int) -> Remedy:
     return Remedy("if it is gone for good, run {remove}", remove=remove)
 
 
-def plain_settings() -> Remedy:
+def simplify_settings() -> Remedy:
     """Return the remedy for a configuration file that cannot be read."""
-    return _or_move("write the settings that it runs with as plain `key: value` lines")
+    return _step_or_move("write the settings that it runs with as plain `key: value` lines")
 
 
 def close_listener() -> Remedy:
     """Return the remedy for an additional client URL without TLS."""
-    return _prepared(
+    return _rolling_change_after(
         "move its users to an advertised URL", "delete it from listen-client-urls and restart etcd"
     )
 
 
 def trust_ca(ca: str) -> Remedy:
     """Return the remedy for a client port that does not ask for a certificate."""
-    return _prepared(
+    return _rolling_change_after(
         f"give every client a certificate of the CA in {ca}",
         "set trusted-ca-file to that file and restart etcd",
     )
@@ -96,7 +96,7 @@ def move_wal(usual: str) -> Remedy:
 
 def clear_data_directory() -> Remedy:
     """Return the remedy for a data directory that holds more than the member's data."""
-    return _or_move("move that out of the directory")
+    return _step_or_move("move that out of the directory")
 
 
 def delete_setting(flag: str) -> Remedy:
@@ -106,15 +106,15 @@ def delete_setting(flag: str) -> Remedy:
 
 def finish_upgrade(version: str) -> Remedy:
     """Return the remedy for a cluster that is in the middle of an upgrade."""
-    return _prepared(
+    return _rolling_change_after(
         f"{BEFORE_UPGRADE}, and make the checks of etcd's upgrade guide",
         f"install {version} and restart etcd",
     )
 
 
-def passwords() -> Remedy:
+def switch_to_passwords() -> Remedy:
     """Return the remedy for a cluster whose clients log in by certificate."""
-    switch = _prepared(
+    switch = _rolling_change_after(
         "give root and every client a password, and check that each logs in with it, which a user"
         " that was added with --no-password never can",
         "set client-cert-auth to false and restart etcd",
@@ -122,7 +122,7 @@ def passwords() -> Remedy:
     return Remedy("{switch}. If one cannot use a password, {move}", switch=switch, move=aside(MOVE))
 
 
-def gateway() -> Remedy:
+def enable_gateway() -> Remedy:
     """Return the remedy for a member whose HTTP API does not work."""
     return _in_turn(
         "set enable-grpc-gateway to true, give it a certificate of the same CA that allows"
@@ -138,7 +138,7 @@ def respell_peer_url(member_id: int, url: str) -> Remedy:
 
 def advertise(url: str) -> Remedy:
     """Return the remedy for a member that does not advertise its future client URL."""
-    return _prepared(
+    return _rolling_change_after(
         f"check that all clients can connect to {url}",
         "add such a URL to advertise-client-urls and restart etcd",
     )

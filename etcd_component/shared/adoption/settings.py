@@ -39,7 +39,7 @@ login.
 """
 
 
-def of_process(arguments: Sequence[str], environment: Mapping[str, str]) -> dict[str, str]:
+def from_process(arguments: Sequence[str], environment: Mapping[str, str]) -> dict[str, str]:
     """Return the settings in a process's flags and `ETCD_*` variables.
 
     If they include `config-file`, etcd ignores all the others.
@@ -55,10 +55,10 @@ def of_process(arguments: Sequence[str], environment: Mapping[str, str]) -> dict
             # etcd takes no other arguments than flags, so a word that follows is the value.
             is_switch = following.startswith("-")
             settings[name] = value if has_value else "true" if is_switch else following
-    return _shown(settings)
+    return _drop_secret_and_empty(settings)
 
 
-def of_file(document: Mapping[str, Any]) -> dict[str, str]:
+def from_file(document: Mapping[str, Any]) -> dict[str, str]:
     """Return the settings in a parsed configuration file."""
     settings = {}
     for key, value in document.items():
@@ -67,7 +67,7 @@ def of_file(document: Mapping[str, Any]) -> dict[str, str]:
             settings.update({flags[name]: _text(value[name]) for name in flags if name in value})
         elif key not in NESTED_FLAGS:
             settings[key] = _text(value)
-    return _shown(settings)
+    return _drop_secret_and_empty(settings)
 
 
 def _text(value: Any) -> str:
@@ -76,5 +76,5 @@ def _text(value: Any) -> str:
     return str(value).lower() if isinstance(value, bool) else str(value)
 
 
-def _shown(settings: Mapping[str, str]) -> dict[str, str]:
+def _drop_secret_and_empty(settings: Mapping[str, str]) -> dict[str, str]:
     return {name: value for name, value in settings.items() if value and not _SECRET.search(name)}

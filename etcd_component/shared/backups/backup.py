@@ -72,7 +72,7 @@ def patience(rank: int, tick: float) -> float:
     return rank * tick
 
 
-def outdated(backups: Iterable[StoredBackup], keep: Keep) -> list[StoredBackup]:
+def find_outdated(backups: Iterable[StoredBackup], keep: Keep) -> list[StoredBackup]:
     """Return the backups to prune, the oldest first.
 
     The newest backup and the newest verified ones stay, whatever the rules say.

@@ -35,13 +35,13 @@ UNUSABLE = {
 """Directories that the backup service must not write to, each with the reason."""
 
 
-def of_instance(cluster: str, name: str, data: str) -> dict[str, str]:
+def instance_directories(cluster: str, name: str, data: str) -> dict[str, str]:
     """Return the directories that the removal of an instance empties, each with the reason."""
     own = (f"{CONFIGURATIONS}/{cluster}", f"{SNAPSHOTS}/{cluster}")
-    return {**dict.fromkeys(own, f"which is deleted with {name}"), **of_data(name, data)}
+    return {**dict.fromkeys(own, f"which is deleted with {name}"), **data_directories(name, data)}
 
 
-def of_data(owner: str, data: str) -> dict[str, str]:
+def data_directories(owner: str, data: str) -> dict[str, str]:
     """Map a data directory to the reason why it cannot hold backups; {} if `data` is empty."""
     return {data: f"the data directory of {owner}, which is deleted with it"} if data else {}
 

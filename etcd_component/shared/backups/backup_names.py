@@ -138,7 +138,7 @@ class Listing:
         return max(candidates, default=None)
 
 
-def split(file: str) -> tuple[BackupName | None, str]:
+def split_file_name(file: str) -> tuple[BackupName | None, str]:
     """Split a file's name into the backup's name and the suffix.
 
     The backup's name is None for another program's file.
@@ -156,7 +156,7 @@ def listing(cluster: str, files: Mapping[str, int], stack: str = "") -> Listing:
     """
     parts: dict[BackupName, dict[str, int]] = {}
     for file, size in files.items():
-        name, end = split(file)
+        name, end = split_file_name(file)
         if name is not None and name.cluster == cluster and stack in {"", name.stack}:
             parts.setdefault(name, {})[end] = size
     backups, incomplete = [], []

@@ -15,13 +15,15 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 
-def counted(count: int) -> str:
+def describe_count(count: int) -> str:
     """Return the sentence that `count` backups are dated in the future, with the effect."""
     subject = "1 backup is" if count == 1 else f"{count} backups are"
     return f"{subject} dated in the future, and neither counted as recent nor pruned"
 
 
-def removal(names: Sequence[str], target: str, directory: str = "", instance: str = "") -> Remedy:
+def advise_deletion(
+    names: Sequence[str], target: str, directory: str = "", instance: str = ""
+) -> Remedy:
     """Return the remedy that deletes the backups from a target, or from `directory` on a node."""
     patterns = [f"{name}.*" for name in names]
     if not directory:

@@ -24,7 +24,7 @@ class UnknownSchema(ValueError):
     """The manifest was written by a release whose format this one does not read."""
 
 
-def verification(by: str, keys: int) -> str:
+def render_verification(by: str, keys: int) -> str:
     """Return the JSON note that instance `by` has just restored a backup with `keys` keys."""
     document = {"verified": int(time.time()), "by": by, "keys": keys}
     return json.dumps({"schema": SCHEMA, **document}) + "\n"

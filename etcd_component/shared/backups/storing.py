@@ -8,7 +8,7 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-from etcd_component.shared.backups.backup import Keep, outdated
+from etcd_component.shared.backups.backup import Keep, find_outdated
 from etcd_component.shared.backups.backup_names import (
     MANIFEST,
     TESTED,
@@ -16,7 +16,7 @@ from etcd_component.shared.backups.backup_names import (
     Listing,
     StoredBackup,
     listing,
-    split,
+    split_file_name,
 )
 from etcd_component.shared.backups.manifest import Manifest, UnknownSchema
 from etcd_component.shared.backups.stores import (
@@ -79,7 +79,7 @@ class Target:
         self._put_text(backup.manifest, manifest.text, work)
         return copy
 
-    def manifest_of(self, backup: StoredBackup, work: Path) -> Manifest:
+    def fetch_manifest(self, backup: StoredBackup, work: Path) -> Manifest:
         """Fetch and parse a backup's manifest. Raises StoreError."""
         try:
             return Manifest.parse(files.read_text(self._get(backup.manifest, work / "manifest")))
@@ -153,7 +153,7 @@ class Target:
                     f" fetched: {errors[0]}"
                 )
         except DeleteDenied as error:
-            warn(f"target {self.name}: {not_pruned(error)}")
+            warn(f"target {self.name}: {explain_denied_deletion(error)}")
         if problem := self.clean_up():
             warn(f"target {self.name}: {problem}")
 
@@ -172,7 +172,7 @@ class Target:
         return ""
 
     def _is_own(self, file: str) -> bool:
-        name, _ = split(file)
+        name, _ = split_file_name(file)
         return name is not None and (name.cluster, name.stack) == (self.cluster, self.stack)
 
     def _remove_outdated(self, keep: Keep) -> list[StoreError]:
@@ -182,9 +182,9 @@ class Target:
         """
         held = self.listing()
         present = [backup for backup in held.backups if not backup.is_ahead]
-        unwanted = {backup.name: [*backup.files] for backup in outdated(present, keep)}
+        unwanted = {backup.name: [*backup.files] for backup in find_outdated(present, keep)}
         for file in held.incomplete:
-            name, _ = split(file)
+            name, _ = split_file_name(file)
             if name and time.time() - name.taken > ABANDONED:
                 unwanted.setdefault(name, []).append(file)
         errors = []
@@ -215,7 +215,7 @@ class Target:
         return False
 
 
-def not_pruned(error: StoreError) -> str:
+def explain_denied_deletion(error: StoreError) -> str:
     """Explain a store's refusal to delete, and give the fix."""
     return (
         f"old backups could not be deleted: {error}. If a lifecycle rule or another program"

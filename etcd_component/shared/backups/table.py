@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.shared.values.times import described_age, is_ahead, utc
+from etcd_component.shared.values.times import format_age, format_utc, is_ahead
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -17,7 +17,7 @@ _COLUMNS = {"name": "<", "age": ">", "size": ">", "verified": "<", "encrypted": 
 _KIB = 1024
 
 
-def table(held: Listing, now: float) -> Iterator[str]:
+def format_table(held: Listing, now: float) -> Iterator[str]:
     """Yield the lines of a target's table, the newest backup first.
 
     `now` is in seconds since 1970. The table never advises deleting backups that are dated in the
@@ -32,7 +32,7 @@ def table(held: Listing, now: float) -> Iterator[str]:
         cells = [f"{cell:{to}{width}}" for cell, to, width in zip(row, _COLUMNS.values(), widths)]
         yield f"  {'  '.join(cells)}".rstrip()
     if any(is_ahead(each.name.taken, now) for each in held.backups):
-        yield f"  This machine's clock shows {utc(now)}. Either it is behind, or a"
+        yield f"  This machine's clock shows {format_utc(now)}. Either it is behind, or a"
         yield Text("  node's was ahead. {etcd-cluster:status} compares them, and says what to do.")
 
 
@@ -40,7 +40,7 @@ def _cells(backup: StoredBackup, now: float) -> tuple[str, ...]:
     name = backup.name
     return (
         str(name),
-        described_age(now - name.taken),
+        format_age(now - name.taken),
         _size(backup.size),
         "yes" if backup.is_verified else "before encryption" if backup.is_tested else "no",
         "yes" if backup.is_encrypted else "no",

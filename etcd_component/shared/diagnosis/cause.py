@@ -43,14 +43,14 @@ class Cause:
         return self.member + ": " + self.problem if self.member else self.problem
 
 
-def of_member(
+def member_cause(
     type_: FindingType, name: str, problem: str, remedy: Remedy, trouble: Trouble | None = None
 ) -> Cause:
     """Return a cause on one machine, which explains the symptoms of that machine's member."""
     return Cause(type_, problem, remedy, name, (name,), trouble)
 
 
-def before_symptom(causes: Sequence[Cause], symptom: str, *, is_certain: bool = True) -> str:
+def explain_symptom(causes: Sequence[Cause], symptom: str, *, is_certain: bool = True) -> str:
     """Return the message of a failed step: the causes, the symptom, and the causes' fixes."""
     return Text(
         "{causes}. {link}: {symptom}. Fix: {fixes}; then run this again",

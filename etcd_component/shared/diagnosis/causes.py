@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from etcd_component.shared.diagnosis.readings import Readings
 
 
-def _each(
+def _per_machine(
     rule: Callable[[str, Readings], Iterable[Cause]],
 ) -> Callable[[Mapping[str, Readings]], Iterable[Cause]]:
     """Turn a rule about one machine into a rule about all machines."""
@@ -21,16 +21,16 @@ def _each(
 
 
 RULES: tuple[Callable[[Mapping[str, Readings]], Iterable[Cause]], ...] = (
-    _each(disks.broken),
-    _each(disks.full),
-    _each(disks.slow),
-    _each(disks.tried),
-    _each(processes.suspended),
-    _each(processes.out_of_files),
-    _each(processes.out_of_memory),
-    _each(processes.ended),
-    clocks.skewed,
-    network.rule,
+    _per_machine(disks.find_failure),
+    _per_machine(disks.find_full_disk),
+    _per_machine(disks.find_slow_flushes),
+    _per_machine(disks.find_bad_trial_write),
+    _per_machine(processes.find_suspension),
+    _per_machine(processes.find_file_exhaustion),
+    _per_machine(processes.find_memory_exhaustion),
+    _per_machine(processes.find_exit_cause),
+    clocks.find_skew,
+    network.find_causes,
 )
 """The rules in order: a cause comes before those that may follow from it."""
 

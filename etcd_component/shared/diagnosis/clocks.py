@@ -24,7 +24,7 @@ _OF_THE_READER = Clock()
 """The clock of the machine that collects the readings. Its offset is 0 by definition."""
 
 
-def skewed(nodes: Mapping[str, Readings]) -> Iterator[Cause]:
+def find_skew(nodes: Mapping[str, Readings]) -> Iterator[Cause]:
     """Yield a cause for each node whose clock is skewed.
 
     The reference is the clock of the machine that collects the readings. A node that agrees with

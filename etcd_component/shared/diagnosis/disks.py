@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.shared.diagnosis.cause import Cause, of_member
+from etcd_component.shared.diagnosis.cause import Cause, member_cause
 from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
-from etcd_component.shared.io.write_errors import free_inodes
+from etcd_component.shared.io.write_errors import advise_on_inodes
 from etcd_component.shared.operations.operations import Trouble
-from etcd_component.shared.space.disk import free_space
+from etcd_component.shared.space.disk import advise_on_full_disk
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -72,29 +72,29 @@ _LEAST_EVIDENCE = 1.0
 _SLOW_TRIAL_MS = 10.0
 
 
-def broken(name: str, seen: Readings) -> Iterator[Cause]:
+def find_failure(name: str, seen: Readings) -> Iterator[Cause]:
     """Yield a cause if the disk hangs, has I/O errors, is read-only or is over its quota."""
     disk, words = seen.data_disk, seen.ending.last_words
     it = f"the disk of {disk.directory or 'the data'} on {name}"
     if disk.silence:
         problem = f"its data disk hangs: no answer from {disk.directory} in {disk.silence:g} s"
         fix = f"bring back {it}, or its server (`dmesg` shows their errors)"
-        yield of_member(DISK_HANGS, name, problem, by_hand(Action.OTHER, fix, name))
+        yield member_cause(DISK_HANGS, name, problem, by_hand(Action.OTHER, fix, name))
     elif disk.error or "input/output error" in words:
         problem = f"its data disk has I/O errors: {disk.error or words}"
         fix = f"repair {it} (`dmesg` shows its errors), and mount it again"
-        yield of_member(DISK_ERRORS, name, problem, by_hand(Action.OTHER, fix, name))
+        yield member_cause(DISK_ERRORS, name, problem, by_hand(Action.OTHER, fix, name))
     elif disk.read_only:
         problem = f"its data disk {disk.read_only} is mounted read-only"
         fix = f"mount {it} read-write, after an fsck if `dmesg` shows errors"
-        yield of_member(DISK_READ_ONLY, name, problem, by_hand(Action.OTHER, fix, name))
+        yield member_cause(DISK_READ_ONLY, name, problem, by_hand(Action.OTHER, fix, name))
     elif "disk quota exceeded" in words:
         problem = f"etcd has used up its disk quota: {words}"
         fix = f"raise the quota of the user etcd for {it} (`repquota -a` shows it)"
-        yield of_member(DISK_QUOTA, name, problem, by_hand(Action.OTHER, fix, name))
+        yield member_cause(DISK_QUOTA, name, problem, by_hand(Action.OTHER, fix, name))
 
 
-def full(name: str, seen: Readings) -> Iterator[Cause]:
+def find_full_disk(name: str, seen: Readings) -> Iterator[Cause]:
     """Yield a cause for each disk without the space or the inodes for etcd's next log file."""
     if seen.data_disk.error:
         return  # The free space of a disk with errors is unknown.
@@ -108,13 +108,13 @@ def full(name: str, seen: Readings) -> Iterator[Cause]:
                 effect="is about to stop" if is_running else "cannot run",
                 disk=disk,
             )
-            remedy = free_space(disk, name)
+            remedy = advise_on_full_disk(disk, name)
             if state == "activating":
                 remedy += "; systemd then starts etcd again, with its data"
-            yield of_member(DISK_FULL, name, problem, remedy, Trouble.DISK_FULL)
+            yield member_cause(DISK_FULL, name, problem, remedy, Trouble.DISK_FULL)
 
 
-def slow(name: str, seen: Readings) -> Iterator[Cause]:
+def find_slow_flushes(name: str, seen: Readings) -> Iterator[Cause]:
     """Yield a cause if the running etcd's flushes are slow at present."""
     flushes = seen.flushes
     if seen.process.is_suspended or seen.process.is_frozen or seen.data_disk.silence:
@@ -132,21 +132,21 @@ def slow(name: str, seen: Readings) -> Iterator[Cause]:
     if each < _HARMFUL_FLUSH:
         yield Cause(DISK_SLOW, problem, remedy, name, is_note=True)
     else:
-        yield of_member(DISK_SLOW, name, problem, remedy, Trouble.SLOW_DISK)
+        yield member_cause(DISK_SLOW, name, problem, remedy, Trouble.SLOW_DISK)
 
 
-def tried(name: str, seen: Readings) -> Iterator[Cause]:
+def find_bad_trial_write(name: str, seen: Readings) -> Iterator[Cause]:
     """Yield a cause if the preflight's trial write failed or was slow. That needs no etcd."""
     trial = seen.trial_write
     if trial.lacks_inodes:
-        remedy = by_hand(Action.FREE_DISK, free_inodes(trial.directory), name)
-        yield of_member(
+        remedy = by_hand(Action.FREE_DISK, advise_on_inodes(trial.directory), name)
+        yield member_cause(
             DISK_FULL, name, f"the disk under {trial.directory} is out of inodes", remedy
         )
     elif trial.has_failed:
         fix = Text("mount it read-write, or set {etcd_data} to another directory")
         problem = f"{trial.directory} is not writable"
-        yield of_member(DISK_READ_ONLY, name, problem, by_hand(Action.OTHER, fix))
+        yield member_cause(DISK_READ_ONLY, name, problem, by_hand(Action.OTHER, fix))
     elif trial.milliseconds > _SLOW_TRIAL_MS:
         problem = (
             f"the disk under {trial.directory} needs {trial.milliseconds:.1f} ms for a synchronous"

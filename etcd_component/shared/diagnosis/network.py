@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 _OF_NAMES = (causes.no_name_server, causes.wrong_name)
 
 
-def rule(nodes: Mapping[str, Readings]) -> Iterator[Cause]:
+def find_causes(nodes: Mapping[str, Readings]) -> Iterator[Cause]:
     """Yield the causes in the network.
 
     In a preflight they are only notes, because the other machines may not be ready yet.
@@ -41,8 +41,8 @@ def causes_in(networks: Mapping[str, Network]) -> Iterator[Cause]:
     """Yield one cause for each kind of fault and each machine on which to look for it."""
     faults = dict(_faults(networks))
     for name, network in networks.items():
-        if network.is_isolated and (cut := _cut_of(name, networks, faults)):
-            proven = [each for each in cut if faults[each] is not causes.silent]
+        if network.is_isolated and (cut := _find_isolating_links(name, networks, faults)):
+            proven = [each for each in cut if faults[each] is not causes.silent_machine]
             faults = {each: kind for each, kind in faults.items() if each not in cut}
             if network.lacks_address:
                 yield causes.lost_address(name, network.host)
@@ -52,20 +52,20 @@ def causes_in(networks: Mapping[str, Network]) -> Iterator[Cause]:
                 # Links that are not from the member list give only a note: a member that does not
                 # run has another reason to fail.
                 yield replace(causes.cut_off_or_alone(name, cut), is_note=not network.is_listed)
-    yield from _grouped(faults)
+    yield from _group_into_causes(faults)
 
 
 def causes_among_running(name: str, failed: Sequence[Link]) -> list[Cause]:
     """Return the causes of one member's failed links to members that are known to serve."""
-    faults = {Fault(name, link): _of_itself(link) or causes.closed_port for link in failed}
-    return [*_grouped(faults)]
+    faults = {Fault(name, link): _classify_alone(link) or causes.closed_port for link in failed}
+    return [*_group_into_causes(faults)]
 
 
-def _grouped(faults: Mapping[Fault, _Kind]) -> Iterator[Cause]:
+def _group_into_causes(faults: Mapping[Fault, _Kind]) -> Iterator[Cause]:
     groups: dict[tuple[_Kind, str], list[Fault]] = {}
     for fault, kind in faults.items():
         alike = [each for each in faults if faults[each] is kind]
-        groups.setdefault((kind, _place(kind, fault, alike)), []).append(fault)
+        groups.setdefault((kind, _choose_machine(kind, fault, alike)), []).append(fault)
     for (kind, name), group in groups.items():
         yield kind(name, group)
 
@@ -75,7 +75,8 @@ def broken_pairs(networks: Mapping[str, Network]) -> set[frozenset[str]]:
     return {
         fault.ends
         for fault, kind in _faults(networks)
-        if fault.link.is_peer_port and kind not in (causes.silent, causes.only_established)
+        if fault.link.is_peer_port
+        and kind not in (causes.silent_machine, causes.unreachable_but_connected)
     }
 
 
@@ -86,29 +87,29 @@ def _faults(networks: Mapping[str, Network]) -> Iterator[tuple[Fault, _Kind]]:
             other = other if other and other.host else None
             if other and (link.host != other.host or link.port not in other.ports):
                 continue  # The member is moving, or changing its port.
-            if kind := _kind(link, network, other):
+            if kind := _classify_link(link, network, other):
                 yield Fault(name, link, other.addresses if other else ()), kind
 
 
-def _kind(link: Link, own: Network, other: Network | None) -> _Kind | None:
+def _classify_link(link: Link, own: Network, other: Network | None) -> _Kind | None:
     """Return the kind of a link's fault, or None if it has none.
 
     `other` is the reading at the link's far end, if there is one.
     """
     is_expected = other or own.is_preflight or link.name in own.connected
     if link.outcome == links.UNRESOLVED and not is_expected:
-        return causes.silent  # The machine may be gone with its DNS name.
+        return causes.silent_machine  # The machine may be gone with its DNS name.
     # Lost large packets prove nothing on a refused link: without a listener no segment size is
     # agreed, so TCP may never send such packets.
-    if (link.outcome != links.REFUSED or own.is_preflight) and (kind := _of_itself(link)):
+    if (link.outcome != links.REFUSED or own.is_preflight) and (kind := _classify_alone(link)):
         return kind
-    kind = _failure(link, own, other)
+    kind = _classify_failure(link, own, other)
     # A name may have another address inside a NAT, which matters only if the link fails.
     is_elsewhere = other and other.addresses and link.address not in other.addresses
     return causes.wrong_name if kind and is_elsewhere else kind
 
 
-def _of_itself(link: Link) -> _Kind | None:
+def _classify_alone(link: Link) -> _Kind | None:
     """Return the kind of fault that a link shows without comparison with other links, if any."""
     if link.loses_large_packets:
         return causes.small_mtu
@@ -120,13 +121,17 @@ def _of_itself(link: Link) -> _Kind | None:
     return kinds.get(link.outcome)
 
 
-def _failure(link: Link, own: Network, other: Network | None) -> _Kind | None:
+def _classify_failure(link: Link, own: Network, other: Network | None) -> _Kind | None:
     both_ports = {each.outcome for each in own.links if each.name == link.name}
     if link.outcome in links.BLOCKED:
         if both_ports - {links.DROPPED, links.NO_ROUTE, links.FORBIDDEN}:
             return causes.closed_port
-        unproven = causes.only_established if link.name in own.connected else causes.silent
-        return causes.unreachable if other else unproven
+        unproven = (
+            causes.unreachable_but_connected
+            if link.name in own.connected
+            else causes.silent_machine
+        )
+        return causes.unreachable_machine if other else unproven
     if link.outcome == links.REFUSED:
         has_clients = own.is_listed and link.is_peer_port and links.OPEN in both_ports
         listens = link.port in other.serving if other else has_clients
@@ -139,26 +144,26 @@ def _failure(link: Link, own: Network, other: Network | None) -> _Kind | None:
     return causes.foreign_listener if link.outcome == links.FOREIGN else None
 
 
-def _cut_of(
+def _find_isolating_links(
     name: str, networks: Mapping[str, Network], faults: Mapping[Fault, _Kind]
 ) -> list[Fault]:
     """Return the faults around an isolated member, or none if a more exact cause explains them."""
     around = [each for each in faults if name in each.ends and len(each.ends) > 1]
     kinds = {faults[each] for each in around}
-    if kinds == {causes.silent} or networks[name].lacks_address:
+    if kinds == {causes.silent_machine} or networks[name].lacks_address:
         return around
     callers = {each.source for each in around if each.link.is_peer_port}
     is_unreached = all(other in callers for other, network in networks.items() if network.links)
     return around if is_unreached and kinds.isdisjoint(_OF_NAMES) else []
 
 
-def _place(kind: _Kind, fault: Fault, alike: Sequence[Fault]) -> str:
+def _choose_machine(kind: _Kind, fault: Fault, alike: Sequence[Fault]) -> str:
     """Return the member on whose machine to look for a fault.
 
     If the path between two members is at fault, choose the member that occurs in most faults of
     this kind.
     """
-    if kind in (*_OF_NAMES, causes.outgoing_rule, causes.silent):
+    if kind in (*_OF_NAMES, causes.outgoing_rule, causes.silent_machine):
         return fault.source
     if kind in (causes.closed_port, causes.foreign_listener):
         return fault.link.name

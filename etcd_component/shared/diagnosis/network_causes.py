@@ -85,16 +85,18 @@ class Fault(NamedTuple):
 
 def cut_off(name: str, faults: Sequence[Fault]) -> Cause:
     """Return the cause for a leaderless member that reaches no peer, and that no peer reaches."""
-    fix = _restore(name, faults)
+    fix = _advise_on_network(name, faults)
     outward = [each for each in faults if each.source == name] or faults
-    problem = f"{name} is cut off from its peers: {_who(outward)}"
+    problem = f"{name} is cut off from its peers: {_describe_links(outward)}"
     remedy = by_hand(Action.MEND_NETWORK, fix, name)
     return Cause(CUT_OFF, problem, remedy, name, (name,), Trouble.CUT_OFF)
 
 
 def cut_off_or_alone(name: str, faults: Sequence[Fault]) -> Cause:
     """Return the cause for a member that is cut off, or whose peers' machines are all down."""
-    problem = f"{name} is cut off from its peers, or their machines are down: {_who(faults)}"
+    problem = (
+        f"{name} is cut off from its peers, or their machines are down: {_describe_links(faults)}"
+    )
     fix = Text(
         "restore its network or start those machines; {etcd-cluster:status} tells which is needed"
     )
@@ -113,20 +115,28 @@ def lost_address(name: str, host: str) -> Cause:
     return Cause(CUT_OFF, problem, by_hand(Action.DECIDE, fix, name), name, (name,))
 
 
-def silent(name: str, faults: Sequence[Fault]) -> Cause:
+def silent_machine(name: str, faults: Sequence[Fault]) -> Cause:
     """Return the cause for a machine that does not reply, and may be off."""
     listed = ", ".join(
         f"{link.name} at {link.host} port {link.port} ({link.words})" for _, link, _ in faults
     )
-    fix = by_hand(Action.DECIDE, "if that machine is up, open the ports there " + _how(faults))
+    fix = by_hand(
+        Action.DECIDE,
+        "if that machine is up, open the ports there " + _describe_how_to_open(faults),
+    )
     problem = f"this machine cannot reach {listed}"
     return Cause(PEER_UNREACHABLE, problem, fix, name, is_note=True, is_one_sided=True)
 
 
 def closed_port(name: str, faults: Sequence[Fault]) -> Cause:
     """Return the cause for a firewall that blocks new connections to a machine that is up."""
-    fix = Text("open {ports} on {name} {how}", ports=_ports(faults), name=name, how=_how(faults))
-    return _blocking(PORT_CLOSED, name, faults, Action.OPEN_PORT, fix)
+    fix = Text(
+        "open {ports} on {name} {how}",
+        ports=_ports(faults),
+        name=name,
+        how=_describe_how_to_open(faults),
+    )
+    return _blocked_cause(PORT_CLOSED, name, faults, Action.OPEN_PORT, fix)
 
 
 def outgoing_rule(name: str, faults: Sequence[Fault]) -> Cause:
@@ -135,27 +145,27 @@ def outgoing_rule(name: str, faults: Sequence[Fault]) -> Cause:
         f"allow outgoing connections to {_ports(faults)} in the firewall of {name}"
         " (`nft list ruleset` or `iptables -S` shows its rules)"
     )
-    return _blocking(PORT_CLOSED, name, faults, Action.OPEN_PORT, fix)
+    return _blocked_cause(PORT_CLOSED, name, faults, Action.OPEN_PORT, fix)
 
 
-def unreachable(name: str, faults: Sequence[Fault]) -> Cause:
+def unreachable_machine(name: str, faults: Sequence[Fault]) -> Cause:
     """Return the cause for a machine that is known to be up, but does not reply."""
-    fix = _restore(name, faults)
-    return _blocking(PEER_UNREACHABLE, name, faults, Action.MEND_NETWORK, fix)
+    fix = _advise_on_network(name, faults)
+    return _blocked_cause(PEER_UNREACHABLE, name, faults, Action.MEND_NETWORK, fix)
 
 
-def only_established(name: str, faults: Sequence[Fault]) -> Cause:
+def unreachable_but_connected(name: str, faults: Sequence[Fault]) -> Cause:
     """Return the cause for a machine that does not reply, but still has a connection with etcd.
 
     That connection is weak evidence that the machine is up, because it outlives a machine by some
     seconds.
     """
-    cause = unreachable(name, faults)
+    cause = unreachable_machine(name, faults)
     remedy = cause.remedy + ", unless a machine has gone down in the last seconds"
     return replace(cause, remedy=remedy, is_one_sided=True)
 
 
-def _restore(name: str, faults: Sequence[Fault]) -> str:
+def _advise_on_network(name: str, faults: Sequence[Fault]) -> str:
     return (
         f"restore the network between {name} and {_others(name, faults)}: routes and firewalls must"
         f" let {_ports(faults)} through in both directions; etcd may then need two minutes to"
@@ -163,13 +173,13 @@ def _restore(name: str, faults: Sequence[Fault]) -> str:
     )
 
 
-def _blocking(
+def _blocked_cause(
     type_: FindingType, name: str, faults: Sequence[Fault], action: Action, fix: str
 ) -> Cause:
     effect = "an update cannot check the members"
     if any(each.link.is_peer_port for each in faults):
         effect = "a member that starts may not get back into the cluster"
-    problem = f"new connections fail: {_who(faults)}, so {effect}"
+    problem = f"new connections fail: {_describe_links(faults)}, so {effect}"
     return _cause(type_, name, faults, problem, action, fix)
 
 
@@ -178,7 +188,7 @@ def no_name_server(name: str, faults: Sequence[Fault]) -> Cause:
 
     That says nothing about whether the names themselves are correct.
     """
-    hosts = _and(each.link.host for each in faults)
+    hosts = _join_with_and(each.link.host for each in faults)
     problem = f"{name} cannot resolve {hosts}: its name server fails, or does not answer in time"
     fix = (
         f"bring back the name server of {name} (see /etc/resolv.conf there), or add {hosts} to its"
@@ -191,12 +201,12 @@ def wrong_name(name: str, faults: Sequence[Fault]) -> Cause:
     """Return the cause for a member's name that another machine resolves wrongly or not at all."""
     seen = (
         f"{name} cannot reach {link.name}: {link.host} resolves to {link.address} on {name}, but to"
-        f" {_and(expected)} on {link.name}"
+        f" {_join_with_and(expected)} on {link.name}"
         if link.address
         else f"{name} cannot resolve {link.host}, the name of {link.name}"
         for _, link, expected in faults
     )
-    hosts = _and(each.link.host for each in faults)
+    hosts = _join_with_and(each.link.host for each in faults)
     fix = f"correct {hosts} in the DNS, or in /etc/hosts on {name}"
     problem = "; ".join(dict.fromkeys(seen))
     return _cause(PEER_NAME, name, faults, problem, Action.MEND_NETWORK, fix)
@@ -223,7 +233,7 @@ def small_mtu(name: str, faults: Sequence[Fault]) -> Cause:
 def foreign_listener(name: str, faults: Sequence[Fault]) -> Cause:
     """Return the cause for another program that answers at a member's peer URL."""
     link = faults[0].link
-    problem = f"another program answers in the place of {name}: {_who(faults)}"
+    problem = f"another program answers in the place of {name}: {_describe_links(faults)}"
     fix = (
         f"stop what holds port {link.port} on {name} (`ss -ltnp` as root shows it); if that is"
         " etcd or nothing, find the forwarding rule or the other machine that answers for"
@@ -242,9 +252,9 @@ def tls_failure(name: str, faults: Sequence[Fault]) -> Cause:
     look = Text(
         'search the journal of {names} for "rejected connection"; if it names an address that a'
         " certificate lacks, add that to {etcd_cert_names}",
-        names=_and(each.link.name for each in faults),
+        names=_join_with_and(each.link.name for each in faults),
     )
-    return Cause(PEER_TLS, _who(faults), by_hand(Action.LOOK, look), name)
+    return Cause(PEER_TLS, _describe_links(faults), by_hand(Action.LOOK, look), name)
 
 
 def _cause(
@@ -255,41 +265,41 @@ def _cause(
     return Cause(type_, problem, remedy, name, tuple(ends) or (name,), Trouble.PEER_PORT_CLOSED)
 
 
-def _who(faults: Sequence[Fault]) -> str:
+def _describe_links(faults: Sequence[Fault]) -> str:
     """Describe who cannot reach whom, on which port, and how far the connections get."""
     targets: dict[str, list[str]] = {}
     for source, link, _ in faults:
         targets.setdefault(source, []).append(link.name)
     groups: dict[str, list[Fault]] = {}
     for fault in faults:
-        groups.setdefault(_and(targets[fault.source]), []).append(fault)
+        groups.setdefault(_join_with_and(targets[fault.source]), []).append(fault)
     return ", and ".join(
-        f"{_and(each.source for each in group)} cannot reach {names} on {_ports(group)}"
+        f"{_join_with_and(each.source for each in group)} cannot reach {names} on {_ports(group)}"
         f" ({', '.join(sorted({each.link.words for each in group}))})"
         for names, group in groups.items()
     )
 
 
 def _others(name: str, faults: Sequence[Fault]) -> str:
-    return _and(end for each in faults for end in each.ends - {name} or {"itself"})
+    return _join_with_and(end for each in faults for end in each.ends - {name} or {"itself"})
 
 
 def _ports(faults: Sequence[Fault]) -> str:
-    return _and(f"port {each.link.port}" for each in faults)
+    return _join_with_and(f"port {each.link.port}" for each in faults)
 
 
-def _and(words: Iterable[str]) -> str:
+def _join_with_and(words: Iterable[str]) -> str:
     *first, last = sorted(set(words))
     return f"{', '.join(first)} and {last}" if first else last
 
 
-def _how(faults: Sequence[Fault]) -> str:
+def _describe_how_to_open(faults: Sequence[Fault]) -> str:
     """Describe for whom to open a port, and where to find the command.
 
     The command depends on firewall rules that only the port's machine can read.
     """
     sources = [each.link.source for each in faults if each.link.source]
-    such_as = f", such as {_and(sources)}" if sources else ""
+    such_as = f", such as {_join_with_and(sources)}" if sources else ""
     return Text(
         "for the other members{such_as} ({etcd-cluster:preflight} prints the command for ufw or"
         " firewalld; else see `nft list ruleset` and the cloud's security group)",

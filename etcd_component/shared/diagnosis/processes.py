@@ -6,10 +6,10 @@ import re
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Action, Command, Remedy, by_hand
-from etcd_component.shared.diagnosis.cause import Cause, of_member
+from etcd_component.shared.diagnosis.cause import Cause, member_cause
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.diagnosis.machine_readings import OUT_OF_MEMORY, SIGNALLED
-from etcd_component.shared.values.sizes import described_size
+from etcd_component.shared.values.sizes import format_size
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -54,7 +54,7 @@ _RECENT = 3600
 """For how many seconds after a kill the status still notes it, although etcd runs again."""
 
 
-def suspended(name: str, seen: Readings) -> Iterator[Cause]:
+def find_suspension(name: str, seen: Readings) -> Iterator[Cause]:
     """Yield a cause if the process exists, but is frozen or stopped by a signal."""
     process = seen.process
     if process.is_frozen:
@@ -65,10 +65,10 @@ def suspended(name: str, seen: Readings) -> Iterator[Cause]:
     else:
         return
     remedy = Remedy("run {resume} on its node", resume=Command(line, name))
-    yield of_member(ETCD_SUSPENDED, name, problem, remedy)
+    yield member_cause(ETCD_SUSPENDED, name, problem, remedy)
 
 
-def out_of_files(name: str, seen: Readings) -> Iterator[Cause]:
+def find_file_exhaustion(name: str, seen: Readings) -> Iterator[Cause]:
     """Yield a cause if the process cannot open another file or connection."""
     process, words = seen.process, seen.ending.last_words
     if process.file_limit and process.open_files >= process.file_limit - _RESERVED_FILES:
@@ -83,27 +83,27 @@ def out_of_files(name: str, seen: Readings) -> Iterator[Cause]:
         " connections (`ss -tn` lists them)"
     )
     problem = f"etcd is at its limit of open files: {evidence}"
-    yield of_member(OPEN_FILES, name, problem, by_hand(Action.OTHER, fix, name))
+    yield member_cause(OPEN_FILES, name, problem, by_hand(Action.OTHER, fix, name))
 
 
-def out_of_memory(name: str, seen: Readings) -> Iterator[Cause]:
+def find_memory_exhaustion(name: str, seen: Readings) -> Iterator[Cause]:
     """Yield a cause if the process lacks memory.
 
     The unit exempts etcd from the OOM killer, so a memory limit stalls etcd instead of killing it.
     """
     process, ending = seen.process, seen.ending
     if process.memory_limit and process.memory >= _AT_LIMIT * process.memory_limit:
-        evidence = f"it has reached its unit's limit of {described_size(process.memory_limit)}"
+        evidence = f"it has reached its unit's limit of {format_size(process.memory_limit)}"
     elif ending.kind == OUT_OF_MEMORY and not ending.is_overcome:
         evidence = str(ending)
     elif re.search("out of memory|cannot allocate memory|failed to reserve", ending.last_words):
         evidence = ending.last_words
     else:
         return
-    yield of_member(MEMORY_EXHAUSTED, name, f"out of memory: {evidence}", _more_memory(name))
+    yield member_cause(MEMORY_EXHAUSTED, name, f"out of memory: {evidence}", _more_memory(name))
 
 
-def ended(name: str, seen: Readings) -> Iterator[Cause]:
+def find_exit_cause(name: str, seen: Readings) -> Iterator[Cause]:
     """Yield a cause if systemd has given up on etcd, or a note if etcd was recently killed."""
     ending = seen.ending
     # If etcd logged a fatal error, a reset of the start limit would only let it fail again.
@@ -115,7 +115,7 @@ def ended(name: str, seen: Readings) -> Iterator[Cause]:
             start=Command(f"systemctl start --no-block {ending.unit}", name),
         )
         last = f"; {ending}" if ending.kind else ""
-        yield of_member(START_LIMIT, name, problem + last, remedy)
+        yield member_cause(START_LIMIT, name, problem + last, remedy)
     elif ending.is_overcome and ending.age < _RECENT and ending.kind in {SIGNALLED, OUT_OF_MEMORY}:
         look = f"the sender is unknown; see `journalctl --since -1h | grep -i kill` on {name}"
         remedy = (

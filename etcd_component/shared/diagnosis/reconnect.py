@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.shared.diagnosis import links, network
-from etcd_component.shared.diagnosis.cause import before_symptom
+from etcd_component.shared.diagnosis.cause import explain_symptom
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Trouble
 
@@ -36,8 +36,10 @@ def objection(name: str, found: Sequence[Link], voters: int, *, is_recovery: boo
         blocked += refused
     elif is_recovery:
         return ""
-    decision = table.in_trouble(Operation.RESTART, {Trouble.PEER_PORT_CLOSED} if blocked else ())
+    decision = table.decide_in_trouble(
+        Operation.RESTART, {Trouble.PEER_PORT_CLOSED} if blocked else ()
+    )
     if not decision.is_refused:
         return ""
     causes = network.causes_among_running(name, blocked)
-    return decision.named(before_symptom(causes, f"{name} is not restarted"))
+    return decision.append_rule(explain_symptom(causes, f"{name} is not restarted"))

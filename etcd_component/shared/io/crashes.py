@@ -7,7 +7,7 @@ import traceback
 _PACKAGE = __name__.partition(".")[0]
 
 
-def described(error: BaseException) -> str:
+def describe(error: BaseException) -> str:
     """Return an error's type and its last location in this package.
 
     The error's text is omitted, because it may quote a password.

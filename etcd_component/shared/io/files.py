@@ -64,7 +64,7 @@ def size_of(path: Path) -> int:
         return 0
 
 
-def modified(path: Path) -> float:
+def mtime_of(path: Path) -> float:
     """Return when a file was last written, in seconds since 1970, or 0 if it is missing."""
     try:
         return path.stat().st_mtime
@@ -92,13 +92,13 @@ def atomic_write(
     If the write fails, the previous content is kept and no temporary file is left.
     """
     data = content.encode() if isinstance(content, str) else content
-    new = _temporary(path)
+    new = _prepare_temporary(path)
     try:
         descriptor = os.open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_NOFOLLOW, 0o600)
         with os.fdopen(descriptor, "wb") as stream:
             stream.write(data)
             stream.flush()
-            os.fchown(stream.fileno(), *ids(user, group))
+            os.fchown(stream.fileno(), *resolve_ids(user, group))
             os.fchmod(stream.fileno(), mode)
             os.fsync(stream.fileno())
         move(new, path)
@@ -111,7 +111,7 @@ def atomic_write(
         ) from None
 
 
-def _temporary(path: Path) -> Path:
+def _prepare_temporary(path: Path) -> Path:
     """Return a hidden path for a file's next content, and delete such files of killed writers."""
     _remove_abandoned(path)
     return path.with_name(f".{path.name}.{os.getpid()}.new")
@@ -218,7 +218,7 @@ def replacing_among_others(path: Path) -> Iterator[int]:
 def discard_abandoned_replacements(path: Path) -> None:
     """Delete the directories that killed runs of `replacing_among_others` have left."""
     # Up to release 0.7, their names had no process ID.
-    for left in matching(path.parent, rf"{re.escape(path.name)}\.(\d+\.)?[a-z0-9_]{{8}}"):
+    for left in list_matching(path.parent, rf"{re.escape(path.name)}\.(\d+\.)?[a-z0-9_]{{8}}"):
         writer = left.stem.removeprefix(path.name).lstrip(".")
         if writer and Path("/proc", writer).exists():
             continue
@@ -239,7 +239,7 @@ def atomic_write_among_others(path: Path, content: str) -> None:
 
 def replace_link(path: Path, target: str) -> None:
     """Create or replace a symbolic link atomically."""
-    new = _temporary(path)
+    new = _prepare_temporary(path)
     remove(new)
     new.symlink_to(target)
     move(new, path)
@@ -292,7 +292,7 @@ def synchronize_tree(directory: Path) -> None:
     synchronize(directory.parent)
 
 
-def keep_upload(path: Path) -> None:
+def flush_upload(path: Path) -> None:
     """Flush a file that was uploaded by SFTP, if it exists. Raises OSError.
 
     sshd does not flush the file, and Pulumi would not upload it again after a power failure.
@@ -337,12 +337,12 @@ def discard(directory: Path) -> None:
 
 def discard_temporary(parent: Path, prefix: str) -> None:
     """Delete the private directories that `tempfile` made with this prefix in killed runs."""
-    for path in matching(parent, rf"{re.escape(prefix)}[a-z0-9_]{{8}}"):
+    for path in list_matching(parent, rf"{re.escape(prefix)}[a-z0-9_]{{8}}"):
         if path.lstat().st_mode & 0o777 == PRIVATE:
             discard(path)
 
 
-def matching(directory: Path, pattern: str) -> list[Path]:
+def list_matching(directory: Path, pattern: str) -> list[Path]:
     """Return the entries whose whole name matches a regex; none if the directory is missing.
 
     Use it instead of a glob to find what to delete. A glob could also match a copy that an
@@ -370,7 +370,7 @@ def walk(directory: Path) -> Iterator[Path]:
         yield from (Path(folder, name) for name in names)
 
 
-def ids(user: str, group: str) -> tuple[int, int]:
+def resolve_ids(user: str, group: str) -> tuple[int, int]:
     """Return the IDs of a user and a group. The default group is the user's primary one."""
     if user == "root" and group in {"", "root"}:
         return 0, 0

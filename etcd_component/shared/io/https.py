@@ -8,7 +8,7 @@ PASSING_STATUS = {408, 429, 500, 502, 503, 504}
 """HTTP statuses that may be temporary."""
 
 
-def trust(ca: str = "") -> ssl.SSLContext:
+def tls_context(ca: str = "") -> ssl.SSLContext:
     """Return a TLS context that trusts the machine's CAs, or only `ca` (PEM) if it is given.
 
     Like curl, the context accepts CAs that violate RFC 5280. Raises ssl.SSLError or ValueError if

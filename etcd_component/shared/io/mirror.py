@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import unquote, urlsplit, urlunsplit
 
 from etcd_component.advice.text import Text
-from etcd_component.shared.io.https import PASSING_STATUS, trust
+from etcd_component.shared.io.https import PASSING_STATUS, tls_context
 from etcd_component.shared.io.proxy import Proxy, ProxyError
 
 if TYPE_CHECKING:
@@ -64,7 +64,7 @@ class Address:
         return f"Basic {base64.b64encode(self.login.encode()).decode()}"
 
 
-def opened(address: Address, connect: float, answer: float) -> http.client.HTTPResponse:
+def open_url(address: Address, connect: float, answer: float) -> http.client.HTTPResponse:
     """Request a URL and return the unread response. Raises OSError, ValueError, HTTPException.
 
     `connect` and `answer` are timeouts in seconds, for the connection and for each read. Only the
@@ -87,10 +87,10 @@ def opened(address: Address, connect: float, answer: float) -> http.client.HTTPR
     return response
 
 
-def first_bytes(address: Address, count: int, seconds: float) -> bytes:
+def fetch_first_bytes(address: Address, count: int, seconds: float) -> bytes:
     """Fetch up to `count` bytes of a file in a single attempt. Raises DownloadFailed."""
     try:
-        with opened(address, seconds, seconds) as response:
+        with open_url(address, seconds, seconds) as response:
             content = response.read(count)
             if len(content) < count and response.length:
                 raise DownloadFailed("the transfer was interrupted")
@@ -138,7 +138,7 @@ class _Http(urllib.request.HTTPSHandler):
                 else:
                     self.sock = proxy.connect(self.timeout)
                 if is_tls:
-                    self.sock = trust().wrap_socket(self.sock, server_hostname=self.host)
+                    self.sock = tls_context().wrap_socket(self.sock, server_hostname=self.host)
                 self.sock.settimeout(seconds)
 
         return Connection

@@ -77,7 +77,7 @@ def use_terms(name: str) -> None:
     _State.terms = name
 
 
-def rendered(text: str) -> str:
+def render_for_reader(text: str) -> str:
     """Return a message in the reader's terms.
 
     Printing does this by itself, so call it only for a message that is stored or truncated.
@@ -90,7 +90,7 @@ def rendered(text: str) -> str:
 def say(text: str) -> None:
     """Print a line, or several, on standard output."""
     # Further lines are indented, so a name with a line break cannot start a message of its own.
-    _State.last = re.sub(r"\n(?=\S)", "\n  ", rendered(text))
+    _State.last = re.sub(r"\n(?=\S)", "\n  ", render_for_reader(text))
     _print(_State.last, sys.stdout)
 
 
@@ -100,7 +100,7 @@ def progress(text: str) -> None:
 
 
 def _one_line(text: str) -> str:
-    return re.sub(r"\s*\n\s*", " ", rendered(text).strip())
+    return re.sub(r"\s*\n\s*", " ", render_for_reader(text).strip())
 
 
 def print_json(document: object) -> None:
@@ -113,7 +113,7 @@ def _with_rendered_texts(value: object) -> object:
         return {key: _with_rendered_texts(each) for key, each in value.items()}
     if isinstance(value, (list, tuple)):
         return [_with_rendered_texts(each) for each in value]
-    return rendered(value) if isinstance(value, str) else value
+    return render_for_reader(value) if isinstance(value, str) else value
 
 
 def warn(text: str, *, is_urgent: bool = False, down: tuple[str, ...] = ()) -> None:
@@ -187,10 +187,10 @@ def refusing(kind: type[Exception], problem: str = "", advice: str = "") -> Iter
         raise Refusal(reason + ". " + advice if advice else reason) from None
 
 
-def explained(error: Exception) -> str:
+def describe_error(error: Exception) -> str:
     """Return the text of an error, followed by its details if it is a refusal."""
     details = error.details if isinstance(error, Refusal) else ""
-    return f"{rendered(str(error))}\n{rendered(details)}".rstrip()
+    return f"{render_for_reader(str(error))}\n{render_for_reader(details)}".rstrip()
 
 
 def doing(text: str) -> None:
@@ -198,7 +198,7 @@ def doing(text: str) -> None:
     _State.doing = text
 
 
-def being_done() -> str:
+def current_activity() -> str:
     """Return what the run is doing, as recorded by `doing`."""
     return _State.doing
 
@@ -218,7 +218,7 @@ def prove(program: str, command: str, result: str = "") -> None:
 
 
 def _print(text: str, stream: TextIO) -> None:
-    for line in printable_message(rendered(text)).split("\n"):
+    for line in printable_message(render_for_reader(text)).split("\n"):
         _State.lines += 1
         if _State.lines < _LINES:
             print(line[:_LINE], file=stream, flush=True)

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.etcd_api.connection import dial, reason
+from etcd_component.etcd_api.connection import dial, to_api_error
 from etcd_component.etcd_api.errors import ApiError
 
 if TYPE_CHECKING:
@@ -79,7 +79,7 @@ class Proxy:
                 response.begin()
         except OSError as error:
             connection.close()
-            why = reason(error, connected=True)
+            why = to_api_error(error, connected=True)
             text = f"the proxy {self.url} opens no tunnel to {server} ({why}): check its log"
             raise ProxyError(text, may_pass=True) from None
         except http.client.HTTPException:

@@ -34,7 +34,7 @@ def lacks_inodes(path: Path) -> bool:
     return False
 
 
-def free_inodes(directory: Path | str) -> str:
+def advise_on_inodes(directory: Path | str) -> str:
     """Return the text of the remedy for a lack of inodes."""
     return (
         f"free inodes by deleting files on the disk of {directory} (`df -i` counts them, and"

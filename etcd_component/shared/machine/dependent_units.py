@@ -82,6 +82,6 @@ class Dependent:
         return self.problem + ". Fix: " + self.fix
 
 
-def running_with(found: Iterable[Dependent], *settings: str) -> list[Dependent]:
+def select_running(found: Iterable[Dependent], *settings: str) -> list[Dependent]:
     """Return the dependents that are running and have one of these kinds of dependency."""
     return [each for each in found if each.runs and each.setting in settings]

@@ -32,6 +32,6 @@ MARK = ".etcd-monitor"
 """A file that marks a data directory as created by etcd-monitor."""
 
 
-def recorded(path: Path) -> str:
+def read_value(path: Path) -> str:
     """Return the content of a one-line file, or "" if it is missing."""
     return files.read_text(path).strip()

@@ -28,6 +28,6 @@ def directory(prefix: str) -> tempfile.TemporaryDirectory[str]:
 
 def _discard_abandoned(parent: Path, prefix: str) -> None:
     """Delete what killed runs have left, such as a key or a decrypted backup."""
-    for path in files.matching(parent, rf"{re.escape(prefix)}\d+\.[a-z0-9_]{{8}}"):
+    for path in files.list_matching(parent, rf"{re.escape(prefix)}\d+\.[a-z0-9_]{{8}}"):
         if not Path("/proc", path.stem.removeprefix(prefix)).exists():
             files.discard(path)

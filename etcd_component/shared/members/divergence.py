@@ -31,7 +31,7 @@ class DataHistory:
     """The checksum of all changes from `compacted` up to the suspected member's revision."""
 
 
-def overwritten(
+def find_overwritten_index(
     committed: int, own: Sequence[tuple[int, int]], theirs: Sequence[tuple[int, int]]
 ) -> int:
     """Return the index of a committed entry that a later leader lacked, or 0 if there is none.

@@ -124,7 +124,7 @@ class LacksSpace(Refuse):
     """
 
 
-def refusal(view: View, asked: Operation = Operation.RESTART) -> Refuse | None:
+def find_refusal(view: View, asked: Operation = Operation.RESTART) -> Refuse | None:
     """Return why the member may not stop now for a restart or defragmentation; None if it may."""
     if fault := _cluster_fault(view):
         return Refuse(fault)
@@ -136,7 +136,7 @@ def refusal(view: View, asked: Operation = Operation.RESTART) -> Refuse | None:
     troubles = quorum_troubles(count, count - len(faults))
     if view.is_learner and asked is not Operation.DEFRAG and Trouble.NO_QUORUM not in troubles:
         troubles = frozenset()
-    if (decision := table.in_trouble(asked, troubles)).is_refused:
+    if (decision := table.decide_in_trouble(asked, troubles)).is_refused:
         return LacksVoter(faults[0], decision)
     if view.own is None:
         return Refuse(
@@ -152,20 +152,20 @@ def refusal(view: View, asked: Operation = Operation.RESTART) -> Refuse | None:
 
 
 def decide(view: View, asked: Operation = Operation.RESTART) -> Pass | Refuse:
-    """Return the `refusal`, or else what the node must do before its member stops.
+    """Return the `find_refusal`, or else what the node must do before its member stops.
 
     All declared members have joined before the first rollout starts, so a learner that never
     started is left from a failed join. `Pass.abandoned` lists such learners for removal: nothing
     else would remove them, and etcd accepts no other learner while one exists.
     """
-    if refused := refusal(view, asked):
+    if refused := find_refusal(view, asked):
         return refused
     assert view.own is not None
     assert view.own.listed is not None
     voters = [other for other in view.others or () if other.is_voter]
     learners = [other for other in view.others or () if not other.is_voter]
     started = [each for each in learners if not each.never_started]
-    healthy = _healthy(voters, view.reference)
+    healthy = _select_healthy(voters, view.reference)
     candidates = [voter for voter in healthy if voter.name in view.preferred] or healthy
     return Pass(
         view.own.listed,
@@ -193,10 +193,10 @@ def _space_fault(
         troubles |= {Trouble.NOSPACE_HISTORY}
     if view.has_full_disk:
         troubles |= {Trouble.DISK_FULL}
-    decision = table.in_trouble(asked, troubles)
+    decision = table.decide_in_trouble(asked, troubles)
     if not decision.is_refused:
         return ""
-    return decision.named(decision.reason + ": " + decision.remedy)
+    return decision.append_rule(decision.reason + ": " + decision.remedy)
 
 
 def choose_successor(voters: Sequence[Member]) -> Member | None:
@@ -214,7 +214,7 @@ def choose_healthy(members: Sequence[ObservedMember], leader: ObservedMember) ->
     reason = text.join("; ", _faults(voters, leader)) or codes.Coded(
         "no-voter-in-zone", "the cluster lists no voter in that zone"
     )
-    return choose_successor(_healthy(voters, leader)) or Refuse(reason)
+    return choose_successor(_select_healthy(voters, leader)) or Refuse(reason)
 
 
 def _number(member: Member) -> tuple[bool, int]:
@@ -252,11 +252,11 @@ def alarm_fault(alarms: Sequence[Alarm]) -> str:
     """Return the fault for an alarm other than NOSPACE, which lets no member stop; else ""."""
     for alarm in alarms:
         if alarm.kind != NOSPACE:
-            return raised_alarm(alarm.kind)
+            return describe_alarm(alarm.kind)
     return ""
 
 
-def raised_alarm(kind: str) -> str:
+def describe_alarm(kind: str) -> str:
     """Return the fault of a cluster that has raised an alarm of this kind."""
     return codes.Coded(
         "alarm-raised",
@@ -265,7 +265,7 @@ def raised_alarm(kind: str) -> str:
     )
 
 
-def _healthy(members: Sequence[ObservedMember], reference: ObservedMember) -> list[Member]:
+def _select_healthy(members: Sequence[ObservedMember], reference: ObservedMember) -> list[Member]:
     return [each.listed for each in members if each.listed and not _fault(each, reference)]
 
 
@@ -294,14 +294,14 @@ def _fault(member: ObservedMember, reference: ObservedMember) -> str:
             address=member.address,
             error=member.error,
         )
-    if fault := _difference(member, reference):
+    if fault := _find_deviation(member, reference):
         return fault
     if member.is_voter and not member.healthy:
         return codes.Coded("member-not-ready", "{name} is not ready", name=member.name)
     return ""
 
 
-def _difference(member: ObservedMember, reference: ObservedMember) -> str:
+def _find_deviation(member: ObservedMember, reference: ObservedMember) -> str:
     # Compare the cluster IDs only if both are known. A node knows the IDs of each member that
     # answers, but a preview knows no leader's ID, and the cluster's ID only from the nodes that it
     # has inspected.

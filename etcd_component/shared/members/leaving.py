@@ -95,7 +95,7 @@ def how_to_leave(seen: LeaveObservation) -> WayOfLeaving | Refuse:
     return WayOfLeaving.NEVER_JOINED
 
 
-def leave(own: ObservedMember, others: Sequence[ObservedMember]) -> Proceed | Refuse:
+def decide_leave(own: ObservedMember, others: Sequence[ObservedMember]) -> Proceed | Refuse:
     """Decide whether a member may leave, given the others' health. A refusal may be temporary."""
     if not own.is_voter:
         return Proceed()
@@ -107,7 +107,7 @@ def leave(own: ObservedMember, others: Sequence[ObservedMember]) -> Proceed | Re
         )
     if quorum.may_leave(len(remaining) + 1, healthy):
         return Proceed()
-    unhealthy = [_described(other) for other in remaining if not other.healthy]
+    unhealthy = [_describe(other) for other in remaining if not other.healthy]
     return Refuse(
         codes.Coded(
             "leave-breaks-quorum",
@@ -121,7 +121,7 @@ def leave(own: ObservedMember, others: Sequence[ObservedMember]) -> Proceed | Re
     )
 
 
-def remove_lost(lost: ObservedMember, others: Sequence[ObservedMember]) -> Proceed | Refuse:
+def decide_remove_lost(lost: ObservedMember, others: Sequence[ObservedMember]) -> Proceed | Refuse:
     """Decide whether a member whose machine is lost may be removed, given the others' health.
 
     The removal needs a quorum of all current voters, including the lost one.
@@ -142,5 +142,5 @@ def remove_lost(lost: ObservedMember, others: Sequence[ObservedMember]) -> Proce
     )
 
 
-def _described(member: ObservedMember) -> str:
+def _describe(member: ObservedMember) -> str:
     return f"{member.id:x} (never started)" if member.never_started else member.name

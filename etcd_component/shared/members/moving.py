@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from etcd_component.shared.members.peer import Peer
 
 
-def updates(members: Sequence[Member], moved: Iterable[Peer]) -> list[Member]:
+def list_url_updates(members: Sequence[Member], moved: Iterable[Peer]) -> list[Member]:
     """Return the `member update` requests, in order, that give `moved` members their new URLs.
 
     etcd refuses a URL that another member has, so members that exchange addresses first get a

@@ -37,12 +37,12 @@ class StartObstacle:
         return self.kind in {DATA, DATABASE}
 
 
-def described(obstacles: Sequence[StartObstacle]) -> str:
+def describe_obstacles(obstacles: Sequence[StartObstacle]) -> str:
     """Return the problem, to be printed after the member's name."""
     return "etcd runs, but could not start again: " + "; ".join(each.evidence for each in obstacles)
 
 
-def save_snapshot(name: str) -> Command:
+def snapshot_command(name: str) -> Command:
     """Return the command that saves a running member's data in a file on its node."""
     cluster = name.rpartition("-")[0]
     chosen = "" if cluster == "etcd" else f"ETCD_CLUSTER={cluster} "
@@ -56,7 +56,7 @@ def back_up(name: str, *, has_backups: bool) -> Remedy:
     """
     command, where = Command("etcd-cluster backup"), ""
     if not has_backups:
-        command, where = save_snapshot(name), " on its node"
+        command, where = snapshot_command(name), " on its node"
     return Remedy(
         "do not stop it, and take a backup now with {command}{where}", command=command, where=where
     )
@@ -83,6 +83,6 @@ def objection(name: str, obstacles: Sequence[StartObstacle], *, has_backups: boo
         "next-start-would-fail",
         "{name} is not restarted: {problem}. Fix: {fix}",
         name=name,
-        problem=described(obstacles),
+        problem=describe_obstacles(obstacles),
         fix=advice(name, obstacles, has_backups=has_backups),
     )

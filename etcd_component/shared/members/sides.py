@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from etcd_component.advice import codes
-from etcd_component.etcd_api.members import at_peer_url
+from etcd_component.etcd_api.members import find_by_peer_url
 from etcd_component.etcd_api.quorum import quorum
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ class Account:
         A restore by hand may have given the member any peer URL.
         """
         named = (each for each in members if each.name == self.name)
-        return at_peer_url(members, [self.peer_url]) or next(named, None)
+        return find_by_peer_url(members, [self.peer_url]) or next(named, None)
 
     @property
     def id(self) -> int:
@@ -84,7 +84,7 @@ def find(accounts: Sequence[Account]) -> tuple[Side, ...]:
     A member that is only behind, or was removed, is not a side: it has no quorum without the
     others.
     """
-    groups = _groups(accounts)
+    groups = _group_accounts(accounts)
     return tuple(
         side
         for side in groups
@@ -92,7 +92,7 @@ def find(accounts: Sequence[Account]) -> tuple[Side, ...]:
     )
 
 
-def _groups(accounts: Sequence[Account]) -> list[Side]:
+def _group_accounts(accounts: Sequence[Account]) -> list[Side]:
     """Group the accounts of members that agree on their cluster.
 
     An account without a member ID is used only if it shows a cluster ID that no account with an ID
@@ -150,7 +150,7 @@ def side_of(name: str, sides: Iterable[Side]) -> Side | None:
     return next((side for side in sides if name in side.names), None)
 
 
-def running(sides: Iterable[Side]) -> list[Side]:
+def select_running(sides: Iterable[Side]) -> list[Side]:
     """Return the sides on which a member answers."""
     return [side for side in sides if side.running]
 
@@ -162,12 +162,12 @@ def side_to_join(own: Side, sides: Iterable[Side]) -> Side | None:
     The administrator may have to stop a side first. This rule keeps two sides from each joining the
     other, and keeps a rejoin on the wrong host from costing the majority its quorum.
     """
-    others = [side for side in running(sides) if side != own]
+    others = [side for side in select_running(sides) if side != own]
     is_clear = len(others) == 1 and len(others[0].running) > len(own.running)
     return others[0] if is_clear else None
 
 
-def in_a_clause(sides: Iterable[Side]) -> str:
+def describe_split(sides: Iterable[Side]) -> str:
     """Describe the split brain in one clause."""
     names = " and ".join(f"({', '.join(side.names)})" for side in sides)
     return codes.Coded(

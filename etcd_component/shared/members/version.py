@@ -10,7 +10,7 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import NO_REMEDY, UP, Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import minors
-from etcd_component.etcd_api.versions import minor_of, numbers, older
+from etcd_component.etcd_api.versions import is_older, minor_of, numbers
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.members import gate
@@ -46,7 +46,7 @@ class Survey:
     @property
     def broken_learners(self) -> list[str]:
         """`NAME at ADDRESS` for each learner that does not report its version."""
-        return silent([member for member in self.members if not member.is_voter])
+        return list_silent([member for member in self.members if not member.is_voter])
 
     @property
     def is_mixed(self) -> bool:
@@ -85,7 +85,7 @@ class VersionChange:
     @property
     def is_upgrade(self) -> bool:
         """Whether the new version is later."""
-        return older(self.begin, self.desired)
+        return is_older(self.begin, self.desired)
 
     @property
     def has_begun(self) -> bool:
@@ -112,7 +112,7 @@ def is_change(mine: str, version: str) -> bool:
     return bool(minor_of(mine)) and minor_of(mine) != minor_of(version)
 
 
-def _first_change_to(releases: str, example: str = "") -> Remedy:
+def _advise_intermediate_release(releases: str, example: str = "") -> Remedy:
     """Return the remedy to change to an intermediate release first.
 
     `releases` describes the suitable releases. `example` is one of them, or empty.
@@ -134,11 +134,11 @@ def skip_objection(begin: str, desired: str) -> MachineFinding | None:
     if follows(begin, desired) or follows(desired, begin):
         return None
     major, minor = numbers(begin)
-    between = f"{major}.{minor + (1 if older(begin, desired) else -1)}"
+    between = f"{major}.{minor + (1 if is_older(begin, desired) else -1)}"
     is_supported = {between, desired} <= minors.SUPPORTED.keys()
     return MachineFinding(
         Coded("minor-version-skipped", "etcd changes by one minor version at a time"),
-        _first_change_to(
+        _advise_intermediate_release(
             f"a {between} release", minors.SUPPORTED[between].tested_release if is_supported else ""
         ),
     )
@@ -168,7 +168,7 @@ def survey_fault(survey: Survey, version: str = "") -> str:
         if member.healthy:
             continue
         if "ALARM" in member.reason:
-            return gate.raised_alarm(member.reason.replace("ALARM ", ""))
+            return gate.describe_alarm(member.reason.replace("ALARM ", ""))
         if member.is_voter:
             return Coded(
                 "voter-unhealthy",
@@ -200,7 +200,7 @@ def objection(change: VersionChange) -> MachineFinding | None:
                 "the members run etcd {running}, so an earlier version change is incomplete",
                 running=running,
             ),
-            _first_change_to("a release of one of these", nearest),
+            _advise_intermediate_release("a release of one of these", nearest),
         )
     # An incomplete change must be finished or reverted, even if a learner is broken.
     if survey.broken_learners and not change.has_begun:
@@ -224,7 +224,7 @@ def objection(change: VersionChange) -> MachineFinding | None:
                     learner=Edit("etcd_learner", remedy.EditKind.DELETE, member.name),
                 ),
             )
-        if floor and older(member.version, floor):
+        if floor and is_older(member.version, floor):
             return MachineFinding(
                 Coded(
                     "below-upgrade-floor",
@@ -235,7 +235,7 @@ def objection(change: VersionChange) -> MachineFinding | None:
                     desired=desired,
                     floor=floor,
                 ),
-                _first_change_to(f"such a {change.begin} release"),
+                _advise_intermediate_release(f"such a {change.begin} release"),
             )
     return None
 
@@ -280,19 +280,21 @@ def join_objection(
             "{name} was not added, because no voter reports its version: {voters}. Start the"
             " voters and run {pulumi:up} again",
             name=name,
-            voters=" ".join(silent(voters)) or "there is none",
+            voters=" ".join(list_silent(voters)) or "there is none",
         )
     apart = [voter for voter in known if minor_of(voter.version) != minor_of(version)]
     if not apart:
         return ""
     change = minor_change(apart[-1].version, version)
     if rejoins:
-        decision = table.on_one_member(change, Operation.REJOIN)
+        decision = table.decide_on_one_member(change, Operation.REJOIN)
     else:
-        decision = table.during(change, Operation.GROW)
+        decision = table.decide_during(change, Operation.GROW)
     if not decision.is_refused:
         return ""
-    return decision.named(_other_minor(decision.rule, name, version, known, apart, rejoins=rejoins))
+    return decision.append_rule(
+        _other_minor(decision.rule, name, version, known, apart, rejoins=rejoins)
+    )
 
 
 def _other_minor(
@@ -316,7 +318,7 @@ def _other_minor(
             name=name,
             version=version,
             listed=listed,
-            fix=without_member(name) if rejoins else _WITHOUT_NEW_ONE,
+            fix=advise_finishing_without(name) if rejoins else _WITHOUT_NEW_ONE,
         )
     there = apart[-1].version
     if rejoins:
@@ -348,7 +350,7 @@ def restore_objection(name: str, mine: str, version: str) -> str:
     """
     if not is_change(mine, version):
         return ""
-    decision = table.on_one_member(minor_change(mine, version), Operation.RESTORE)
+    decision = table.decide_on_one_member(minor_change(mine, version), Operation.RESTORE)
     message = Coded(
         decision.rule,
         "{name} would restore with etcd {mine}, and the others could not join it with {version}."
@@ -361,10 +363,10 @@ def restore_objection(name: str, mine: str, version: str) -> str:
             back=Edit("etcd_version", mine),
         ),
     )
-    return decision.named(message) if decision.is_refused else ""
+    return decision.append_rule(message) if decision.is_refused else ""
 
 
-def without_member(name: str) -> Text:
+def advise_finishing_without(name: str) -> Text:
     """Return the remedy that finishes a half-done change without a member that lost its data.
 
     Such a member cannot restart, so it is marked as lost and added again.
@@ -378,6 +380,6 @@ def without_member(name: str) -> Text:
     )
 
 
-def silent(members: Sequence[ObservedMember]) -> list[str]:
+def list_silent(members: Sequence[ObservedMember]) -> list[str]:
     """Return `NAME at ADDRESS` for each member that does not report its version."""
     return [f"{member.name} at {member.address}" for member in members if not member.version]

@@ -90,7 +90,7 @@ class ObservedMember:
     """The errors that it reports about itself."""
 
     @classmethod
-    def of(cls, entry: Member) -> ObservedMember:
+    def from_entry(cls, entry: Member) -> ObservedMember:
         """Build a member from its entry in the member list, before it is queried."""
         return cls(entry.label, entry.id, entry.is_voter, entry, entry.client_url)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import Enum
 
-from etcd_component.etcd_api.versions import older
+from etcd_component.etcd_api.versions import is_older
 
 
 class Operation(Enum):
@@ -136,7 +136,7 @@ INTERRUPTIBLE = tuple(operation for operation in Operation if operation not in _
 
 def minor_change(running: str, wanted: str) -> Operation:
     """Return the operation that leads from one minor version to another."""
-    return Operation.UPGRADE if older(running, wanted) else Operation.DOWNGRADE
+    return Operation.UPGRADE if is_older(running, wanted) else Operation.DOWNGRADE
 
 
 class Trouble(Enum):

@@ -65,7 +65,7 @@ class Decision:
         """Whether the operation must not begin."""
         return self.outcome in {Outcome.FINISH_FIRST, Outcome.REFUSE}
 
-    def named(self, message: _Message) -> _Message:
+    def append_rule(self, message: _Message) -> _Message:
         """Append `[rule: NAME]` to a refusal or to its last part. The name is also the code."""
         return message + codes.Coded(self.rule, " [rule: {rule}]", rule=self.rule)
 
@@ -73,41 +73,43 @@ class Decision:
         """Return the refusal and its fix. `denial` begins it, as in "etcd-5 cannot join"."""
         clause = self.clause or "while " + self.reason
         problem = codes.Coded(self.rule, "{denial} {clause}", denial=denial, clause=clause)
-        return MachineFinding(problem, self.named(self.remedy))
+        return MachineFinding(problem, self.append_rule(self.remedy))
 
 
 def decide(
     situation: Situation, asked: Operation, alongside: Collection[Operation] = ()
 ) -> Decision:
     """Decide on an operation. `alongside` are all operations that the same update requests."""
-    row = _row(situation, asked, alongside)
+    row = _find_row(situation, asked, alongside)
     if row is None:
-        return _beside(situation, asked, alongside)
+        return _decide_alongside(situation, asked, alongside)
     if not row.ways:
         return Decision(row.outcome, rule=row.name)
     ways = tuple(way for way in row.ways if admits(situation, way))
-    if not ways and (blocked := asked_by(row.ways[0])):
+    if not ways and (blocked := first_operation_of(row.ways[0])):
         ways = decide(situation, blocked).ways
     return Decision(row.outcome, row.reason, ways, row.name, row.clause)
 
 
-def in_trouble(asked: Operation, troubles: Collection[Trouble]) -> Decision:
+def decide_in_trouble(asked: Operation, troubles: Collection[Trouble]) -> Decision:
     """Decide for a check that sees troubles, but not the operations under way."""
     return decide(Situation(troubles=frozenset(troubles)), asked)
 
 
-def during(half_done: Operation, asked: Operation, *, is_irreversible: bool = False) -> Decision:
+def decide_during(
+    half_done: Operation, asked: Operation, *, is_irreversible: bool = False
+) -> Decision:
     """Decide for a check that has found one operation half done, and sees nothing else."""
     found = frozenset({half_done})
     return decide(Situation(found, irreversible=found if is_irreversible else frozenset()), asked)
 
 
-def in_one_update(asked: Operation, other: Operation) -> Decision:
+def decide_in_one_update(asked: Operation, other: Operation) -> Decision:
     """Decide for a check that has found that one update begins both operations."""
     return decide(Situation(), asked, (other,))
 
 
-def on_one_member(asked: Operation, other: Operation) -> Decision:
+def decide_on_one_member(asked: Operation, other: Operation) -> Decision:
     """Decide for a node whose member would undergo both operations at once."""
     for row in ROWS:
         if (
@@ -121,12 +123,12 @@ def on_one_member(asked: Operation, other: Operation) -> Decision:
 
 def admits(situation: Situation, advice: Remedy) -> bool:
     """Return whether the first step of a remedy may be taken now."""
-    operation = asked_by(advice)
-    row = operation and _row(situation, operation, ())
+    operation = first_operation_of(advice)
+    row = operation and _find_row(situation, operation, ())
     return not (row and row.ways)
 
 
-def asked_by(advice: Remedy) -> Operation | None:
+def first_operation_of(advice: Remedy) -> Operation | None:
     """Return the operation that a remedy begins with; None for a manual or unknown step."""
     steps = advice.definite_steps
     return _operation_of(steps[0]) if steps else None
@@ -142,7 +144,7 @@ def _operation_of(step: Step) -> Operation | None:
     return Operation.CONTINUE if step.action is Action.UNDO_EDIT else None
 
 
-def _row(
+def _find_row(
     situation: Situation, asked: Operation, alongside: Collection[Operation]
 ) -> TableRow | None:
     """Return the first row that applies, or None.
@@ -173,7 +175,9 @@ def _row(
     return None
 
 
-def _beside(situation: Situation, asked: Operation, alongside: Collection[Operation]) -> Decision:
+def _decide_alongside(
+    situation: Situation, asked: Operation, alongside: Collection[Operation]
+) -> Decision:
     update = set(alongside)
     for row in ROWS:
         if not update.issuperset(row.when) or update.intersection(row.unless):
@@ -185,11 +189,11 @@ def _beside(situation: Situation, asked: Operation, alongside: Collection[Operat
         if OperationStage.BEGINNING in row.stages and {asked, *row.when}.isdisjoint(
             situation.under_way
         ):
-            return _one_after_another(row)
+            return _advise_separate_updates(row)
     return Decision()
 
 
-def _one_after_another(row: TableRow) -> Decision:
+def _advise_separate_updates(row: TableRow) -> Decision:
     (first,) = row.when
     assert isinstance(first, Operation)
     fix = Remedy(

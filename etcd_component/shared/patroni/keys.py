@@ -39,7 +39,7 @@ any unit, so another program's timestamp does not match.
 """
 
 
-def text(content: bytes) -> str:
+def decode(content: bytes) -> str:
     """Decode a key or a value so that the same bytes can be encoded again."""
     return content.decode(errors="surrogateescape")
 
@@ -49,7 +49,7 @@ def candidates(keys: Iterable[str]) -> set[str]:
     return {match[1] for match in map(_CANDIDATE.fullmatch, keys) if match}
 
 
-def by_prefix(values: Mapping[str, str]) -> dict[str, dict[str, str]]:
+def group_by_prefix(values: Mapping[str, str]) -> dict[str, dict[str, str]]:
     """Group the keys that have Patroni's names by their scope's prefix.
 
     An ambiguous key such as /a/members/sync is listed below both prefixes that it may have.
@@ -70,11 +70,11 @@ def is_proven(keys: Mapping[str, str]) -> bool:
     return (
         any(_is_member(value) for name, value in keys.items() if name.startswith(MEMBERS))
         or bool(re.fullmatch(_SYSTEM_ID, keys.get("initialize", "")))
-        or signs(keys) > 1
+        or count_signs(keys) > 1
     )
 
 
-def signs(keys: Mapping[str, str]) -> int:
+def count_signs(keys: Mapping[str, str]) -> int:
     """Count the values in Patroni's format, apart from members and a system ID."""
     fields = [_FIELDS[name] & json_object(keys[name]).keys() for name in _FIELDS.keys() & keys]
     matches = [re.fullmatch(_PATTERNS[name], keys[name]) for name in _PATTERNS.keys() & keys]

@@ -32,7 +32,7 @@ def is_visible_learner(entry: Member) -> bool:
 def can_be_picked(member: ObservedMember) -> bool:
     """Return whether Patroni can connect to this running learner and then be stuck on it."""
     is_visible = member.listed is not None and is_visible_learner(member.listed)
-    is_trap = minors.like(minor_of(member.version)).learner_traps_patroni
+    is_trap = minors.record_or_newest(minor_of(member.version)).learner_traps_patroni
     return is_visible and is_trap and not member.error
 
 

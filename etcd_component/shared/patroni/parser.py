@@ -10,7 +10,7 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 from etcd_component.shared.io.printable import printable
-from etcd_component.shared.patroni.keys import MEMBERS, by_prefix, candidates, is_proven
+from etcd_component.shared.patroni.keys import MEMBERS, candidates, group_by_prefix, is_proven
 from etcd_component.shared.patroni.scope import V3, Scope, Server, client_prefix, slot_name
 from etcd_component.shared.values.json_object import json_object
 
@@ -22,25 +22,25 @@ _WORDS = "[a-z][a-z_ ()0-9]{0,39}"
 _HOST = re.compile(r"(?:\[([0-9a-fA-F:.]{2,45})\]|([\w.-]{1,253}))(?::\d+)?(?:/|$)", re.ASCII)
 
 
-def scopes(
+def parse_scopes(
     values: Mapping[str, str], api: str = V3, stamps: Mapping[str, tuple[int, int]] | None = None
 ) -> list[Scope]:
     """Return the scopes among these keys, in any namespace, ordered by prefix.
 
     `stamps` has the lease and the revision of each key.
     """
-    grouped = by_prefix(values)
-    names = _names({prefix for prefix in candidates(values) if is_proven(grouped[prefix])})
+    grouped = group_by_prefix(values)
+    names = _name_scopes({prefix for prefix in candidates(values) if is_proven(grouped[prefix])})
     found = (_scope(each, names[each], grouped[each], api, stamps or {}) for each in sorted(names))
     return [scope for scope in found if scope.servers or scope.system_id]
 
 
-def positive(value: object, default: int) -> int:
+def parse_positive(value: object, default: int) -> int:
     """Return a number of up to six digits, which may be written as a text, or else the default."""
-    return int(_matching("[1-9][0-9]{0,5}", value) or default)
+    return int(_text_if_matching("[1-9][0-9]{0,5}", value) or default)
 
 
-def _names(prefixes: Collection[str]) -> dict[str, str]:
+def _name_scopes(prefixes: Collection[str]) -> dict[str, str]:
     short = {each: each[client_prefix(each, prefixes).rfind("/", 0, -1) + 1 :] for each in prefixes}
     uses = Counter(short.values())
     return {each: _name((name if uses[name] == 1 else each)[:-1]) for each, name in short.items()}
@@ -68,7 +68,7 @@ def _scope(
             if "conn_url" in data or "api_url" in data
         ),
         leader=_leader(keys),
-        system_id=_matching("[0-9]{10,20}", keys.get("initialize")),
+        system_id=_text_if_matching("[0-9]{10,20}", keys.get("initialize")),
         is_paused=_is_on(config.get("pause")) if config else None,
         roster=_slot_names(roster + (slots if isinstance(slots, list) else [])),
         synchronous=_slot_names(synchronous),
@@ -76,9 +76,9 @@ def _scope(
         name=name,
         is_failsafe=is_failsafe,
         is_synchronous=(_is_on(mode) or str(mode).lower() == "quorum") and not is_standby,
-        ttl=positive(config.get("ttl"), Scope.ttl),
-        loop_wait=positive(config.get("loop_wait"), Scope.loop_wait),
-        retry_timeout=positive(config.get("retry_timeout"), Scope.retry_timeout),
+        ttl=parse_positive(config.get("ttl"), Scope.ttl),
+        loop_wait=parse_positive(config.get("loop_wait"), Scope.loop_wait),
+        retry_timeout=parse_positive(config.get("retry_timeout"), Scope.retry_timeout),
     )
 
 
@@ -89,10 +89,10 @@ def _server(name: str, data: Mapping[str, Any], lease: int, revision: int) -> Se
         is_primary=data.get("role") in ("primary", "master", "promoted"),
         is_running=data.get("state") == "running",
         is_paused=bool(data.get("pause")),
-        version=_matching(r"[0-9]{1,4}(\.[0-9]{1,4}){1,3}", data.get("version")),
-        role=_matching(_WORDS, data.get("role")),
-        state=_matching(_WORDS, data.get("state")),
-        timeline=positive(data.get("timeline"), 0),
+        version=_text_if_matching(r"[0-9]{1,4}(\.[0-9]{1,4}){1,3}", data.get("version")),
+        role=_text_if_matching(_WORDS, data.get("role")),
+        state=_text_if_matching(_WORDS, data.get("state")),
+        timeline=parse_positive(data.get("timeline"), 0),
         hosts=tuple(dict.fromkeys(filter(None, hosts))),
         lease=lease,
         revision=revision,
@@ -120,7 +120,7 @@ def _name(text: str) -> str:
     return printable(text[:_LONGEST_NAME])[:_LONGEST_NAME]
 
 
-def _matching(pattern: str, value: object) -> str:
+def _text_if_matching(pattern: str, value: object) -> str:
     return str(value) if isinstance(value, (str, int)) and re.fullmatch(pattern, str(value)) else ""
 
 

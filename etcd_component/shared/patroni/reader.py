@@ -38,25 +38,25 @@ def read(
 def _read(call: Call, hints: Collection[str], *, leases: bool, is_stale: bool) -> ScopesReading:
     search = Search(call, is_stale=is_stale)
     skipped = search.run(hints)
-    scopes = parser.scopes(search.values, stamps=search.stamps)
+    scopes = parser.parse_scopes(search.values, stamps=search.stamps)
     began = time.monotonic()
     answers = {}
     if leases:
-        answers = _times_to_live(call, [each.leading for each in scopes if each.leading])
+        answers = _query_leases(call, [each.leading for each in scopes if each.leading])
         scopes = [_with_lease_ages(each, answers) for each in scopes]
         doubtful = (each for each in scopes if not each.leading or each.is_silent(each.leading))
-        answers |= _times_to_live(call, [server for each in doubtful for server in each.servers])
+        answers |= _query_leases(call, [server for each in doubtful for server in each.servers])
         scopes = [_with_lease_ages(each, answers) for each in scopes]
     terms = {search.term, *map(raft_term, answers.values())}
     term = terms.pop() if len(terms) == 1 else 0
     return ScopesReading(tuple(scopes), "", is_stale, term, began, time.monotonic(), skipped)
 
 
-def _times_to_live(call: Call, servers: Sequence[Server]) -> dict[int, Mapping[str, Any]]:
+def _query_leases(call: Call, servers: Sequence[Server]) -> dict[int, Mapping[str, Any]]:
     leases = [each.lease for each in servers if each.lease and each.lease_age is None]
     method, bodies = "lease/timetolive", [{"ID": str(each)} for each in leases]
     if isinstance(call, Caller):
-        return dict(zip(leases, call.pipelined(method, bodies)))
+        return dict(zip(leases, call.call_pipelined(method, bodies)))
     return {lease: call(method, body) for lease, body in zip(leases, bodies)}
 
 

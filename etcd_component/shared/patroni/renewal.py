@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from etcd_component.shared.patroni.scope import ScopesReading, Server
 
 
-def renewed(earlier: ScopesReading, later: ScopesReading, prefix: str) -> set[str]:
+def find_renewed_members(earlier: ScopesReading, later: ScopesReading, prefix: str) -> set[str]:
     """Return the members of a scope that have certainly renewed or written since `earlier`.
 
     Lease ages prove nothing across Raft terms, so start again from `later` if its term differs.

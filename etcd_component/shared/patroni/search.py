@@ -43,7 +43,7 @@ def all_keys(call: Call) -> dict[str, str]:
     search = Search(call)
     names = [_key(entry) for entry in search.entries(b"\0", NO_END, keys_only=True)]
     search.fetch(names)
-    return {**dict.fromkeys(map(keys.text, names), ""), **search.values}
+    return {**dict.fromkeys(map(keys.decode, names), ""), **search.values}
 
 
 def raft_term(answer: Mapping[str, Any]) -> int:
@@ -75,7 +75,7 @@ class Search:
         # has up to a thousand events.
         if {*skipped} - {_bytes(KUBERNETES)} and not self._is_stale:
             self._scan_within(skipped, map(_bytes, keys.candidates(self._leased_keys())))
-        return tuple(map(keys.text, skipped))
+        return tuple(map(keys.decode, skipped))
 
     def entries(self, key: bytes, end: bytes, **more: bool) -> Iterator[Mapping[str, Any]]:
         """Yield all entries of a range."""
@@ -91,14 +91,16 @@ class Search:
 
         `names` must be consecutive keys.
         """
-        texts = [*map(keys.text, names)]
+        texts = [*map(keys.decode, names)]
         prefixes = keys.candidates(texts)
-        grouped = keys.by_prefix(dict.fromkeys(texts, "")) if prefixes else {}
+        grouped = keys.group_by_prefix(dict.fromkeys(texts, "")) if prefixes else {}
         wanted = {each + name for each in prefixes for name in grouped[each]} - self.values.keys()
-        for first, last in _runs(index for index, key in enumerate(texts) if key in wanted):
+        for first, last in _group_into_runs(
+            index for index, key in enumerate(texts) if key in wanted
+        ):
             for entry in self.entries(names[first], names[last] + b"\0"):
-                key = keys.text(_key(entry))
-                self.values[key] = keys.text(base64.b64decode(entry.get("value", "")))
+                key = keys.decode(_key(entry))
+                self.values[key] = keys.decode(base64.b64decode(entry.get("value", "")))
                 self.stamps[key] = int(entry.get("lease", 0)), int(entry.get("mod_revision", 0))
 
     def _scan(self, prefix: bytes) -> list[bytes]:
@@ -114,7 +116,7 @@ class Search:
             if not answer.get("more"):
                 break
             key, limit, tail = names[-1] + b"\0", PAGE, names[-_CROWD:]
-            crowded = _crowded(prefix, tail, self._listed)
+            crowded = _find_prefix_to_skip(prefix, tail, self._listed)
             if crowded and not self._has_scope(tail):
                 self.fetch(names)
                 skipped.append(crowded)
@@ -124,14 +126,14 @@ class Search:
 
     def _scan_within(self, skipped: Sequence[bytes], prefixes: Iterable[bytes]) -> None:
         for prefix in sorted(prefixes):
-            is_found = f"{keys.text(prefix)}initialize" in self.values
+            is_found = f"{keys.decode(prefix)}initialize" in self.values
             if prefix.startswith(tuple(skipped)) and not (is_found or prefix in skipped):
                 self._scan(prefix)
 
     def _has_scope(self, names: Sequence[bytes]) -> bool:
         self.fetch(names)
-        values = {key: self.values[key] for key in map(keys.text, names) if key in self.values}
-        return any(map(keys.is_proven, keys.by_prefix(values).values()))
+        values = {key: self.values[key] for key in map(keys.decode, names) if key in self.values}
+        return any(map(keys.is_proven, keys.group_by_prefix(values).values()))
 
     def _leased_keys(self) -> Iterator[str]:
         """Yield the keys of unknown leases. etcd lists short leases, like Patroni's, first."""
@@ -139,16 +141,16 @@ class Search:
         leases = [each["ID"] for each in self._call("lease/leases", {}).get("leases", ())]
         for lease in [each for each in leases if int(each) not in known][:_MOST_LEASES]:
             for key in self._call("lease/timetolive", {"ID": lease, "keys": True}).get("keys", ()):
-                yield keys.text(base64.b64decode(key))
+                yield keys.decode(base64.b64decode(key))
 
     def _page(self, key: bytes, end: bytes, limit: int, **more: bool) -> Mapping[str, Any]:
-        body = {"key": _encoded(key), "range_end": _encoded(end), "limit": limit, **more}
+        body = {"key": _to_base64(key), "range_end": _to_base64(end), "limit": limit, **more}
         answer = self._call("kv/range", {**body, "serializable": True} if self._is_stale else body)
         self.term = raft_term(answer)
         return answer
 
 
-def _crowded(searched: bytes, tail: Sequence[bytes], listed: int) -> bytes | None:
+def _find_prefix_to_skip(searched: bytes, tail: Sequence[bytes], listed: int) -> bytes | None:
     """Return the prefix that may be skipped after a page that ends with `tail`."""
     if listed > _MOST_LISTED:
         return searched
@@ -157,7 +159,7 @@ def _crowded(searched: bytes, tail: Sequence[bytes], listed: int) -> bytes | Non
     return folder if may_skip and tail[0].startswith(folder) else None
 
 
-def _runs(indexes: Iterable[int]) -> list[tuple[int, int]]:
+def _group_into_runs(indexes: Iterable[int]) -> list[tuple[int, int]]:
     runs: list[tuple[int, int]] = []
     for index in indexes:
         first = runs.pop()[0] if runs and index - runs[-1][1] <= _GAP else index
@@ -173,5 +175,5 @@ def _bytes(key: str) -> bytes:
     return key.encode(errors="surrogateescape")
 
 
-def _encoded(key: bytes) -> str:
+def _to_base64(key: bytes) -> str:
     return base64.b64encode(key).decode()

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from etcd_component.shared.io import files
-from etcd_component.shared.values.parsing import captured, from_base64
+from etcd_component.shared.values.parsing import first_group, from_base64
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -127,7 +127,7 @@ def _issuers(pem: str, bundle: str) -> list[Certificate]:
     return [ca for ca in parse(bundle) if signed and ca.may_have_signed(signed)]
 
 
-def ends(path: Path) -> list[tuple[int, int]]:
+def read_expiry_dates(path: Path) -> list[tuple[int, int]]:
     """Return the position (from 1) and the expiry date of each certificate in a PEM file.
 
     Dates are in seconds since 1970. Blocks that cannot be parsed are counted but left out.
@@ -194,10 +194,10 @@ def _seconds(kind: int, text: str) -> int:
     return calendar.timegm((year, *others))
 
 
-def revoked(crl: bytes) -> tuple[str, ...]:
+def revoked_serials(crl: bytes) -> tuple[str, ...]:
     """Return the serial numbers of a CRL in DER or PEM, in hex; none if it is invalid."""
     if b"-----BEGIN" in crl:
-        body = captured("-----BEGIN [A-Z0-9 ]+-----([^-]+)", crl.decode(errors="replace"))
+        body = first_group("-----BEGIN [A-Z0-9 ]+-----([^-]+)", crl.decode(errors="replace"))
         crl = from_base64(re.sub(r"\s", "", body))
     try:
         _algorithm, _issuer, entries = _sequences(_signed_part(crl))
@@ -207,14 +207,14 @@ def revoked(crl: bytes) -> tuple[str, ...]:
     return tuple(f"{serial:x}" for serial in sorted(serials))
 
 
-def sparing(crl: bytes, serials: Collection[str], present: bytes) -> bytes:
+def without_serials(crl: bytes, serials: Collection[str], present: bytes) -> bytes:
     """Return a CRL in DER without `serials`, except those that the `present` CRL has revoked.
 
     That invalidates the signature. etcd does not check it, and a node has no key to sign with.
     """
     if not serials:
         return crl
-    new = {int(serial, 16) for serial in {*revoked(crl)} - {*revoked(present)}}
+    new = {int(serial, 16) for serial in {*revoked_serials(crl)} - {*revoked_serials(present)}}
     spared = new & {int(serial, 16) for serial in serials}
     if not spared:
         return crl
@@ -223,9 +223,9 @@ def sparing(crl: bytes, serials: Collection[str], present: bytes) -> bytes:
     entries = _elements(fields[at][1])
     kept = [each for each in entries if int.from_bytes(_content(each[1]), "big") not in spared]
     # A list without entries is omitted (RFC 5280, 5.1.2.6).
-    fields[at : at + 1] = [(_SEQUENCE, _encoded(*kept))] if kept else []
+    fields[at : at + 1] = [(_SEQUENCE, _encode(*kept))] if kept else []
     _, *signature = _elements(_content(crl))
-    return _encoded((_SEQUENCE, _encoded((_SEQUENCE, _encoded(*fields)), *signature)))
+    return _encode((_SEQUENCE, _encode((_SEQUENCE, _encode(*fields)), *signature)))
 
 
 # ---- DER
@@ -263,7 +263,7 @@ def _elements(der: bytes) -> list[tuple[int, bytes]]:
     return found
 
 
-def _encoded(*elements: tuple[int, bytes]) -> bytes:
+def _encode(*elements: tuple[int, bytes]) -> bytes:
     """Undo `_elements`."""
     parts = []
     for tag, content in elements:

@@ -9,7 +9,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 
-def sections(text: str) -> dict[str, str]:
+def split_sections(text: str) -> dict[str, str]:
     """Parse files, each headed by a line `--- NAME`. Non-empty content ends with a newline."""
     parts = re.split(r"^--- (\S+)\n", text, flags=re.MULTILINE)[1:]
     bodies = (body.rstrip("\n") for body in parts[1::2])

@@ -93,7 +93,7 @@ def check(file: Path) -> Database:
     return database
 
 
-def values(file: Path, bucket: bytes) -> list[bytes]:
+def read_values(file: Path, bucket: bytes) -> list[bytes]:
     """Return all values of a small bucket. The member may run. Raises Damaged, OSError."""
     for _ in range(_COPY_ATTEMPTS):
         before = read(file).transaction
@@ -105,7 +105,7 @@ def values(file: Path, bucket: bytes) -> list[bytes]:
     raise Damaged("it changes while it is read")
 
 
-def revisions(file: Path) -> Iterator[tuple[bytes, int, bool]]:
+def iter_revisions(file: Path) -> Iterator[tuple[bytes, int, bool]]:
     """Yield the key, the size and whether it is a deletion for each revision, the newest first.
 
     Long keys are cut off. If the member writes meanwhile, the revisions may be incomplete. Raises
@@ -115,7 +115,7 @@ def revisions(file: Path) -> Iterator[tuple[bytes, int, bool]]:
         yield from _Reader(stream).revisions()
 
 
-def keys(file: Path, wanted: re.Pattern[bytes]) -> dict[bytes, bytes]:
+def find_keys(file: Path, wanted: re.Pattern[bytes]) -> dict[bytes, bytes]:
     """Return the keys that contain a match and exist at the last revision, with their values.
 
     Whole pages are searched first, so the pattern must have no anchors. If the member writes

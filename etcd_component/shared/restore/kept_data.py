@@ -26,7 +26,7 @@ def is_named_like_ours(name: str) -> bool:
     return bool(_OWN_NAME.fullmatch(name))
 
 
-def replaced_by_restore(name: str) -> int | None:
+def restore_number_of(name: str) -> int | None:
     """Return the number of the restore that has made this copy; None for any other name."""
     match = _OWN_NAME.fullmatch(name)
     return int(match["restore"]) if match and match["restore"] else None

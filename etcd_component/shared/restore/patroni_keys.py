@@ -11,8 +11,15 @@ import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from etcd_component.shared.patroni.keys import MEMBERS, NAMES, by_prefix, is_proven, signs, text
-from etcd_component.shared.patroni.parser import positive
+from etcd_component.shared.patroni.keys import (
+    MEMBERS,
+    NAMES,
+    count_signs,
+    decode,
+    group_by_prefix,
+    is_proven,
+)
+from etcd_component.shared.patroni.parser import parse_positive
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.shared.restore import database_file
 from etcd_component.shared.values.json_object import json_object
@@ -65,30 +72,33 @@ def read(database: Path) -> dict[str, str]:
 
     The values may hold passwords.
     """
-    found = database_file.keys(database, _IN_KEY)
-    return {text(key): text(value) for key, value in found.items()}
+    found = database_file.find_keys(database, _IN_KEY)
+    return {decode(key): decode(value) for key, value in found.items()}
 
 
 def prefixes_in(database: Path) -> set[str]:
     """Return the prefixes of the scopes in a database file; none if it cannot be read."""
     try:
-        return {*proven(scopes(read(database)))}
+        return {*select_proven(find_scopes(read(database)))}
     except (database_file.Damaged, OSError):
         return set()
 
 
-def scopes(values: Mapping[str, str]) -> dict[str, dict[str, str]]:
-    """Return the scopes, and what may be the remains of one. Only `proven` ones may be changed."""
+def find_scopes(values: Mapping[str, str]) -> dict[str, dict[str, str]]:
+    """Return the scopes, and what may be the remains of one.
+
+    Only `select_proven` ones may be changed.
+    """
     return {
         prefix: keys
-        for prefix, keys in by_prefix(values).items()
+        for prefix, keys in group_by_prefix(values).items()
         if is_proven(keys)
-        or signs(keys)
+        or count_signs(keys)
         or _MORE_SETTINGS & json_object(keys.get("config", "")).keys()
     }
 
 
-def proven(found: Scopes, in_source: Collection[str] = ()) -> Scopes:
+def select_proven(found: Scopes, in_source: Collection[str] = ()) -> Scopes:
     """Return the scopes that are certainly Patroni's, by their values or by `in_source`.
 
     `in_source` has the prefixes of the proven scopes in the restore's source. Proof is needed
@@ -99,12 +109,12 @@ def proven(found: Scopes, in_source: Collection[str] = ()) -> Scopes:
     }
 
 
-def changes(restored: Mapping[str, str], current: Scopes) -> list[ScopeChange]:
+def list_changes(restored: Mapping[str, str], current: Scopes) -> list[ScopeChange]:
     """Return a change for each scope that is in the restored keys or in the current data."""
-    past = by_prefix(restored)
+    past = group_by_prefix(restored)
     return [
         _change(prefix, past.get(prefix, {}), current.get(prefix, {}))
-        for prefix in sorted({*proven(past), *current})
+        for prefix in sorted({*select_proven(past), *current})
     ]
 
 
@@ -121,5 +131,5 @@ def _change(prefix: str, past: Mapping[str, str], current: Mapping[str, str]) ->
         tuple(sorted(past.keys() - lasting.keys() - leased.keys())),
         lasting,
         leased,
-        positive(json_object(current.get("config", "")).get("ttl"), Scope.ttl),
+        parse_positive(json_object(current.get("config", "")).get("ttl"), Scope.ttl),
     )

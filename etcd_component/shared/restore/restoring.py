@@ -5,7 +5,7 @@ from __future__ import annotations
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Remedy
 from etcd_component.shared.machine.finding import MachineFinding
-from etcd_component.shared.space.quota import enough_for, fits
+from etcd_component.shared.space.quota import fits, propose_edit
 from etcd_component.shared.values.sizes import MIB
 
 _EPOCH = 1_735_689_600
@@ -34,7 +34,7 @@ def first_revision(now: int, highest_seen: int) -> int:
     return max(by_clock, highest_seen + _MARGIN)
 
 
-def over_quota(name: str, size: int, quota: int) -> MachineFinding | None:
+def find_quota_problem(name: str, size: int, quota: int) -> MachineFinding | None:
     """Return a finding if a database of `size` bytes leaves no room to write, else None.
 
     A quota of 0 means unknown.
@@ -50,5 +50,5 @@ def over_quota(name: str, size: int, quota: int) -> MachineFinding | None:
         quota=quota / MIB,
     )
     return MachineFinding(
-        problem, Remedy("set {enough} or more in the same edit", enough=enough_for(size))
+        problem, Remedy("set {enough} or more in the same edit", enough=propose_edit(size))
     )

@@ -6,14 +6,14 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from etcd_component.advice import codes
-from etcd_component.etcd_api.versions import minor_of, older
+from etcd_component.etcd_api.versions import is_older, minor_of
 
 LATEST, OWN = "latest", "own"
 
 
-def unreadable(name: str, written: str, version: str) -> str:
+def explain_unreadable(name: str, written: str, version: str) -> str:
     """Return why etcd `version` cannot read what release `written` wrote, or "" if it can."""
-    if not written or not older(minor_of(version), minor_of(written)):
+    if not written or not is_older(minor_of(version), minor_of(written)):
         return ""
     return codes.Coded(
         "backup-of-newer-version",

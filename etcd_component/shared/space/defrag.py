@@ -10,7 +10,7 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import DEFRAG, UP, Remedy
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import operations, table
-from etcd_component.shared.values.sizes import MIB, described_size
+from etcd_component.shared.values.sizes import MIB, format_size
 from etcd_component.shared.values.times import DAY, MINUTE
 
 if TYPE_CHECKING:
@@ -107,21 +107,21 @@ def is_full(member: ObservedMember) -> bool:
     return not member.error and member.in_use * 100 >= limit
 
 
-def worthwhile(member: ObservedMember) -> int:
+def worthwhile_bytes(member: ObservedMember) -> int:
     """Return how many free bytes justify a defragmentation near the quota."""
     return max(member.quota * _WORTH_PERCENT // 100, MIB)
 
 
-def described_usage(member: ObservedMember) -> str:
+def describe_usage(member: ObservedMember) -> str:
     """Describe a member's file size and its quota, for a message."""
-    size, quota = described_size(member.size), described_size(member.quota)
+    size, quota = format_size(member.size), format_size(member.quota)
     return f"{member.name} uses {size} of its quota of {quota}"
 
 
 # ---- whether
 
 
-def in_window(window: str, minute: int) -> bool:
+def is_in_window(window: str, minute: int) -> bool:
     """Return whether a minute of the day is in a window.
 
     The window excludes its end, and may cross midnight.
@@ -138,7 +138,7 @@ def is_fragmented(rule: Rule, member: ObservedMember) -> bool:
     return share and member.free >= rule.min_free_size
 
 
-def compacts(rule: Rule, own: ObservedMember) -> bool:
+def should_compact(rule: Rule, own: ObservedMember) -> bool:
     """Return whether the timer compacts first, because a defragmentation alone is not enough."""
     stays_tight = own.in_use * 100 >= own.quota * TIGHT_PERCENT
     return rule.compact and stays_tight and own.revision > own.compacted
@@ -150,20 +150,20 @@ def is_due(rule: Rule, situation: DefragSituation) -> bool:
     if situation.has_alarm and not is_safe(own):
         # Ignore the window. It exists to protect clients, and their writes fail under NOSPACE
         # anyway.
-        if compacts(rule, own) or own.compacted != last.compacted:
+        if should_compact(rule, own) or own.compacted != last.compacted:
             return not last.holds_back(situation.now) or bool(last.size)
-        has_changed = own.size >= last.size + MIB or own.free >= worthwhile(own)
+        has_changed = own.size >= last.size + MIB or own.free >= worthwhile_bytes(own)
         return has_changed and not last.holds_back(situation.now)
-    if last.holds_back(situation.now) or not in_window(rule.window, situation.minute):
+    if last.holds_back(situation.now) or not is_in_window(rule.window, situation.minute):
         return False
-    if is_tight(own) and (own.free >= worthwhile(own) or compacts(rule, own)):
+    if is_tight(own) and (own.free >= worthwhile_bytes(own) or should_compact(rule, own)):
         return True
     return is_fragmented(rule, own) and (bool(rule.window) or not situation.is_alone)
 
 
 def is_futile(before: ObservedMember, size: int) -> bool:
     """Return whether a defragmentation that left `size` bytes reclaimed much less than expected."""
-    expected = max(before.free, worthwhile(before) if is_tight(before) else 0)
+    expected = max(before.free, worthwhile_bytes(before) if is_tight(before) else 0)
     return (before.size - size) * 2 < expected
 
 
@@ -208,7 +208,7 @@ def is_updating(update: Update, quiet: float, *, has_alarm: bool) -> bool:
     return is_pending or min(update.files_age, update.start_age) < quiet
 
 
-def busy(members: Iterable[ObservedMember]) -> str:
+def describe_busy_member(members: Iterable[ObservedMember]) -> str:
     """Return what a defragmentation must wait for, or "" if nothing."""
     for member in members:
         if member.is_defragmenting:
@@ -220,7 +220,7 @@ def busy(members: Iterable[ObservedMember]) -> str:
     return ""
 
 
-def absent(members: Iterable[ObservedMember]) -> str:
+def describe_absent_voter(members: Iterable[ObservedMember]) -> str:
     """Describe the first voter that is not part of the quorum, or return "" if all are."""
     for voter in (member for member in members if member.is_voter):
         if voter.error:
@@ -239,20 +239,20 @@ def objection(members: Sequence[ObservedMember]) -> str:
     """Return why absent voters forbid a defragmentation, with the remedy; "" if they allow it."""
     voters = [member for member in members if member.is_voter]
     troubles = operations.quorum_troubles(len(voters), sum(each.takes_part for each in voters))
-    decision = table.in_trouble(operations.Operation.DEFRAG, troubles)
+    decision = table.decide_in_trouble(operations.Operation.DEFRAG, troubles)
     if not decision.is_refused:
         return ""
     message = Coded(
         decision.rule,
         "{absent}; {reason}. Fix: {fix}",
-        absent=absent(members),
+        absent=describe_absent_voter(members),
         reason=decision.reason,
         fix=Remedy("{remedy}. Then run {defrag}", remedy=decision.remedy, defrag=DEFRAG),
     )
-    return decision.named(message)
+    return decision.append_rule(message)
 
 
-def successor(
+def choose_successor(
     members: Iterable[ObservedMember], candidates: Collection[int] = ()
 ) -> ObservedMember | None:
     """Return the follower that should take over the leadership, or None.
@@ -280,26 +280,26 @@ def next_member(members: Sequence[ObservedMember], done: Collection[int]) -> Obs
 # ---- afterwards
 
 
-def keeps_alarm(members: Sequence[ObservedMember]) -> str:
+def describe_full_members(members: Sequence[ObservedMember]) -> str:
     """Return why NOSPACE must stay raised, or "" if it may be disarmed.
 
     A member that is away does not count. If it returns with a full file, it raises the alarm again
     and is fixed then. That loses no data: etcd applies every entry, whatever its quota is.
     """
     return ", ".join(
-        described_usage(member) for member in members if member.takes_part and not is_safe(member)
+        describe_usage(member) for member in members if member.takes_part and not is_safe(member)
     )
 
 
-def missed_quota(own: ObservedMember, highest: int) -> str:
+def explain_missed_quota(own: ObservedMember, highest: int) -> str:
     """Return the remedy for a full member that has missed an update to a higher quota, or ""."""
     if not is_safe(replace(own, quota=highest)) or own.quota >= highest:
         return ""
     return Coded(
         "quota-not-rolled-out",
         "{usage}, because the update to {quota} has not reached it; {fix}",
-        usage=described_usage(own),
-        quota=described_size(highest),
+        usage=describe_usage(own),
+        quota=format_size(highest),
         fix=Remedy("run {up}", up=UP),
     )
 

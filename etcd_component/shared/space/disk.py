@@ -6,8 +6,8 @@ from dataclasses import dataclass
 
 from etcd_component.advice.remedy import UP, Action, Edit, Manual, Remedy, by_hand
 from etcd_component.shared.backups.backup import VERIFIED_KEPT, Keep
-from etcd_component.shared.io.write_errors import free_inodes
-from etcd_component.shared.values.sizes import MIB, described_size
+from etcd_component.shared.io.write_errors import advise_on_inodes
+from etcd_component.shared.values.sizes import MIB, format_size
 
 WAL_FILE = 64 * MIB
 """The size of a WAL file.
@@ -66,10 +66,10 @@ class LocalBackups:
     @property
     def planned(self) -> int:
         """The space that they take at full retention, while the next backup is stored."""
-        return copies(self.keep) * self.each + (0 if self.is_pruned else self.stored)
+        return max_copies(self.keep) * self.each + (0 if self.is_pruned else self.stored)
 
 
-def copies(keep: Keep) -> int:
+def max_copies(keep: Keep) -> int:
     """Return the most backups that a target can hold at one time.
 
     That is the retained backups, the verified ones that are never pruned, and the one being stored.
@@ -112,7 +112,7 @@ class Disk:
     @property
     def comfortable(self) -> int:
         """The free space below which a data disk gets a warning."""
-        return max(floor(self.members) + WAL_FILE, min(self._growth, self.size // 10))
+        return max(floor_bytes(self.members) + WAL_FILE, min(self._growth, self.size // 10))
 
     @property
     def reserve(self) -> int:
@@ -120,10 +120,12 @@ class Disk:
 
         The members' possible growth would take all of a small disk, because the default quota alone
         is as large as many disks. So backups may always use a quarter of the space that is free or
-        holds backups, unless the `floor` needs that space.
+        holds backups, unless the `floor_bytes` needs that space.
         """
         shared = self.free + sum(use.size for use in self.uses if use.kind == BACKUPS)
-        return max(floor(self.members), min(max(self._growth, self.size // 10), shared * 3 // 4))
+        return max(
+            floor_bytes(self.members), min(max(self._growth, self.size // 10), shared * 3 // 4)
+        )
 
     @property
     def backup_room(self) -> int:
@@ -136,39 +138,39 @@ class Disk:
         return sum(member.growth for member in self.members)
 
     def __str__(self) -> str:
-        space = f"{described_size(self.free)} of {described_size(self.size)} free"
+        space = f"{format_size(self.free)} of {format_size(self.size)} free"
         space += ", no inodes" if self.lacks_inodes else ""
         uses = sorted(self.uses, key=lambda use: -use.size)
-        ours = ", ".join(f"{use.kind} in {use.path}: {described_size(use.size)}" for use in uses)
+        ours = ", ".join(f"{use.kind} in {use.path}: {format_size(use.size)}" for use in uses)
         return f"{self.mount} ({space}{'; ' if ours else ''}{ours})"
 
 
-def spare(members: tuple[Footprint, ...]) -> int:
+def spare_bytes(members: tuple[Footprint, ...]) -> int:
     """Return the space that even a temporary file must leave free: two WAL files per member."""
     return 2 * WAL_FILE * len(members) or _SPARE
 
 
-def floor(members: tuple[Footprint, ...]) -> int:
+def floor_bytes(members: tuple[Footprint, ...]) -> int:
     """Return the space that a permanent file must leave free.
 
-    That is `spare`, plus the copy of each database that a defragmentation makes.
+    That is `spare_bytes`, plus the copy of each database that a defragmentation makes.
     """
-    return spare(members) + sum(member.database for member in members)
+    return spare_bytes(members) + sum(member.database for member in members)
 
 
-def fitting(keep: Keep, count: int) -> Keep | None:
+def shrink_retention(keep: Keep, count: int) -> Keep | None:
     """Return the retention, halved until it needs at most `count` copies; None if none does."""
-    while copies(keep) > count:
+    while max_copies(keep) > count:
         if keep == _FEWEST:
             return None
         keep = Keep(max(keep.last // 2, 1), keep.hourly // 2, keep.daily // 2, keep.weekly // 2)
     return keep
 
 
-def free_space(disk: Disk, instance: str = "") -> Remedy:
+def advise_on_full_disk(disk: Disk, instance: str = "") -> Remedy:
     """Return the remedy for a data disk that is full or nearly full."""
     missing = -(-(disk.comfortable - disk.free) // MIB)
-    steps = [free_inodes(disk.mount)] if disk.lacks_inodes else []
+    steps = [advise_on_inodes(disk.mount)] if disk.lacks_inodes else []
     if missing > 0 or not steps:
         steps.append(f"free at least {missing} MiB on the disk {disk.mount}")
     words = (
@@ -178,18 +180,18 @@ def free_space(disk: Disk, instance: str = "") -> Remedy:
     return by_hand(Action.FREE_DISK, words, instance)
 
 
-def make_room_for_backups(disk: Disk, instance: str = "") -> Remedy:
+def advise_on_backup_space(disk: Disk, instance: str = "") -> Remedy:
     """Return the remedy for backups that do not fit. It names a retention only if one fits."""
     if disk.lacks_inodes:
-        return by_hand(Action.FREE_DISK, free_inodes(disk.mount), instance)
+        return by_hand(Action.FREE_DISK, advise_on_inodes(disk.mount), instance)
     backups = disk.backups
     keep = None
     if backups and backups.is_pruned and backups.each:
         count = disk.backup_room // backups.each
-        if copies(backups.keep) > count:
+        if max_copies(backups.keep) > count:
             # Prefer a retention that leaves the database room to grow by a third.
-            keep = fitting(backups.keep, count * 3 // 4) or fitting(
-                backups.keep, min(count, copies(_FEWEST))
+            keep = shrink_retention(backups.keep, count * 3 // 4) or shrink_retention(
+                backups.keep, min(count, max_copies(_FEWEST))
             )
     if keep is None:
         words = "free space there or enlarge the disk"

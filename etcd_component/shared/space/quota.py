@@ -15,7 +15,7 @@ def fits(size: int, quota: int) -> bool:
     return not quota or size + MIB <= quota
 
 
-def enough_for(size: int) -> Edit:
+def propose_edit(size: int) -> Edit:
     """Return the edit of `etcd_quota` that leaves a database of `size` bytes room to grow."""
     return Edit("etcd_quota", f"{size * 5 // 4 // MIB + 2}MiB")
 
@@ -38,6 +38,6 @@ def lowering_objection(name: str, size: int, present: int, desired: int) -> str:
         fix=Remedy(
             "Set {enough} or more; for less, first shrink the database with {etcd-cluster:defrag"
             " --compact}",
-            enough=enough_for(size),
+            enough=propose_edit(size),
         ),
     )

@@ -20,7 +20,7 @@ def from_base64(text: str) -> bytes:
         return b""
 
 
-def captured(pattern: str, text: str) -> str:
+def first_group(pattern: str, text: str) -> str:
     """Return the first group of a pattern's first match, or "". `^` and `$` match at lines."""
     match = re.search(pattern, text, re.MULTILINE)
     return match[1] if match else ""

@@ -5,7 +5,7 @@ from __future__ import annotations
 MIB = 1 << 20
 
 
-def described_size(count: int) -> str:
+def format_size(count: int) -> str:
     """Format a number of bytes in the largest fitting unit, such as `20 KiB`."""
     amount = float(count)
     for unit in ("B", "KiB", "MiB"):

@@ -31,20 +31,20 @@ def agreed_time(own: float, leads: Iterable[float]) -> float:
 
 def how_old(seconds: float, word: str = "old") -> str:
     """Format an age as `37 min old`, or as `dated 3 d in the future` if it is negative."""
-    age = described_age(seconds)
+    age = format_age(seconds)
     return f"dated {age}" if int(seconds) < 0 else f"{age} {word}"
 
 
-def described_age(seconds: float) -> str:
+def format_age(seconds: float) -> str:
     """Format an age as `37 min`, or as `3 d in the future` if it is negative."""
     if int(seconds) < 0:
-        return f"{described_age(-seconds)} in the future"
+        return f"{format_age(-seconds)} in the future"
     for unit, length in (("d", DAY), ("h", HOUR), ("min", MINUTE)):
         if seconds >= 2 * length:
             return f"{int(seconds // length)} {unit}"
     return f"{int(seconds)} s"
 
 
-def utc(taken: float) -> str:
+def format_utc(taken: float) -> str:
     """Format seconds since 1970 as a date and time in UTC."""
     return time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(taken))

@@ -22,12 +22,12 @@ SECONDS: Final = 5
 """How long sshd counts one refusal by default."""
 
 
-def note(login: Login, log: str) -> None:
+def remember(login: Login, log: str) -> None:
     """Cache the log of a failed login, if the login was refused."""
     # A first use must connect in any case, to learn the host key.
     if failures.is_denial(log) and not login.lacks_host_key:
         with ignoring(OSError, WorkstationError):
-            _file(login).write_text(json.dumps([_attempt(login), time.monotonic(), log]))
+            _file(login).write_text(json.dumps([_attempt_id(login), time.monotonic(), log]))
 
 
 def raise_recent(login: Login) -> None:
@@ -39,11 +39,11 @@ def raise_recent(login: Login) -> None:
     except (OSError, ValueError, WorkstationError):
         log_ignored()
         return
-    if attempt == _attempt(login) and 0 <= time.monotonic() - refused < SECONDS:
+    if attempt == _attempt_id(login) and 0 <= time.monotonic() - refused < SECONDS:
         raise NoLoginError(log)
 
 
-def _attempt(login: Login) -> int:
+def _attempt_id(login: Login) -> int:
     return hash((os.getpid(), login, login.alternatives, login.first_use))
 
 

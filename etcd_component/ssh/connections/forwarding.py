@@ -22,7 +22,7 @@ _POLL_SECONDS: Final = 0.05
 
 
 @contextlib.contextmanager
-def opened(
+def open_tunnel(
     node: SshClient, forwarding: str, log: Path, limit: float
 ) -> Iterator[subprocess.Popen[bytes]]:
     """Run `ssh -L forwarding` while the context is open. Raises InspectionError.
@@ -48,7 +48,7 @@ def opened(
                 stdout=subprocess.DEVNULL,
                 stderr=stderr,
             )
-        cleanup.callback(client.end, process)
+        cleanup.callback(client.abort, process)
         while control and process.poll() is None and time.monotonic() < limit:
             if control.exists():
                 _add(control, forwarding)

@@ -46,7 +46,7 @@ class Answer:
     @property
     def is_of_password(self) -> bool:
         """Whether sudo lacks the right password, so that retries in this run cannot help."""
-        return sudoers.is_of_password(self.problem)
+        return sudoers.is_password_failure(self.problem)
 
 
 def offered_key(hop: Login, key_type: str = "") -> str:
@@ -56,10 +56,10 @@ def offered_key(hop: Login, key_type: str = "") -> str:
     of OpenSSH's transport. A key of `key_type` is preferred. Raises InspectionError.
     """
     if hop.uses_openssh:
-        login, (key, log) = hop, handshake.offered(hop, key_type)
+        login, (key, log) = hop, handshake.fetch_host_key(hop, key_type)
     else:
         login, key = Login(hop.host, hop.port, hop.user, bastion=hop.bastion, first_use=True), ""
-        with client.prepared(login, dial_seconds=10, key_type=key_type) as ssh_client:
+        with client.open_temporary(login, dial_seconds=10, key_type=key_type) as ssh_client:
             _, _, log = client.run_command(ssh_client, "exit 0", b"", 2 * _SECONDS)
             with contextlib.suppress(FileNotFoundError):
                 key = ssh_client.with_host_keys(login).host_key or ""
@@ -67,7 +67,7 @@ def offered_key(hop: Login, key_type: str = "") -> str:
         return key
     ended = launcher_log.read(log)
     raise InspectionError(
-        failures.of_login(login, log)
+        failures.diagnose_login(login, log)
         or launcher_log.quotation(ended.before if ended else log)
         or "no answer"
     )
@@ -90,19 +90,19 @@ def attempt(login: Login, command: str, stdin: str, directory: Path) -> Answer:
 
 
 def _run(login: Login, command: str, stdin: str, directory: Path) -> Answer:
-    with client.prepared(login, directory) as ssh_client:
+    with client.open_temporary(login, directory) as ssh_client:
         try:
             status, output, log = client.run_command(ssh_client, command, stdin.encode(), _SECONDS)
         except InspectionError as error:
             return Answer(login, problem=str(error))
         if status == 0:
-            return Answer(trial.settled(ssh_client.with_host_keys(login)), output)
-    if advice := client.other_user(log):
+            return Answer(trial.narrow_keys(ssh_client.with_host_keys(login)), output)
+    if advice := client.other_user_advice(log):
         return Answer(login, problem=advice)
     if status == client.UNREACHABLE:
-        failed = failures.of_login(login, log)
+        failed = failures.diagnose_login(login, log)
     else:
-        failed = sudoers.refusal(route.effective(login), log)
+        failed = sudoers.refusal(route.effective_login(login), log)
     if failed:
         hop = login.bastion if failed.at_bastion else login
         mismatch = hop if failed.kind is Kind.HOST_KEY else None

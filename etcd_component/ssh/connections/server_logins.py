@@ -17,7 +17,7 @@ _BOOTS: Final = "cloud-init"
 _SCRIPT: Final = f"if [ {RUNS_CLOUD_INIT} ]; then echo {_BOOTS}; fi\n"
 
 
-def settled(
+def resolve_keys(
     server: Node, known: Iterable[Login], directory: Path, stop: threading.Event, *, may_boot: bool
 ) -> Node:
     """Return the server with a pinned host key and its accepted key first, or with an obstacle.
@@ -29,12 +29,12 @@ def settled(
     if login.obstacle and not login.lacks_host_key:
         return server
     login = replace(login, obstacle=())
-    recalled = (_recalled(login, each) for each in known if not each.obstacle)
+    recalled = (_reuse_known_keys(login, each) for each in known if not each.obstacle)
     if found := next(filter(None, recalled), None):
         return replace(server, login=found)
     if not (may_boot or login.lacks_host_key or login.has_alternatives):
         return server
-    answer = _answer(login, directory, stop, login.boot_seconds if may_boot else 0)
+    answer = _probe_until_ready(login, directory, stop, login.boot_seconds if may_boot else 0)
     if not answer.problem:
         return replace(server, login=answer.login)
     fix = answer.remedy or "check that it runs and that SSH reaches it"
@@ -43,14 +43,14 @@ def settled(
     )
 
 
-def _recalled(login: Login, known: Login | None) -> Login | None:
+def _reuse_known_keys(login: Login, known: Login | None) -> Login | None:
     """Return the login with the host key and the accepted private key of `known`.
 
     Return None if `known` is for another account, or does not settle both keys.
     """
     if not known or (login.host, login.port, login.user) != (known.host, known.port, known.user):
         return None
-    bastion = _recalled(login.bastion, known.bastion) if login.bastion else None
+    bastion = _reuse_known_keys(login.bastion, known.bastion) if login.bastion else None
     keys = [replace(login, alternatives=()), *login.alternatives]
     accepted = next((each for each in keys if each.private_key == known.private_key), None)
     if accepted is None or (login.bastion and not bastion):
@@ -68,7 +68,9 @@ def _recalled(login: Login, known: Login | None) -> Login | None:
     return None if found.lacks_host_key else found
 
 
-def _answer(login: Login, directory: Path, stop: threading.Event, seconds: int) -> Answer:
+def _probe_until_ready(
+    login: Login, directory: Path, stop: threading.Event, seconds: int
+) -> Answer:
     deadline = time.monotonic() + seconds
     while True:
         try:

@@ -64,7 +64,7 @@ def log_in(login: Login, dial_seconds: int, seconds: float = LOGIN_SECONDS) -> P
     Raises WorkstationError if this machine is the cause.
     """
     began, asked = time.monotonic(), time.time()
-    with _file_of(login) as file:
+    with _open_lock_file_of(login) as file:
         if _is_open(path := _read(file).socket):
             return Path(path)
         proxy = route.first_proxy(login)
@@ -84,9 +84,9 @@ def log_in(login: Login, dial_seconds: int, seconds: float = LOGIN_SECONDS) -> P
                 except subprocess.TimeoutExpired:
                     late = f"ssh timed out after {deadline - began:.0f} s"
                     raise InspectionError(
-                        failures.of_silent_proxy(login, late) if proxy else late
+                        failures.silent_proxy_failure(login, late) if proxy else late
                     ) from None
-            denials.note(login, log)
+            denials.remember(login, log)
             path, _, hops = ("" if status else printed.strip()).partition("\n")
             result = _Result(path, log, time.time(), dial_seconds, hops)
             if has_lock:
@@ -104,7 +104,7 @@ def identity(login: Login) -> int | None:
 
     The inode tells a connection from the one that replaces it.
     """
-    with _file_of(login) as file, ignoring(OSError):
+    with _open_lock_file_of(login) as file, ignoring(OSError):
         return os.stat(_read(file).socket).st_ino  # noqa: PTH116 - an empty Path would exist
     return None
 
@@ -112,7 +112,7 @@ def identity(login: Login) -> int | None:
 @launcher.using_own_directory()
 def drop(login: Login) -> None:
     """Make later runs log in again. Runs that already use the shared connection continue."""
-    with _file_of(login) as file:
+    with _open_lock_file_of(login) as file:
         if path := _read(file).socket:
             Path(path).unlink(missing_ok=True)
 
@@ -125,16 +125,16 @@ def drop_if_dead(login: Login, seconds: float) -> None:
     already use the connection continue, because it may only be slow.
     """
     asked = identity(login)
-    with _file_of(login) as file:
+    with _open_lock_file_of(login) as file:
         result = _read(file)
-    if asked is None or _answers(result.socket, seconds) or identity(login) != asked:
+    if asked is None or _is_responsive(result.socket, seconds) or identity(login) != asked:
         return
     hops = launcher.own_directory().glob(Path(result.hops).name.replace("%C", "*"))
     for path in (*hops, Path(result.socket)):
         path.unlink(missing_ok=True)
 
 
-def _answers(path: str, seconds: float) -> bool:
+def _is_responsive(path: str, seconds: float) -> bool:
     """Return whether sshd opens or refuses a session on the connection in time."""
     # The ProxyCommand keeps `ssh` from falling back to a connection of its own.
     argv = ["ssh", "-vTF", os.devnull, "-S", path, "-oProxyCommand=false", "node", "exit 0"]
@@ -153,7 +153,7 @@ def _answers(path: str, seconds: float) -> bool:
     return True
 
 
-def kept_open(path: Path) -> socket.socket:
+def keep_open(path: Path) -> socket.socket:
     """Return a socket that keeps a shared connection open until the socket is closed.
 
     `ssh` counts the socket as a client, but it uses none of the machine's sessions. Raises OSError.
@@ -169,7 +169,7 @@ def kept_open(path: Path) -> socket.socket:
 
 def _is_open(path: str) -> bool:
     if path:
-        with ignoring(OSError), kept_open(Path(path)):
+        with ignoring(OSError), keep_open(Path(path)):
             return True
     return False
 
@@ -209,7 +209,7 @@ def _after_first(proxy: str) -> Iterator[None]:
         yield
 
 
-def _file_of(login: Login) -> TextIO:
+def _open_lock_file_of(login: Login) -> TextIO:
     person = (os.environ.get(name, "") for name in ("HOME", "SSH_AUTH_SOCK"))
     return _lock_file(*launcher.interpreter(login), *person)
 

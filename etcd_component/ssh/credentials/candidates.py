@@ -21,19 +21,21 @@ class Candidates:
     known_as: str
     may_boot: bool
 
-    def untried(self) -> Login:
+    def with_all_keys(self) -> Login:
         """Return the login with all candidate private keys and host keys, without connecting."""
         login = self._login(self.account.host_key)
         others = (key for key in host_keys.usable_keys(self.known) if key != login.host_key)
         return replace(login, other_host_keys=tuple(others))
 
-    def narrowed(self) -> Login:
+    def narrow(self) -> Login:
         """Return the login with the host key that the machine offers and the key that it accepts.
 
         The machine is contacted only if either is in doubt. Raises LoginError.
         """
         account, known = self.account, self.known
-        login = self._login(host_keys.narrowed(account, known) if known else account.host_key)
+        login = self._login(
+            host_keys.choose_expected(account, known) if known else account.host_key
+        )
         first, *others = self.keys
         if (others or first.certificate or first.if_refused) and not self.may_boot:
             return trial.accepted_login(login, self.keys)

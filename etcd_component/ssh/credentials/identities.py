@@ -23,7 +23,7 @@ def files(host_config: HostConfig, home: Path) -> tuple[Path, ...]:
     return host_config.identity_files or tuple(folder / name for name in DEFAULT_IDENTITIES)
 
 
-def of_stack(login: Login) -> Path:
+def stack_key_file(login: Login) -> Path:
     """Return the path at which the launcher looks for the stack's key file.
 
     If the stack names no key file, the path is a directory.
@@ -38,12 +38,12 @@ def running_agent(host_config: HostConfig) -> str:
     return path if path and agent_answers(path) else ""
 
 
-def locked(login: Login, host_config: HostConfig) -> Path | None:
+def find_locked_key(login: Login, host_config: HostConfig) -> Path | None:
     """Return the first encrypted key file that the login cannot offer, if there is one.
 
     A key that the agent holds does not count.
     """
-    candidates = of_stack(login), *files(host_config, Path.home())
+    candidates = stack_key_file(login), *files(host_config, Path.home())
     texts = {file: _read(file) for file in filter(paths.is_file, candidates)}
     # The built-in transport looks at these files only if the stack gives it no other key.
     if not login.uses_openssh and (

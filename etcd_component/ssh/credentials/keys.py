@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from etcd_component.advice.text import Text, either
-from etcd_component.model.text import decode, pasted_file, trimmed
+from etcd_component.model.text import decode, repair_pasted_file, trim
 from etcd_component.ssh import client
 from etcd_component.ssh.credentials import identities, key_format
 from etcd_component.ssh.errors import USE_OPENSSH, LoginError, collect_findings
@@ -56,19 +56,19 @@ def named_keys(
         if key_format.is_on_hardware(text):
             raise _hardware_error(key.name)
         return [key]
-    in_agent = _in_agent(text, file, agent_socket)
+    in_agent = _find_in_agent(text, file, agent_socket)
     # The stack has one passphrase, which may be that of another key.
     if not is_encrypted or (passphrase and (not in_agent or client.unlocks(passphrase, text))):
         return [key, in_agent] if key.certificate and in_agent else [key]
     if in_agent:
         return [in_agent]
-    _agent_of(host_config, agent_socket)
+    _select_agent(host_config, agent_socket)
     raise LoginError(
-        f"{key.name} is encrypted, and no passphrase is set", _unlock(file, agent_socket)
+        f"{key.name} is encrypted, and no passphrase is set", _unlock_advice(file, agent_socket)
     )
 
 
-def _in_agent(text: str, file: Path | None, agent_socket: str | None) -> Key | None:
+def _find_in_agent(text: str, file: Path | None, agent_socket: str | None) -> Key | None:
     """Return a `Key` for the agent; None if the agent is known to lack this private key."""
     held = identities.agent_keys(agent_socket) if agent_socket else ()
     if not held:
@@ -82,13 +82,13 @@ def _in_agent(text: str, file: Path | None, agent_socket: str | None) -> Key | N
         return Key()
     if wanted:  # `ssh` offers the named key first, wherever the agent has it.
         return Key(if_refused=USE_OPENSSH)
-    fix = _unlock(file, agent_socket)
+    fix = _unlock_advice(file, agent_socket)
     if len(held) >= _MAX_AUTH_TRIES:
         fix = "sshd tries only the agent's first keys, so empty it with `ssh-add -D`; then " + fix
     return Key(if_refused=fix)
 
 
-def _unlock(file: Path | None, agent_socket: str | None) -> str:
+def _unlock_advice(file: Path | None, agent_socket: str | None) -> str:
     return Text(
         "{start}run `ssh-add {file}`, or set the secret {etcd:sshPrivateKeyPassphrase}",
         start="" if agent_socket else 'start an agent with `eval "$(ssh-agent)"` and ',
@@ -108,7 +108,7 @@ def default_keys(
     files = identities.files(host_config, home)
     agent, findings = None, list[tuple[str, str]]()
     with collect_findings(findings):
-        agent = _agent_of(host_config, agent_socket)
+        agent = _select_agent(host_config, agent_socket)
     agent_keys = identities.agent_keys(agent) if agent else ()
     other_files = [
         file for file in files if not agent_keys or identities.fingerprint(file) not in agent_keys
@@ -145,7 +145,7 @@ def default_keys(
     )
 
 
-def _agent_of(host_config: HostConfig, agent_socket: str | None) -> str | None:
+def _select_agent(host_config: HostConfig, agent_socket: str | None) -> str | None:
     """Return the socket of a host's agent, if it has one.
 
     Raises LoginError if the host's IdentityAgent runs, but is not the command provider's agent.
@@ -195,7 +195,7 @@ def parse_key(text: str, passphrase: str | None, name: str) -> Key:
     Raises LoginError for what the command provider does not support.
     """
     # An editor or a YAML block may have indented the lines.
-    text = "\n".join(map(trimmed, pasted_file(text).split("\n")))
+    text = "\n".join(map(trim, repair_pasted_file(text).split("\n")))
     if re.match(r"(ssh|ecdsa|sk)-\S+ |-+ ?BEGIN (SSH2 )?PUBLIC KEY", text):
         raise LoginError(f"{name} is a public key", "use the private one, without `.pub`")
     if text.startswith("PuTTY-User-Key-File"):

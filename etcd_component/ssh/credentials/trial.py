@@ -19,7 +19,7 @@ def accepted_login(login: Login, keys: Sequence[Key]) -> Login:
     If the machine is unreachable, the first key is used. `keys` are the keys of the login and of
     its alternatives. Raises LoginError if all are refused.
     """
-    if accepted := _accepted(login):
+    if accepted := _find_accepted_key(login):
         return accepted
     names = ", ".join(key.name for key in keys)
     problem = (
@@ -30,13 +30,13 @@ def accepted_login(login: Login, keys: Sequence[Key]) -> Login:
     raise LoginError(problem, _refusal_fix(keys))
 
 
-def settled(login: Login) -> Login:
+def narrow_keys(login: Login) -> Login:
     """Reduce a working login to the keys that the machine and its bastion accept."""
-    login = replace(login, bastion=settled(login.bastion) if login.bastion else None)
-    return (_accepted(login) or login) if login.alternatives else login
+    login = replace(login, bastion=narrow_keys(login.bastion) if login.bastion else None)
+    return (_find_accepted_key(login) or login) if login.alternatives else login
 
 
-def _accepted(login: Login) -> Login | None:
+def _find_accepted_key(login: Login) -> Login | None:
     """Return the login with the accepted key; None if the machine refuses all keys.
 
     The first key is used if the attempt shows nothing. All keys are offered in one connection,
@@ -53,7 +53,7 @@ def _accepted(login: Login) -> Login | None:
         for each in (login, *login.alternatives)
     ]
     try:
-        with client.prepared(login) as ssh_client:
+        with client.open_temporary(login) as ssh_client:
             status, _, log = client.run_command(ssh_client, "exit 0", b"", _SECONDS, verbose=True)
     except InspectionError:
         log_ignored()

@@ -24,13 +24,17 @@ def failure_reason(login: Login, status: int, stderr: str, stdout: str = "") -> 
 
     The result is a `Failure`, unless the machine may be down.
     """
-    if advice := client.other_user(stderr):
+    if advice := client.other_user_advice(stderr):
         return failure(advice)
     if status != client.UNREACHABLE:
         text = _own_error(stderr) or _last_words(status, stderr, stdout)
-        refusal = sudoers.refusal(route.effective(login), stderr)
-        return refusal or _no_python(login, status, text) or failure(quoted(text, login.host))
-    if failed := failures.of_login(login, stderr):
+        refusal = sudoers.refusal(route.effective_login(login), stderr)
+        return (
+            refusal
+            or _missing_python_failure(login, status, text)
+            or failure(quoted(text, login.host))
+        )
+    if failed := failures.diagnose_login(login, stderr):
         return failed
     ended = launcher_log.read(stderr)
     if ended.ends_at_last_hop if ended else login.bastion and "stdio forwarding failed" in stderr:
@@ -61,7 +65,7 @@ def _last_words(status: int, stderr: str, stdout: str) -> str:
     return text
 
 
-def _no_python(login: Login, status: int, text: str) -> failures.Failure | None:
+def _missing_python_failure(login: Login, status: int, text: str) -> failures.Failure | None:
     """Return the failure if the shell has found no Python, or only one that is too old."""
     is_missing = "python3" in text and (status == _COMMAND_NOT_FOUND or "not found" in text)
     if not (is_missing or launcher_log.lacks_python(text)):

@@ -36,7 +36,7 @@ class SharedFailure(NamedTuple):
         return ", ".join(self.names)
 
 
-def merged(failures: Iterable[MachineFailure]) -> list[SharedFailure]:
+def merge_failures(failures: Iterable[MachineFailure]) -> list[SharedFailure]:
     """Merge the failures that differ in nothing but the addresses of their machines."""
     groups: list[list[MachineFailure]] = []
     for each in dict.fromkeys(failures):
@@ -44,21 +44,21 @@ def merged(failures: Iterable[MachineFailure]) -> list[SharedFailure]:
             group.append(each)
         else:
             groups.append([each])
-    return [*map(_shared, groups)]
+    return [*map(_merge_group, groups)]
 
 
 def quoted(line: str, host: str) -> Text:
     """Return another program's output or command line as a `Text`.
 
-    The host and any commands become values, so that `merged` can recognise the same line from other
-    machines.
+    The host and any commands become values, so that `merge_failures` can recognise the same line
+    from other machines.
     """
     whole_host = rf"(?<![\w.-]){re.escape(host)}(?!\.?[\w-])"
     pieces = re.split(whole_host, line) if host else [line]
-    return join(host, map(node_output.with_commands, pieces))
+    return join(host, map(node_output.mark_commands, pieces))
 
 
-def _shared(group: list[MachineFailure]) -> SharedFailure:
+def _merge_group(group: list[MachineFailure]) -> SharedFailure:
     words = group[0].words
     others = join_words(dict.fromkeys(each.host for each in group if each.words != words))
     return SharedFailure([e.name for e in group], words, others and f" (likewise on {others})")

@@ -112,7 +112,7 @@ NOT_ROOT = failure(
 )
 
 
-def open_port(port: int) -> str:
+def closed_port_advice(port: int) -> str:
     """Return the advice for a machine that runs, but whose SSH port cannot be reached."""
     return (
         "check its sshd, its firewall and the route to it. If it has `ufw limit`, which rejects the"
@@ -130,20 +130,20 @@ def with_hint(log: str) -> str:
     return log + " (a stopped sshd or a firewall, such as `ufw limit`, can cause that)"
 
 
-def of_login(login: Login, log: str) -> Failure | None:
+def diagnose_login(login: Login, log: str) -> Failure | None:
     """Return why `ssh` did not log in, from its log; None if the machine may be down."""
     if problem := launcher_log.own_error(log):
         return failure(quoted(problem, login.host), _try_by_hand(login))
     if ended := launcher_log.read(log):
-        return _of_launcher(login, ended)
+        return _diagnose_launcher(login, ended)
     # With OpenSSH's transport, a log without a launcher line means that the command had started, so
     # the login has worked.
-    return None if login.uses_openssh else _of_builtin(login, log)
+    return None if login.uses_openssh else _diagnose_builtin(login, log)
 
 
-def _of_builtin(login: Login, log: str) -> Failure | None:
+def _diagnose_builtin(login: Login, log: str) -> Failure | None:
     if login.bastion and PROHIBITED in log:
-        return of_prohibition(f"the bastion {login.bastion.host}", login.host, login.port)
+        return forwarding_forbidden(f"the bastion {login.bastion.host}", login.host, login.port)
     if _UNTRUSTED in log:
         hop = login.bastion if login.bastion and " for bastion " in log else login
         return _changed_host_key(hop, hop.port, log, at_bastion=hop is not login)
@@ -151,7 +151,9 @@ def _of_builtin(login: Login, log: str) -> Failure | None:
         bastion = login.bastion if _CLOSED_TUNNEL.search(log) else None
         said = quoted(denied[0].strip().rstrip("."), login.host)
         problem: str = "the bastion refuses the login: " + said if bastion else said
-        remedy = (_no_password if _ONLY_PASSWORDS.search(said) else _other_key)(bastion or login)
+        remedy = (_password_only_remedy if _ONLY_PASSWORDS.search(said) else _stack_key_remedy)(
+            bastion or login
+        )
         failed = failure(problem, remedy, Kind.DENIED, at_bastion=bool(bastion))
         # Pass no log, because it names only our temporary copies of the keys.
         return _with_unusable_key(failed, [bastion or login], "")
@@ -159,24 +161,24 @@ def _of_builtin(login: Login, log: str) -> Failure | None:
         problem = f"the built-in SSH client supports none of its host keys ({offer[1]})"
         return failure(problem, by_hand(Action.OTHER, USE_OPENSSH))
     # Only the connection to the bastion is made from here.
-    if login.bastion and not _THROTTLED.search(log) and (silence := _no_answer(log)):
+    if login.bastion and not _THROTTLED.search(log) and (silence := _find_connection_error(log)):
         words = (
             f"start the bastion {login.bastion.host} if it is off; otherwise check its address and"
-            f" port, and {open_port(login.bastion.port)}"
+            f" port, and {closed_port_advice(login.bastion.port)}"
         )
         problem = f"the bastion does not answer: {silence}"
         return failure(problem, by_hand(Action.OTHER, words), at_bastion=True)
-    return _of_sshd(login, log)
+    return _diagnose_sshd(login, log)
 
 
-def _no_answer(log: str) -> str:
+def _find_connection_error(log: str) -> str:
     """Return the log line that shows a direct connection failing or being closed, if any."""
     closed = (each for each in _CLOSED.finditer(log) if each["peer"] != "UNKNOWN")
     found = _NO_CONNECTION.search(log) or next(closed, None)
     return found[0].strip() if found else ""
 
 
-def _of_sshd(login: Login, log: str) -> Failure | None:
+def _diagnose_sshd(login: Login, log: str) -> Failure | None:
     """Return the failure if the log proves that an sshd has ended the connection."""
     if throttled := _THROTTLED.search(log):
         words: str = Text(
@@ -213,7 +215,7 @@ def is_from_sshd(log: str) -> bool:
     return GREETED in log or bool(_THROTTLED.search(log))
 
 
-def of_prohibition(hop: str, host: str, port: int) -> Failure:
+def forwarding_forbidden(hop: str, host: str, port: int) -> Failure:
     """Return the failure for a hop whose sshd forbids forwarding to a machine."""
     words = (
         f"on {hop}, set `AllowTcpForwarding local` for your user in sshd_config, and reload sshd."
@@ -226,7 +228,7 @@ def of_prohibition(hop: str, host: str, port: int) -> Failure:
     return failure(problem, by_hand(Action.OTHER, words), at_bastion=True)
 
 
-def _no_password(hop: Login) -> Remedy:
+def _password_only_remedy(hop: Login) -> Remedy:
     copy = shlex.join(["ssh-copy-id", *_destination(hop, hop.user, hop.port)])
     words = Text(
         "passwords are not supported, so set `PubkeyAuthentication yes` for sshd on {address},"
@@ -238,26 +240,26 @@ def _no_password(hop: Login) -> Remedy:
     return by_hand(Action.OTHER, words)
 
 
-def of_silent_proxy(login: Login, said: str) -> Failure:
+def silent_proxy_failure(login: Login, said: str) -> Failure:
     """Return the failure for a proxy that has exited or hangs without a clear reason."""
     problem = Text("the proxy makes no connection to {address} ", address=login.host) + (
         "(" + quoted(said, login.host) + ")" if said else "and prints no reason"
     )
-    remedy = _try_by_hand(login).otherwise(
+    remedy = _try_by_hand(login).with_alternatives(
         "only if the proxy works, the machine may be down (see `etcd-cluster help dead-machine`)"
     )
     return failure(problem, remedy, Kind.UNCLEAR)
 
 
-def _of_launcher(login: Login, ended: LauncherLog) -> Failure | None:
+def _diagnose_launcher(login: Login, ended: LauncherLog) -> Failure | None:
     if ended.is_not_forwarded and PROHIBITED in ended.before:
         # Each hop after the one that forbids it has lost its tunnel, and so has the machine.
         hops = route.hops(login)[::-1][max(ended.closed_tunnels - 1, 0) :]
         hop = f"the bastion {hops[0].host}" if hops else "the bastion"
-        return of_prohibition(hop, login.host, ended.port)
+        return forwarding_forbidden(hop, login.host, ended.port)
     if ended.is_lost or ended.ends_at_last_hop:
         return None
-    if failed := _of_hop(login, ended):
+    if failed := _diagnose_hop(login, ended):
         return failed
     if _UNTRUSTED in ended.before:
         return _changed_host_key(login, ended.port, ended.before, at_bastion=False)
@@ -265,13 +267,13 @@ def _of_launcher(login: Login, ended: LauncherLog) -> Failure | None:
         said = quoted(denied[0].strip().rstrip("."), login.host)
         if _ONLY_PASSWORDS.search(said):
             effective = replace(login, user=ended.user, port=ended.port)
-            return failure(said, _no_password(effective), Kind.DENIED)
+            return failure(said, _password_only_remedy(effective), Kind.DENIED)
         return _with_unusable_key(
-            failure(said, _own_key(login, ended), Kind.DENIED), [login], ended.before
+            failure(said, _own_key_remedy(login, ended), Kind.DENIED), [login], ended.before
         )
-    if failed := _of_sshd(login, ended.before):
+    if failed := _diagnose_sshd(login, ended.before):
         return failed
-    return of_silent_proxy(login, ended.words) if ended.is_proxied else None
+    return silent_proxy_failure(login, ended.words) if ended.is_proxied else None
 
 
 def _with_unusable_key(denied: Failure, hops: Sequence[Login], log: str) -> Failure:
@@ -280,7 +282,7 @@ def _with_unusable_key(denied: Failure, hops: Sequence[Login], log: str) -> Fail
     The usual remedy stays as a fallback, because the server may not accept that key either.
     """
     for cause, fix in _unusable_keys(hops, log):
-        remedy = by_hand(Action.OTHER, fix).otherwise(
+        remedy = by_hand(Action.OTHER, fix).with_alternatives(
             Text("only if the login still fails, {usual}", usual=denied.remedy)
         )
         problem = denied.problem + f", and {cause}"
@@ -305,8 +307,8 @@ def _unusable_keys(hops: Sequence[Login], log: str) -> Iterator[tuple[str, str]]
         )
         yield "`ssh` may not have come to the right key", fix
     for hop in hops:
-        own = route.own_or_declared(hop)
-        if file := identities.locked(hop, own):
+        own = route.host_config(hop)
+        if file := identities.find_locked_key(hop, own):
             fix = f"run `ssh-add {shlex.quote(str(file))}`"
             if own.identity_agent not in {None, AGENT_VARIABLE}:
                 fix = Text(
@@ -317,12 +319,12 @@ def _unusable_keys(hops: Sequence[Login], log: str) -> Iterator[tuple[str, str]]
             elif not identities.running_agent(own):
                 fix = 'start an agent with `eval "$(ssh-agent)"`, and ' + fix
             yield f"{file} has a passphrase, for which nothing can ask here", fix
-        if hop.key_file and not paths.exists(identities.of_stack(hop)):
+        if hop.key_file and not paths.exists(identities.stack_key_file(hop)):
             fix = "put it there, or make your own key the IdentityFile in ~/.ssh/config"
             yield f"the stack's key file {hop.key_file} is not on this machine", fix
 
 
-def _of_hop(login: Login, ended: LauncherLog) -> Failure | None:
+def _diagnose_hop(login: Login, ended: LauncherLog) -> Failure | None:
     """Return the failure if the log proves that the attempt has ended before the machine."""
     if not ended.closed_tunnels or is_from_sshd(ended.before):
         return None
@@ -336,7 +338,7 @@ def _of_hop(login: Login, ended: LauncherLog) -> Failure | None:
     elif _DENIED.search(log):
         event, kind = "a hop refuses the login", Kind.DENIED
         remedy = _try_by_hand(login, "add your key there (`ssh-copy-id`) or renew your certificate")
-    elif _no_answer(log) or ended.is_not_forwarded:
+    elif _find_connection_error(log) or ended.is_not_forwarded:
         event = "a hop does not answer"
         remedy = _try_by_hand(login, "start that hop if it is off, or check the route to it")
     elif _NO_PROGRAM.search(log):
@@ -368,7 +370,7 @@ def _destination(login: Login, user: str, port: int) -> list[str]:
     return [*words, f"{user}@{login.host}" if user else login.host]
 
 
-def _own_key(login: Login, ended: LauncherLog) -> Remedy:
+def _own_key_remedy(login: Login, ended: LauncherLog) -> Remedy:
     line = shlex.join(["ssh-copy-id", *_destination(login, ended.user, ended.port)])
     words = Text(
         "add your key with `{copy}`. If you use a certificate, check with `ssh-keygen -L` that it"
@@ -386,7 +388,7 @@ def _own_key(login: Login, ended: LauncherLog) -> Remedy:
     return by_hand(Action.LOOK, words)
 
 
-def _other_key(hop: Login) -> Remedy:
+def _stack_key_remedy(hop: Login) -> Remedy:
     words = Text(
         "{passphrase}{agent}add the key to the authorized_keys of {user} on {address}; if the stack"
         " has another user or key by now, run {etcd-cluster:relogin}{flags}",
@@ -417,14 +419,14 @@ def _changed_host_key(hop: Login, port: int, log: str, *, at_bastion: bool) -> F
     offered = re.search(r"the (\w+) key sent by the remote host is\s+(SHA256:[\w+/]+)", log)
     if not (offered and hop.host_key):
         return failure(problem, kind=Kind.HOST_KEY, at_bastion=at_bastion)
-    if mixed_up := of_other_machine(hop, offered[2]):
+    if mixed_up := detect_other_machine(hop, offered[2]):
         return mixed_up
     problem += f" to {offered[2]}"
-    remedy = _trust(hop, offered[1].lower(), offered[2])
+    remedy = _trust_remedy(hop, offered[1].lower(), offered[2])
     return failure(problem, remedy, Kind.HOST_KEY, at_bastion=at_bastion)
 
 
-def of_other_machine(login: Login, offered: str) -> Failure | None:
+def detect_other_machine(login: Login, offered: str) -> Failure | None:
     """Return a failure if the stack knows this fingerprint, but only at other addresses."""
     keyed = (each for each in login.known_machines if not each.host_key.startswith(AUTHORITY))
     owners = [each for each in keyed if fingerprint(each.host_key) == offered]
@@ -443,18 +445,20 @@ def of_other_machine(login: Login, offered: str) -> Failure | None:
         " in the {line} with its machine's {etcd_seq}, and run {pulumi:up}. If one machine is a"
         " clone of another, give it its own host keys"
     )
-    failed = failure(problem, by_hand(Action.DECIDE, words) + _if_new(login), Kind.HOST_KEY)
+    failed = failure(
+        problem, by_hand(Action.DECIDE, words) + _new_machine_advice(login), Kind.HOST_KEY
+    )
     failed.answered_by = owner.name
     return failed
 
 
-def forget(hop: Login) -> str:
+def forget_host_command(hop: Login) -> str:
     """Return the command that removes a host from the known_hosts files that have its key."""
     lines = (["ssh-keygen", "-R", hop.known_as, "-f", file] for file in hop.known_in)
     return " && ".join(map(shlex.join, lines))
 
 
-def _trust(hop: Login, key_type: str, offered: str) -> Remedy:
+def _trust_remedy(hop: Login, key_type: str, offered: str) -> Remedy:
     if key_type == "rsa" and not hop.uses_openssh:
         return by_hand(Action.OTHER, "the built-in SSH client lacks RSA host keys; " + USE_OPENSSH)
     compare = Text(
@@ -469,10 +473,10 @@ def _trust(hop: Login, key_type: str, offered: str) -> Remedy:
         compare=Manual(Action.OTHER, compare),
         relogin=Command(f"{RELOGIN.line} --host-key {offered}"),
     )
-    return remedy + _if_new(hop)
+    return remedy + _new_machine_advice(hop)
 
 
-def _if_new(hop: Login) -> str:
+def _new_machine_advice(hop: Login) -> str:
     if not hop.known_in:
         return ""
-    return f" (if no stack has the machine yet: `{forget(hop)}`, and add its new key)"
+    return f" (if no stack has the machine yet: `{forget_host_command(hop)}`, and add its new key)"

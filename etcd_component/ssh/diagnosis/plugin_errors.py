@@ -8,7 +8,7 @@ from etcd_component.advice.text import Text
 from etcd_component.model.login import Login, Transport
 from etcd_component.ssh import launcher, launcher_log
 from etcd_component.ssh.diagnosis import failures
-from etcd_component.ssh.diagnosis.failures import Failure, Kind, open_port
+from etcd_component.ssh.diagnosis.failures import Failure, Kind, closed_port_advice
 from etcd_component.ssh.errors import WorkstationError
 from etcd_component.ssh.sudo import sudoers
 from etcd_component.ssh.workstation import local_failures
@@ -62,21 +62,21 @@ def explanation(
             step=step,
         )
     try:
-        cause = _cause(own, address, port, error, sign_of_life)
+        cause = _find_cause(own, address, port, error, sign_of_life)
     except WorkstationError as local:
         cause = str(local)
     return cause and Text("{step}: {cause}", step=step, cause=cause)
 
 
-def _cause(
+def _find_cause(
     own: str, address: str, port: int, error: str, sign_of_life: Callable[[str], str]
 ) -> str:
     """Return the cause and its fix. `own` is the plugin's part of the error."""
     if own.endswith(_LAUNCHER_FAILED):
-        return _of_launcher(address, error.partition("\n")[2], sign_of_life)
+        return _explain_launcher(address, error.partition("\n")[2], sign_of_life)
     if _NO_DESCRIPTOR in own:
         return local_failures.TOO_MANY_FILES
-    if cause := _of_login(error) or _of_forwarding(own, address, port):
+    if cause := _explain_login(error) or _explain_forwarding(own, address, port):
         return cause
     is_silent = bool(_SILENT.search(own))
     if not (is_silent or (_LOST.search(own) and not _NO_LOGIN.search(own))):
@@ -85,12 +85,12 @@ def _cause(
         address, port = address or dialled[1], int(dialled[2])
     # A bastion that rejects the forwarding has answered.
     if _BASTION.search(own) and "ssh: rejected: " not in own:
-        mend = f"{open_port(port)}. " + _AGAIN
+        mend = f"{closed_port_advice(port)}. " + _AGAIN
         return f"the bastion {_CLOSED}. Fix: start it if it is off; otherwise " + mend
-    return _of_machine(address, port, sign_of_life(address), is_silent=is_silent)
+    return _explain_unreachable_machine(address, port, sign_of_life(address), is_silent=is_silent)
 
 
-def _of_login(error: str) -> str:
+def _explain_login(error: str) -> str:
     if sudoers.BAD_ACCOUNT.search(error):
         return "the login's account is locked or has expired; " + sudoers.PASSWORD_HELP
     if sudoers.ASKS.search(error):
@@ -109,22 +109,24 @@ def _of_login(error: str) -> str:
     return _NO_EXEC if is_stopped and 'running "sudo ' in error else ""
 
 
-def _of_forwarding(error: str, address: str, port: int) -> str:
+def _explain_forwarding(error: str, address: str, port: int) -> str:
     if f"ssh: rejected: {failures.PROHIBITED}" not in error:
         return ""
-    return _with_fix(failures.of_prohibition("the bastion", address or "its machine", port))
+    return _with_fix(failures.forwarding_forbidden("the bastion", address or "its machine", port))
 
 
-def _of_launcher(address: str, log: str, sign_of_life: Callable[[str], str]) -> str:
+def _explain_launcher(address: str, log: str, sign_of_life: Callable[[str], str]) -> str:
     if not (ended := launcher_log.read(log)):
         return ""  # The launcher's other errors explain themselves.
     # The launchers of earlier releases do not notice a full disk.
     launcher.require_own_directory()
     address = address or ended.host
     login = Login(ended.host, ended.port, ended.user, transport=Transport.OPENSSH)
-    failed = failures.of_login(login, log)
+    failed = failures.diagnose_login(login, log)
     if failed is None:
-        text = _of_machine(address, ended.port, sign_of_life(address), is_silent=not ended.is_lost)
+        text = _explain_unreachable_machine(
+            address, ended.port, sign_of_life(address), is_silent=not ended.is_lost
+        )
         if failures.UNRESOLVED in log:
             return f"{ended.host} cannot be resolved: {failures.CHECK_NAME}. Otherwise " + text
         return text + f". {_MAY_FORBID}" if ended.ends_at_last_hop else text
@@ -142,9 +144,9 @@ def _with_fix(failed: Failure) -> str:
     return failed.problem + ". Fix: " + failed.remedy + ". " + _AGAIN
 
 
-def _of_machine(address: str, port: int, sign: str, *, is_silent: bool) -> str:
+def _explain_unreachable_machine(address: str, port: int, sign: str, *, is_silent: bool) -> str:
     machine = f"the machine {address}" if address else "its machine"
-    mend = f"{open_port(port)}. " + _AGAIN
+    mend = f"{closed_port_advice(port)}. " + _AGAIN
     if sign:
         event = _CLOSED if is_silent else "its SSH connection was lost during this step"
         return f"{machine} runs ({sign}), but {event}. Fix: " + mend

@@ -162,7 +162,7 @@ def read_host_config(host: str, *, port: int | None, user: str | None, home: Pat
     def paths(key: str, *, is_list: bool = False) -> tuple[Path, ...]:
         lines = settings.get(key, [])
         texts = [text for line in lines for text in _split_paths(line)] if is_list else lines
-        return tuple(_path(text, home, tokens) for text in texts if text not in _NO_FILE)
+        return tuple(_expand_path(text, home, tokens) for text in texts if text not in _NO_FILE)
 
     def first(key: str) -> str | None:
         return next((value for value in settings.get(key, ()) if value != "none"), None)
@@ -175,13 +175,13 @@ def read_host_config(host: str, *, port: int | None, user: str | None, home: Pat
         user=None if configured_user == _UNSET else configured_user,
         identity_files=paths("identityfile"),
         identities_only=first("identitiesonly") == "yes",
-        identity_agent=_agent(agents[0], home, tokens) if agents else None,
+        identity_agent=_expand_agent(agents[0], home, tokens) if agents else None,
         certificate_files=paths("certificatefile"),
         known_hosts=paths("userknownhostsfile", is_list=True),
         global_known_hosts=paths("globalknownhostsfile", is_list=True),
         host_key_alias=first("hostkeyalias"),
         jumps=tuple(
-            _jump(_expand_tokens(jump, {token: tokens[token] for token in _JUMP_TOKENS}))
+            _parse_jump(_expand_tokens(jump, {token: tokens[token] for token in _JUMP_TOKENS}))
             for jump in (first("proxyjump") or "").split(",")
             if jump
         ),
@@ -314,7 +314,7 @@ def _expand_tokens(text: str, tokens: Mapping[str, str]) -> str:
     return re.sub(r"%(.)", lambda token: tokens.get(token[1], token[0]), text)
 
 
-def _path(text: str, home: Path, tokens: Mapping[str, str]) -> Path:
+def _expand_path(text: str, home: Path, tokens: Mapping[str, str]) -> Path:
     """Expand tokens, variables and `~` in a path, which `ssh -G` prints as they are."""
     text = _expand_tokens(text, tokens)
     text = re.sub(r"\$\{(\w+)\}", lambda name: os.environ.get(name[1], name[0]), text)
@@ -329,13 +329,13 @@ def _split_paths(line: str) -> Iterator[str]:
         yield from [text] if is_one else text.split()
 
 
-def _agent(value: str, home: Path, tokens: Mapping[str, str]) -> str:
+def _expand_agent(value: str, home: Path, tokens: Mapping[str, str]) -> str:
     if value.startswith("$"):
         return os.environ.get(value[1:].strip("{}"), "none")
-    return value if value in {"none", AGENT_VARIABLE} else str(_path(value, home, tokens))
+    return value if value in {"none", AGENT_VARIABLE} else str(_expand_path(value, home, tokens))
 
 
-def _jump(text: str) -> Bastion:
+def _parse_jump(text: str) -> Bastion:
     match = _JUMP.fullmatch(text.strip())
     if not match:
         raise LoginError(f"ProxyJump {text} is invalid", "write user@host:port")

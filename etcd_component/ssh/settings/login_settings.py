@@ -108,11 +108,11 @@ class LoginSettings:
             self._require_no_own_key(private_key, private_key_file)
             own = {"port": port, "user": user, "sudo": sudo, "private_key_file": private_key_file}
             given = {name: value for name, value in own.items() if value is not None}
-            return self._pinned(
-                self.as_given(given | {"host": host, "host_key": host_key}), history
+            return self._pin_host_keys(
+                self.declared_login(given | {"host": host, "host_key": host_key}), history
             )
         host_config = self._host_config(host, port or self.port, user or self.user)
-        choose = Candidates.narrowed if may_dial else Candidates.untried
+        choose = Candidates.narrow if may_dial else Candidates.with_all_keys
         private_keys, bastion = list[Key](), None
         findings: list[tuple[str, str]] = []
         expected: _Expected = None, ()
@@ -124,8 +124,13 @@ class LoginSettings:
             with collect_findings(findings):
                 expected = self._host_key(host_key, host_config, bastion_config, history)
             if bastion_config:
-                hop = bastion_config, history.of_bastion((bastion_config.host, bastion_config.port))
-                bastion = self._once((hop, choose), lambda: choose(self._bastion_candidates(*hop)))
+                hop = (
+                    bastion_config,
+                    history.for_bastion((bastion_config.host, bastion_config.port)),
+                )
+                bastion = self._look_up_once(
+                    (hop, choose), lambda: choose(self._bastion_candidates(*hop))
+                )
         if findings:
             first, *more = dict.fromkeys(findings)
             raise LoginError(*first, *more)
@@ -137,7 +142,7 @@ class LoginSettings:
             is_personal=self.is_personal and not private_key,
         )
 
-    def as_given(self, options: Mapping[str, Any]) -> Login:
+    def declared_login(self, options: Mapping[str, Any]) -> Login:
         """Return a login from the settings and `options` alone, without any lookup.
 
         `options` are the arguments of `login`.
@@ -146,12 +151,12 @@ class LoginSettings:
         key = options.get("private_key") or self.private_key
         bastion = None
         if self.bastion:
-            bastion = replace(self, bastion=None, port=None, sudo=False).as_given(
+            bastion = replace(self, bastion=None, port=None, sudo=False).declared_login(
                 asdict(self.bastion)
                 | {"private_key": self.bastion_private_key, "host_key": self.bastion_host_key}
             )
         if self.uses_openssh:
-            login = openssh_logins.declared(
+            login = openssh_logins.build_login(
                 options["host"],
                 options.get("port") or self.port,
                 options.get("user") or self.user,
@@ -184,13 +189,15 @@ class LoginSettings:
         The caller must make the bastion's host key known before it takes the next hop.
         """
         if self.uses_openssh:
-            yield from self._openssh_hops(self.as_given({"host": host, "port": port, "user": user}))
+            yield from self._openssh_hops(
+                self.declared_login({"host": host, "port": port, "user": user})
+            )
             return
         host_config = self._host_config(host, port or self.port, user or self.user)
         login = None
         if bastion := self._bastion_config(host_config):
             yield self._builtin_hop(bastion, None)
-            login = self._bastion_candidates(bastion, History()).narrowed()
+            login = self._bastion_candidates(bastion, History()).narrow()
         yield self._builtin_hop(host_config, login)
 
     def _builtin_hop(self, host: HostConfig, bastion: Login | None) -> Hop:
@@ -199,12 +206,14 @@ class LoginSettings:
 
     def _openssh_hops(self, login: Login, passed: tuple[str, ...] = ()) -> Iterator[Hop]:
         """Yield the stack's bastion or the first hop of the ProxyJump, then the machine."""
-        trust = self._trust(login)
+        trust = self._personal_trust(login)
         if login.bastion:
             yield from self._openssh_hops(login.bastion)
-            login = replace(login, bastion=self._pinned(login.bastion, History()))
+            login = replace(login, bastion=self._pin_host_keys(login.bastion, History()))
         elif (jumps := trust.config.jumps) and login.host not in passed:
-            jump = openssh_logins.declared(jumps[0].host, jumps[0].port, jumps[0].user, None, None)
+            jump = openssh_logins.build_login(
+                jumps[0].host, jumps[0].port, jumps[0].user, None, None
+            )
             # The stack's known_hosts does not apply to a hop from the user's own configuration.
             own = replace(self, known_hosts=None)
             yield from own._openssh_hops(jump, (*passed, login.host))  # noqa: SLF001
@@ -221,27 +230,29 @@ class LoginSettings:
         if findings:
             raise LoginError(*findings[0], *findings[1:])
 
-    def _pinned(self, login: Login, history: History) -> Login:
+    def _pin_host_keys(self, login: Login, history: History) -> Login:
         """Return an OpenSSH login with the pinned host keys of the machine and its bastion."""
         login = replace(login, first_use=self.trust_on_first_use, boot_seconds=self.boot_seconds)
         if bastion := login.bastion:
             # Also look for the bastion under its HostName, which the built-in transport records.
-            own = self._trust(bastion).config
-            of_bastion = history.of_bastion((bastion.host, bastion.port), (own.host, own.port))
-            pinned = self._once((bastion, of_bastion), partial(self._pinned, bastion, of_bastion))
+            own = self._personal_trust(bastion).config
+            of_bastion = history.for_bastion((bastion.host, bastion.port), (own.host, own.port))
+            pinned = self._look_up_once(
+                (bastion, of_bastion), partial(self._pin_host_keys, bastion, of_bastion)
+            )
             login = replace(login, bastion=pinned)
         if login.host_key or self.check_host_keys:
-            return self._trust(login, history).pinned(login, history)
+            return self._personal_trust(login, history).pin(login, history)
         return login
 
-    def _trust(self, login: Login, history: History | None = None) -> PersonalTrust:
+    def _personal_trust(self, login: Login, history: History | None = None) -> PersonalTrust:
         own = self._host_config(login.host, login.port or None, login.user or None)
         files = self._known_hosts(own, history)
         return PersonalTrust(own, files, not self.known_hosts, self.init_command)
 
     def _host_config(self, host: str, port: int | None, user: str | None) -> HostConfig:
         read = partial(config.read_host_config, host, port=port, user=user, home=self.home)
-        return self._once((host, port, user), read)
+        return self._look_up_once((host, port, user), read)
 
     def _bastion_config(self, host_config: HostConfig) -> HostConfig | None:
         """Return the configuration of the stack's bastion, or else of the ProxyJump.
@@ -282,13 +293,13 @@ class LoginSettings:
                 keys.named_keys, source, host_config, self.agent_socket, self.passphrase
             )
             shared = source, host_config.certificate_files, host_config.identity_agent
-            return self._once(shared, named) if self.agent_socket else named()
+            return self._look_up_once(shared, named) if self.agent_socket else named()
         look_up = partial(
             keys.default_keys, host_config, self.agent_socket, self.home, self.passphrase
         )
         # With an agent the lookup runs several programs, so share its result among hosts.
         if self.agent_socket and not host_config.identity_agent:
-            return self._once(replace(host_config, name="", host=""), look_up)
+            return self._look_up_once(replace(host_config, name="", host=""), look_up)
         return look_up()
 
     def _host_key(
@@ -347,7 +358,7 @@ class LoginSettings:
         may_boot = history.is_new and bool(self.boot_seconds)
         return Candidates(account, private_keys, known, host_keys.name_of(host_config), may_boot)
 
-    def _once(self, key: Hashable, look_up: Callable[[], _T]) -> _T:
+    def _look_up_once(self, key: Hashable, look_up: Callable[[], _T]) -> _T:
         """Call `look_up` once for each key, and share its result or error among threads."""
         own = Future[_T]()
         shared: Future[_T] = self._shared.setdefault(key, own)

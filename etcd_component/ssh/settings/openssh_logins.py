@@ -14,7 +14,7 @@ from etcd_component.ssh.settings.config import DEFAULT_USER
 _SETTING: Final = parameter("etcd:sshTransport", Transport.OPENSSH.value)
 
 
-def declared(
+def build_login(
     host: str, port: int | None, user: str | None, key_file: Path | None, host_key: str | None
 ) -> Login:
     """Return the login that the stack declares, with sudo unless its user is root."""

@@ -10,7 +10,7 @@ from etcd_component.ssh.settings import config, route
 from etcd_component.ssh.workstation import paths
 
 
-def left_open(login: Login) -> Login:
+def omit_configured(login: Login) -> Login:
     """Return the login without the user, port and bastion that `ssh` would choose anyway.
 
     An omitted user may be a different one for a colleague, so a login as root then gets sudo. A key
@@ -18,7 +18,7 @@ def left_open(login: Login) -> Login:
     """
     try:
         own = config.own_config(replace(login, user=OWN_USER, port=OWN_PORT))
-        bastion = login.bastion and replace(left_open(login.bastion), sudo=False)
+        bastion = login.bastion and replace(omit_configured(login.bastion), sudo=False)
         if login.bastion and _is_only_jump(login.bastion, own):
             bastion = None
     except LoginError:
@@ -28,7 +28,7 @@ def left_open(login: Login) -> Login:
     key = Path(login.key_file)
     return replace(
         login,
-        key_file=paths.as_written(key) if key.is_absolute() else login.key_file,
+        key_file=paths.to_stack_setting(key) if key.is_absolute() else login.key_file,
         user=OWN_USER if is_own_user else login.user,
         sudo=login.sudo or (is_own_user and login.user == config.DEFAULT_USER),
         port=OWN_PORT if login.port == own.port else login.port,
@@ -36,15 +36,15 @@ def left_open(login: Login) -> Login:
     )
 
 
-def resolved(login: Login) -> tuple[str, int, str]:
+def resolve(login: Login) -> tuple[str, int, str]:
     """Return the host, port and user after the local SSH configuration is applied.
 
     If that configuration is invalid, the login's own values are used.
     """
-    own = route.own_or_declared(login)
+    own = route.host_config(login)
     return own.host, own.port, own.user or config.DEFAULT_USER
 
 
 def _is_only_jump(bastion: Login, own: config.HostConfig) -> bool:
     jumps = [Login(each.host, each.port or OWN_PORT, each.user or OWN_USER) for each in own.jumps]
-    return [*map(resolved, jumps)] == [resolved(bastion)]
+    return [*map(resolve, jumps)] == [resolve(bastion)]

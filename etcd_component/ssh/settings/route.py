@@ -23,7 +23,7 @@ def first_proxy(login: Login) -> str:
         return login.bastion.host
     if not login.uses_openssh:
         return ""
-    own = own_or_declared(login)
+    own = host_config(login)
     return own.jumps[0].host if own.jumps else own.proxy_command or ""
 
 
@@ -33,19 +33,19 @@ def hops(login: Login) -> list[Login]:
         return [login.bastion]
     return [
         Login(jump.host, jump.port or OWN_PORT, jump.user or OWN_USER, transport=login.transport)
-        for jump in own_or_declared(login).jumps
+        for jump in host_config(login).jumps
     ]
 
 
-def effective(login: Login) -> Login:
+def effective_login(login: Login) -> Login:
     """Return the login with the user and port that `ssh` will use. Only for messages."""
     if not login.uses_openssh or (login.user and login.port):
         return login
-    own = own_or_declared(login)
+    own = host_config(login)
     return replace(login, user=own.user or DEFAULT_USER, port=own.port)
 
 
-def own_or_declared(login: Login) -> HostConfig:
+def host_config(login: Login) -> HostConfig:
     """Return the local SSH configuration for a login; its declared values if that is invalid."""
     try:
         return config.own_config(login)

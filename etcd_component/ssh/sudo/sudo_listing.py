@@ -30,20 +30,23 @@ _LEAKS: Final = {
 def warnings(login: Login, listing: str) -> Iterator[str]:
     """Yield a warning for each sudo setting that does harm although sudo works.
 
-    The login must have its user; see `route.effective`.
+    The login must have its user; see `route.effective_login`.
     """
     matching = ", ".join(_MATCHING.findall(listing))
     programs = [_SHELL] if login.uses_openssh else [_SHELL, _AGENT]
-    overrides = {each: {_override(listing, paths, each) for paths in programs} for each in _LEAKS}
+    overrides = {
+        each: {_find_logging_override(listing, paths, each) for paths in programs}
+        for each in _LEAKS
+    }
     recorded = (
         stream
         for stream, found in overrides.items()
         if True in found or (None in found and _is_on(_SETTINGS[stream], matching))
     )
     if stream := next(recorded, ""):
-        line = sudoers.defaults(login, "!log_input, !log_output")
+        line = sudoers.defaults_line(login, "!log_input, !log_output")
         if any(True in found for found in overrides.values()):
-            line = sudoers.rule(login, "NOLOG_INPUT:NOLOG_OUTPUT:")
+            line = sudoers.rule_line(login, "NOLOG_INPUT:NOLOG_OUTPUT:")
         yield Coded(
             "sudo-records-secrets",
             "sudo records the {stream} of {user}, so {leak}. Fix: {fix}. If `inspect` or an update"
@@ -51,7 +54,7 @@ def warnings(login: Login, listing: str) -> Iterator[str]:
             stream=stream,
             leak=_LEAKS[stream],
             user=login.user,
-            fix=sudoers.addition(login, line),
+            fix=sudoers.advise_adding(login, line),
         )
     harms = {"command_timeout": "ends a step that takes longer"}
     if not login.uses_openssh:
@@ -63,7 +66,7 @@ def warnings(login: Login, listing: str) -> Iterator[str]:
                 "sudoers has {name}, which {harm}. Fix: {fix}",
                 name=name,
                 harm=harm,
-                fix=sudoers.addition(login, sudoers.defaults(login, f"!{name}")),
+                fix=sudoers.advise_adding(login, sudoers.defaults_line(login, f"!{name}")),
             )
 
 
@@ -73,7 +76,7 @@ def _is_on(names: str, settings: str) -> bool | None:
     return not any(found[-1]) if found else None
 
 
-def _override(listing: str, paths: tuple[str, ...], stream: str) -> bool | None:
+def _find_logging_override(listing: str, paths: tuple[str, ...], stream: str) -> bool | None:
     """Return whether a program's stream is recorded; None if the login's `Defaults` decide."""
     by_default = by_tag = None
     for kind, names, settings in _BOUND.findall(listing):

@@ -30,10 +30,10 @@ def environment() -> dict[str, str]:
     """Return the variable that puts our own launchers into the same run as Pulumi's steps."""
     if not is_given() or os.environ.get(RUN):
         return {}
-    return {RUN: str(processes.engine() or os.getpid())}
+    return {RUN: str(processes.find_engine_pid() or os.getpid())}
 
 
-def on_server(login: Login) -> Login:
+def for_server(login: Login) -> Login:
     """Return the login for use on a client's server.
 
     Its password attempts count separately, so that a refusal there does not block the steps on
@@ -52,7 +52,7 @@ def as_recorded(login: Login, launcher: str) -> Login:
     return login
 
 
-def distinct(logins: Iterable[Login]) -> list[Login]:
+def distinct_logins(logins: Iterable[Login]) -> list[Login]:
     """Return each login once. It gives no password if any of its steps cannot give one."""
     ordered = sorted(logins, key=lambda each: each.sudo_attempt is not SudoAttempt.NONE)
     return [*dict.fromkeys(ordered)]

@@ -65,30 +65,32 @@ _OTHER_USER = re.compile(r"^sh: .*\bcd: .*/root\b", re.MULTILINE)
 def refusal(login: Login, log: str) -> Failure | None:
     """Return the failure if the log shows that sudo made the command fail; else None.
 
-    The login must have its user; see `route.effective`.
+    The login must have its user; see `route.effective_login`.
     """
     if not login.sudo:
         return None
-    if failed := _of_password(login, log):
+    if failed := _password_failure(login, log):
         return failed
-    first, lines = "", [rule(login)]
+    first, lines = "", [rule_line(login)]
     if _NO_SUDO.search(log):
         problem, first = "sudo is not installed", "install the package sudo, "
     elif (denied := NO_EXEC.search(log)) and login.user != "root":
         problem = (
             f"under sudo no program may start another, as with noexec in sudoers ({denied[0]})"
         )
-        lines = [defaults(login, "!noexec"), rule(login, "EXEC:")]
+        lines = [defaults_line(login, "!noexec"), rule_line(login, "EXEC:")]
     elif _OTHER_USER.search(log):
-        return not_root(login)
+        return not_root_failure(login)
     elif said := _own_error(log):
         problem = f"{login.user} cannot become root (" + quoted(said, login.host) + ")"
         if ASKS.search(log):
             problem = Coded("sudo-without-password", "{problem}", problem=problem)
-        return failure(problem, _cure(login, said, log), Kind.SUDO)
+        return failure(problem, _find_remedy(login, said, log), Kind.SUDO)
     else:
         return None
-    return failure(problem, by_hand(Action.OTHER, addition(login, *lines, first=first)), Kind.SUDO)
+    return failure(
+        problem, by_hand(Action.OTHER, advise_adding(login, *lines, first=first)), Kind.SUDO
+    )
 
 
 def _own_error(log: str) -> str:
@@ -98,7 +100,7 @@ def _own_error(log: str) -> str:
     return found[0].strip().rstrip(".")[:200] if found and not _FROM_A_COMMAND.search(log) else ""
 
 
-def _cure(login: Login, said: str, log: str) -> Remedy:
+def _find_remedy(login: Login, said: str, log: str) -> Remedy:
     """Return the remedy for an error of sudo itself."""
     has_password = sudo_password.is_usable(login)
     if BAD_ACCOUNT.search(log):
@@ -112,16 +114,19 @@ def _cure(login: Login, said: str, log: str) -> Remedy:
         )
         return by_hand(Action.LOOK, words)
     if re.search(r"\btty\b", said, re.IGNORECASE):
-        return by_hand(Action.OTHER, addition(login, defaults(login, "!requiretty"), rule(login)))
+        return by_hand(
+            Action.OTHER,
+            advise_adding(login, defaults_line(login, "!requiretty"), rule_line(login)),
+        )
     if _OUT_OF_ORDER.search(log):
         check = "sudo true" if has_password else "sudo -n true"
         words = _as_root(login) + f", mend sudo until `{check}` works for {login.user}"
         return by_hand(Action.LOOK, words)
-    words = addition(login, rule(login)) if has_password else _ways_to_root(login, log)
+    words = advise_adding(login, rule_line(login)) if has_password else _ways_to_root(login, log)
     return by_hand(Action.OTHER, words)
 
 
-def _of_password(login: Login, log: str) -> Failure | None:
+def _password_failure(login: Login, log: str) -> Failure | None:
     if error := launcher_log.password_error(log):
         problem = Coded("sudo-password-fails", "{problem}", problem=quoted(error[0], login.host))
         fix: str = quoted(error[1], login.host)
@@ -138,7 +143,7 @@ def _of_password(login: Login, log: str) -> Failure | None:
     return failure(problem, by_hand(Action.OTHER, fix), Kind.SUDO)
 
 
-def is_of_password(reason: str) -> bool:
+def is_password_failure(reason: str) -> bool:
     """Return whether a login has failed only because sudo did not get the right password."""
     return code_of(reason) in {"sudo-password-fails", "sudo-needs-relogin"}
 
@@ -148,12 +153,12 @@ def lacks_password(reason: str) -> bool:
     return code_of(reason) == "sudo-without-password"
 
 
-def first_of_password(reasons: Iterable[str]) -> str:
-    """Return the first reason for which `is_of_password` holds, if any.
+def first_password_failure(reasons: Iterable[str]) -> str:
+    """Return the first reason for which `is_password_failure` holds, if any.
 
     One is enough: after a refused password, the other machines report the same.
     """
-    return next(filter(is_of_password, reasons), "")
+    return next(filter(is_password_failure, reasons), "")
 
 
 def _ways_to_root(login: Login, log: str) -> str:
@@ -164,32 +169,32 @@ def _ways_to_root(login: Login, log: str) -> str:
     """
     way = GIVE_PASSWORD if login.uses_openssh else SWITCH_AND_GIVE_PASSWORD
     condition = "" if ASKS.search(log) else "if sudo asks for a password, "
-    return condition + way + f" ({PASSWORD_HELP}). Or " + addition(login, rule(login))
+    return condition + way + f" ({PASSWORD_HELP}). Or " + advise_adding(login, rule_line(login))
 
 
-def not_root(login: Login) -> Failure:
+def not_root_failure(login: Login) -> Failure:
     """Return the failure of a login whose command has run as another user than root."""
     if not login.sudo:
         return NOT_ROOT
     problem = "sudo runs commands as another user than root, as with runas_default in sudoers"
-    words = addition(login, defaults(login, "runas_default=root"), rule(login))
+    words = advise_adding(login, defaults_line(login, "runas_default=root"), rule_line(login))
     return failure(problem, by_hand(Action.OTHER, words), Kind.SUDO)
 
 
-def defaults(login: Login, settings: str) -> str:
+def defaults_line(login: Login, settings: str) -> str:
     """Return the sudoers line that applies these settings to this login alone."""
-    return f"Defaults:{_name(login)} {settings}"
+    return f"Defaults:{_escape_user(login)} {settings}"
 
 
-def rule(login: Login, tags: str = "") -> str:
+def rule_line(login: Login, tags: str = "") -> str:
     """Return the sudoers line that allows the login every command.
 
     Its tags override all `Defaults`.
     """
-    return f"{_name(login)} ALL=(ALL) NOPASSWD:{tags} ALL"
+    return f"{_escape_user(login)} ALL=(ALL) NOPASSWD:{tags} ALL"
 
 
-def addition(login: Login, *lines: str, first: str = "") -> str:
+def advise_adding(login: Login, *lines: str, first: str = "") -> str:
     """Return the advice to add lines at the very end of sudoers.
 
     They must follow the file's final includes, because the last match wins.
@@ -205,5 +210,5 @@ def _as_root(login: Login) -> str:
     return Text("as root on {address}", address=login.host)
 
 
-def _name(login: Login) -> str:
+def _escape_user(login: Login) -> str:
     return re.sub(r"[\\ !=:,()#]", r"\\\g<0>", login.user)  # As sudoers(5) escapes a name.

@@ -44,7 +44,7 @@ class Verified:
     """The fingerprint of the CA, if the key was accepted for its certificate."""
 
 
-def verified(login: Login) -> Verified | None:
+def fetch_trusted_key(login: Login) -> Verified | None:
     """Return the machine's host key; None if it does not answer, or its key is not trusted.
 
     The login's host keys are trusted. If it has none, the user's SSH configuration decides.
@@ -59,7 +59,7 @@ def verified(login: Login) -> Verified | None:
     return Verified(presented[1], presented[2], presented[3] if _BY_CERTIFICATE.search(log) else "")
 
 
-def offered(login: Login, key_type: str = "") -> tuple[str, str]:
+def fetch_host_key(login: Login, key_type: str = "") -> tuple[str, str]:
     """Return the host key that the machine offers, and the log of `ssh`.
 
     It is the key that a login with a pinned key of `key_type` would be shown, or empty after a
@@ -94,7 +94,7 @@ def _connect(login: Login, *more: str, own_trust: bool = False) -> tuple[str, st
         try:
             _, printed = process.communicate(timeout=_SECONDS)
         except subprocess.TimeoutExpired:
-            client.end(process)
+            client.abort(process)
             raise InspectionError(f"ssh timed out after {_SECONDS} s") from None
         return printed.decode(errors="replace"), _read(Path(name, "node.known"))
 

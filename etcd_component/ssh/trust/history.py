@@ -24,13 +24,13 @@ class History:
     principal: str = ""
     """The name that the host certificate must have, if `host_key` is a CA."""
 
-    def pinning(self, login: Login | None) -> "History":
+    def with_host_key_of(self, login: Login | None) -> "History":
         """Return a copy with the host key of a recorded login, or with none."""
         if login is None:
             return replace(self, host_key=None, principal="")
         return replace(self, host_key=login.host_key, principal=login.principal)
 
-    def of_bastion(self, *places: tuple[str, int]) -> "History":
+    def for_bastion(self, *places: tuple[str, int]) -> "History":
         """Return the history of the bastion, which may be recorded under any of `places`."""
         pinned = (e for e in self.bastions if e.host_key and (e.host, e.port) in places)
-        return replace(self, bastions=(), has_moved=False).pinning(next(pinned, None))
+        return replace(self, bastions=(), has_moved=False).with_host_key_of(next(pinned, None))

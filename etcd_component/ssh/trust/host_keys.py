@@ -70,10 +70,12 @@ def select(
             + f", and the built-in SSH client does not use {host_config.other_trust}",
             USE_OPENSSH,
         )
-    raise unknown(host_config, known, file, _scan_fix(host_config, file, bastion), init_command)
+    raise unknown_key_error(
+        host_config, known, file, _scan_fix(host_config, file, bastion), init_command
+    )
 
 
-def unknown(
+def unknown_key_error(
     host_config: HostConfig, known: Sequence[KnownKey], file: Path, by_hand: str, init_command: str
 ) -> LoginError:
     """Return the error for a host that has no usable line among `known`.
@@ -95,7 +97,7 @@ def refusals(given: str) -> Iterator[tuple[str, str]]:
         yield f"the given host key is {what}, which the built-in SSH client cannot use", USE_OPENSSH
 
 
-def narrowed(login: Login, known: Sequence[KnownKey]) -> str:
+def choose_expected(login: Login, known: Sequence[KnownKey]) -> str:
     """Return the one host key to expect, because the command provider accepts only one.
 
     As in `ssh`, choose the preferred type among those that are known and that the host has. If

@@ -38,14 +38,14 @@ class PersonalTrust:
     """False if the stack names the file, so that the user's other sources do not count."""
     init_command: str = ""
 
-    def pinned(self, login: Login, history: History) -> Login:
+    def pin(self, login: Login, history: History) -> Login:
         """Return the login with its pin, or without one before a first use.
 
         The machine is contacted only if neither the state nor a single line of known_hosts decides.
         Raises LoginError.
         """
         known = self._lines(self.config)
-        usable, revoked = _usable(known), _revoked(known)
+        usable, revoked = _usable_pins(known), _revoked_keys(known)
         pin = login.host_key or history.host_key
         key = (pin or "").removeprefix(AUTHORITY)
         if key in revoked and (login.host_key or not usable):
@@ -59,26 +59,28 @@ class PersonalTrust:
                 "give the machine another host key or certificate, and trust that instead",
             )
         if login.host_key:
-            return self._with(login, login.host_key, known, history)
+            return self._with_pin(login, login.host_key, known, history)
         rivals = [each for each in usable if pin and _kind(each) == _kind(pin)]
         if pin and key not in revoked and (pin in rivals or not rivals):
-            return self._with(login, pin, known, history)
+            return self._with_pin(login, pin, known, history)
         if pin and key not in revoked and pin.startswith(AUTHORITY):
             # Another CA's pattern may cover the host by chance, so switch to that CA only if it has
             # signed the host's certificate.
-            return self._with(login, self._vouching(login, rivals) or pin, known, history)
+            return self._with_pin(
+                login, self._find_verifying_pin(login, rivals) or pin, known, history
+            )
         candidates = [*dict.fromkeys([*rivals, *usable])]
-        if chosen := self._chosen(login, candidates):
-            return self._with(login, chosen, known, history)
+        if chosen := self._choose_pin(login, candidates):
+            return self._with_pin(login, chosen, known, history)
         # With any line for the host, even a revoked one, this is not its first use.
         if login.first_use and history.is_complete and not known:
             return login
         fix = self._login_fix(login)
-        raise host_keys.unknown(self.config, known, self.files[0], fix, self.init_command)
+        raise host_keys.unknown_key_error(self.config, known, self.files[0], fix, self.init_command)
 
-    def has(self, login: Login) -> bool:
+    def knows(self, login: Login) -> bool:
         """Return whether the user already trusts a host key of the machine."""
-        return bool(_usable(self._lines(self.config)) or self._chosen(login, ()))
+        return bool(_usable_pins(self._lines(self.config)) or self._choose_pin(login, ()))
 
     def _lines(self, config: HostConfig) -> list[KnownKey]:
         return [key for file in self.files for key in host_keys.known_keys(config, file)]
@@ -88,47 +90,51 @@ class PersonalTrust:
         """The name for which the user's `ssh` checks a certificate."""
         return self.config.host_key_alias or self.config.host
 
-    def _with(self, login: Login, pin: str, known: Sequence[KnownKey], history: History) -> Login:
+    def _with_pin(
+        self, login: Login, pin: str, known: Sequence[KnownKey], history: History
+    ) -> Login:
         if pin.startswith(AUTHORITY):
             # A machine that has moved gets a certificate for its new name.
-            is_outdated = history.has_moved and (login.host_key or pin in _usable(known))
+            is_outdated = history.has_moved and (login.host_key or pin in _usable_pins(known))
             recorded = "" if is_outdated else history.principal
             return replace(login, host_key=pin, principal=recorded or self._principal)
         files = tuple(dict.fromkeys(str(key.file) for key in known if key.text == pin))
         name = host_keys.name_of(self.config) if files else ""
         return replace(login, host_key=pin, principal="", known_in=files, known_as=name)
 
-    def _chosen(self, login: Login, candidates: Sequence[str]) -> str | None:
+    def _choose_pin(self, login: Login, candidates: Sequence[str]) -> str | None:
         """Return the pin that verifies the machine, or else the first candidate."""
         first = next(iter(candidates), None)
         if len(candidates) == 1 or not (candidates or self.is_own):
             return first
-        return self._vouching(login, candidates) or first
+        return self._find_verifying_pin(login, candidates) or first
 
-    def _vouching(self, login: Login, candidates: Sequence[str]) -> str:
+    def _find_verifying_pin(self, login: Login, candidates: Sequence[str]) -> str:
         """Connect, and return the pin that verifies the host key; empty if none is found."""
         first = next(iter(candidates), None)
         offer = replace(
             login, host_key=first, other_host_keys=tuple(candidates[1:]), principal=self._principal
         )
         with ignoring(InspectionError):
-            if seen := handshake.verified(offer):
-                return self._text_of(seen, login, candidates)
+            if seen := handshake.fetch_trusted_key(offer):
+                return self._pin_for_fingerprint(seen, login, candidates)
         return ""
 
-    def _text_of(self, seen: handshake.Verified, login: Login, candidates: Sequence[str]) -> str:
+    def _pin_for_fingerprint(
+        self, seen: handshake.Verified, login: Login, candidates: Sequence[str]
+    ) -> str:
         """Return the pin for a key of which `ssh` has logged only the fingerprint."""
         # Read the files again, because a proxy may have added keys by now. `ssh` also tries the
         # name without its port.
         configs = self.config, replace(self.config, port=DEFAULT_PORT)
-        lines = candidates or _usable([key for each in configs for key in self._lines(each)])
+        lines = candidates or _usable_pins([key for each in configs for key in self._lines(each)])
         wanted = bool(seen.authority), seen.authority or seen.fingerprint
         for line in lines:
             if (line.startswith(AUTHORITY), fingerprint(line)) == wanted:
                 return line
         # KnownHostsCommand or DNS has verified the key, so it is in no file. Fetch it from the
         # machine.
-        key, _ = handshake.offered(login, seen.key_type)
+        key, _ = handshake.fetch_host_key(login, seen.key_type)
         return key if key and fingerprint(key) == seen.fingerprint else ""
 
     def _login_fix(self, login: Login) -> str:
@@ -150,13 +156,13 @@ def _kind(pin: str) -> str:
     return pin.split(maxsplit=1)[0]
 
 
-def _revoked(known: Sequence[KnownKey]) -> dict[str, Path]:
+def _revoked_keys(known: Sequence[KnownKey]) -> dict[str, Path]:
     return {key.text: key.file for key in known if key.marker == "@revoked"}
 
 
-def _usable(known: Sequence[KnownKey]) -> list[str]:
+def _usable_pins(known: Sequence[KnownKey]) -> list[str]:
     """Return the lines that are not revoked, as pins, with the preferred one first."""
-    revoked = _revoked(known)
+    revoked = _revoked_keys(known)
     pins = (
         f"{key.marker} {key.text}" if key.marker else key.text
         for key in known

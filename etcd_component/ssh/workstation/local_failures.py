@@ -79,7 +79,7 @@ def raise_if_local(error: OSError, directory: Path | None = None) -> None:
     """
     if isinstance(error, socket.gaierror):
         # A resolver that can open neither a file nor a socket says that the name is not known.
-        with reported():
+        with translate_errors():
             for end in socket.socketpair():
                 end.close()
         return
@@ -113,7 +113,7 @@ def _find_directory(error: OSError) -> Path | None:
 
 
 @contextlib.contextmanager
-def reported(directory: Path | None = None) -> Iterator[None]:
+def translate_errors(directory: Path | None = None) -> Iterator[None]:
     """Turn an OSError into a WorkstationError if this machine has caused it."""
     try:
         yield

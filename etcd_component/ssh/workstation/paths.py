@@ -41,7 +41,7 @@ def program_directory() -> Path:
     return file.parent
 
 
-def portable(file: Path, project: Path, home: Path) -> Path:
+def make_portable(file: Path, project: Path, home: Path) -> Path:
     """Return an absolute path relative to the project, or with `~/`, or else unchanged."""
     if file.is_relative_to(project):
         return file.relative_to(project)  # This keeps a `..`, which may follow a symbolic link.
@@ -50,9 +50,9 @@ def portable(file: Path, project: Path, home: Path) -> Path:
     return file
 
 
-def as_written(key: Path) -> str:
+def to_stack_setting(key: Path) -> str:
     """Convert the absolute path of `--ssh-key` to its form in an OpenSSH stack's settings."""
     project, home = program_directory(), Path.home()
     if project == home and key.is_relative_to(home):
         return f"~/{key.relative_to(home)}"  # The command was typed at home, outside any project.
-    return str(portable(key, project, home))
+    return str(make_portable(key, project, home))

@@ -10,7 +10,7 @@ from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.pulumi_command_line import PulumiCommandLine
 
 
-def engine() -> int | None:
+def find_engine_pid() -> int | None:
     """Return the process ID of the `pulumi` that runs this program, if any.
 
     For an inline program of the Automation API, `pulumi` is a child instead of a parent.

@@ -28,7 +28,7 @@ def read(state: LastUpdate, cluster: str, present: Iterable[str]) -> AccessRecor
         newest = 0
     applied = _passwords(state, resource_names.authentication(cluster)).get(ROOT, "")
     declared = resource_names.declared_access(cluster)
-    generated = dict(_generated(state, cluster))
+    generated = dict(_generated_passwords(state, cluster))
     return AccessRecord(
         prunes=declared in state.commands and state.commands[declared].result.remove,
         root_passwords=known,
@@ -38,11 +38,11 @@ def read(state: LastUpdate, cluster: str, present: Iterable[str]) -> AccessRecor
         is_root_changing=bool(applied) and known.get(newest, "") not in {"", applied},
         generated=frozenset(generated),
         generated_passwords=generated,
-        given_passwords=dict(_given(state, cluster)),
+        given_passwords=dict(_given_passwords(state, cluster)),
         applied_passwords={
             user: each for user, each in _passwords(state, declared).items() if user != ROOT
         },
-        managed={kind: dict(_managed(state, cluster, kind)) for kind in ("user", "role")},
+        managed={kind: dict(_managed_grants(state, cluster, kind)) for kind in ("user", "role")},
         rotations=credential_rotations.read(state, cluster),
     )
 
@@ -84,7 +84,7 @@ def _passwords(state: LastUpdate, command: str) -> dict[str, str]:
     return dict(reversed(state.credentials(command)))
 
 
-def _generated(state: LastUpdate, cluster: str) -> Iterator[tuple[tuple[str, int], str]]:
+def _generated_passwords(state: LastUpdate, cluster: str) -> Iterator[tuple[tuple[str, int], str]]:
     prefix = f"{cluster}-password-"
     for name in state.names(resource_types.STASH, prefix):
         user, _, generation = name.removeprefix(prefix).rpartition("-")
@@ -92,7 +92,7 @@ def _generated(state: LastUpdate, cluster: str) -> Iterator[tuple[tuple[str, int
             yield (user, int(generation)), state.secret_text(resource_types.STASH, name, "output")
 
 
-def _given(state: LastUpdate, cluster: str) -> Iterator[tuple[str, str]]:
+def _given_passwords(state: LastUpdate, cluster: str) -> Iterator[tuple[str, str]]:
     prefix = f"{cluster}-user-"
     for name in state.command_names(prefix):
         if credentials := state.credentials(name):
@@ -100,7 +100,9 @@ def _given(state: LastUpdate, cluster: str) -> Iterator[tuple[str, str]]:
             yield name.removeprefix(prefix), password
 
 
-def _managed(state: LastUpdate, cluster: str, kind: str) -> Iterator[tuple[str, Grants | None]]:
+def _managed_grants(
+    state: LastUpdate, cluster: str, kind: str
+) -> Iterator[tuple[str, Grants | None]]:
     """Yield name and grants of each user or role that the deletion of its step removes from etcd.
 
     The delete script decides, because a step's name is not enough: the step of a held user may have

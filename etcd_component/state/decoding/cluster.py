@@ -29,13 +29,16 @@ def cluster_record(state: LastUpdate, cluster: str, names: Sequence[str]) -> Clu
         return resource_names.record(cluster, kind)
 
     is_destroying = destroy.has_begun(state, cluster, names)
-    found = (machines.instance(state, cluster, name, is_destroying=is_destroying) for name in names)
+    found = (
+        machines.instance_record(state, cluster, name, is_destroying=is_destroying)
+        for name in names
+    )
     instances = {each.name: each for each in sorted(found, key=lambda each: each.seq)}
     present = [name for name, each in instances.items() if each.is_present]
     outputs = state.outputs.get((resource_types.CLUSTER, cluster), {})
-    restored, source = state.stashed(stash("restored")) or (0, "")
+    restored, source = state.stash_value(stash("restored")) or (0, "")
     begun, backup = _last_begun_restore(instances), _backup(state, instances)
-    bootstrap = state.stashed(stash("bootstrap")) or []
+    bootstrap = state.stash_value(stash("bootstrap")) or []
     backup_key = state.output(resource_types.CLUSTER, cluster, "backup_key")
     record = ClusterRecord(
         cluster,
@@ -54,7 +57,7 @@ def cluster_record(state: LastUpdate, cluster: str, names: Sequence[str]) -> Clu
         left_behind=_left_behind(state, cluster),
         tracks_left_behind=state.is_stashed(stash("left-behind")),
         declared=outputs.get("desired") or {},
-        deliveries=stored_servers.decoded(
+        deliveries=stored_servers.decode(
             state.secret_text(
                 resource_types.SERVERS, resource_names.servers(cluster), stored_servers.OUTPUT
             )
@@ -72,7 +75,7 @@ def cluster_record(state: LastUpdate, cluster: str, names: Sequence[str]) -> Clu
 
 
 def _adoption(state: LastUpdate, cluster: str) -> AdoptionRecord:
-    value = state.stashed(resource_names.record(cluster, "adopted"))
+    value = state.stash_value(resource_names.record(cluster, "adopted"))
     if not isinstance(value, Mapping):
         return AdoptionRecord()
     found = from_json(Adoption, value)

@@ -7,10 +7,10 @@ from typing import Any
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.decoding import from_json
 from etcd_component.model.resource_names import RESTORE_STEPS, Service, Step
-from etcd_component.remote_agent.command_line import proves, without_sudo
+from etcd_component.remote_agent.command_line import has_proof, without_sudo
 from etcd_component.shared.machine.node_services import DEFRAG, LEADER_ZONE, SERVICES
 from etcd_component.shared.protocol.result import Result
-from etcd_component.shared.protocol.sections import sections
+from etcd_component.shared.protocol.sections import split_sections
 from etcd_component.state.last_update import LastUpdate, RecordedCommand
 from etcd_component.state.records.instance import (
     Binary,
@@ -25,7 +25,9 @@ from etcd_component.state.records.machine import ClaimRecord, Counters
 from etcd_component.state.records.monitor import MonitorMachine
 
 
-def instance(state: LastUpdate, cluster: str, name: str, *, is_destroying: bool) -> InstanceRecord:
+def instance_record(
+    state: LastUpdate, cluster: str, name: str, *, is_destroying: bool
+) -> InstanceRecord:
     """Return the record of an instance.
 
     `is_destroying` says whether an unfinished destroy has deleted some of the cluster's steps.
@@ -67,7 +69,7 @@ def instance(state: LastUpdate, cluster: str, name: str, *, is_destroying: bool)
         and state.retains(resource_types.CLUSTER, cluster, member),
         protected=any(state.protects_command(each.name) for each in (node, member) if each),
         final_snapshot=_keeps_final_snapshot(state, cluster, name, is_survivor=is_survivor),
-        origin=(state.stashed(origin) or []) if state.is_stashed(origin) else None,
+        origin=(state.stash_value(origin) or []) if state.is_stashed(origin) else None,
         declared=from_json(Declared, desired) if desired else None,
         passwords=state.secret_text(resource_types.INSTANCE, name, "passwords"),
         declared_peer_url=output("peer_url") or "",
@@ -81,9 +83,9 @@ def instance(state: LastUpdate, cluster: str, name: str, *, is_destroying: bool)
         has_guard=step("guard") is not None,
         binary=_binary(binary.result) if binary else None,
         revoked=tls.result.revoked if tls else None,
-        pki=sections(tls.stdin or "") if tls else {},
+        pki=split_sections(tls.stdin or "") if tls else {},
         kept_certificate=state.result(name, "tls").kept_certificate,
-        config=sections(config.stdin or "") if config else None,
+        config=split_sections(config.stdin or "") if config else None,
         services={each.name: state.files(name, each) for each in SERVICES if step(each)},
         backed_up_before=first_backup.result.change if first_backup else None,
         defrag_settings=state.stdin(resource_names.of_step(name, DEFRAG)),
@@ -106,7 +108,7 @@ def instance(state: LastUpdate, cluster: str, name: str, *, is_destroying: bool)
     )
 
 
-def of_monitor(state: LastUpdate, name: str) -> MonitorMachine:
+def monitor_record(state: LastUpdate, name: str) -> MonitorMachine:
     """Return the record of a machine that has a step of the monitor."""
     contact, node = state.step(name, "login"), state.step(name, "node")
     serve = state.step(name, "serve")
@@ -129,7 +131,7 @@ def of_monitor(state: LastUpdate, name: str) -> MonitorMachine:
 
 
 def _has_proof(command: RecordedCommand | None) -> bool:
-    return command is not None and proves(command.stdout)
+    return command is not None and has_proof(command.stdout)
 
 
 def _waits_for_founders(state: LastUpdate, cluster: str, name: str) -> bool:

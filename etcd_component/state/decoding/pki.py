@@ -108,7 +108,7 @@ def _without_generated(
     state: LastUpdate, cluster: str, bundle: str, cas: Mapping[int, CertificateRecord]
 ) -> str:
     for number, ca in cas.items():
-        named = state.named(
+        named = state.find_resources(
             resource_types.CA_CERTIFICATE, resource_names.generated_ca(cluster, number)
         )
         # A program may make its own CA with a resource of the same type.

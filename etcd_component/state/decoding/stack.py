@@ -11,7 +11,7 @@ from etcd_component.state.last_update import LastUpdate, RecordedCommand, Resour
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.monitor import MonitorRecord
 from etcd_component.state.records.stack import Deletion, ResourceRecord, StackRecord
-from etcd_component.state.steps import StepKind, to_delete
+from etcd_component.state.steps import StepKind, login_for_deletion
 
 
 def from_export(exported: Mapping[str, Any], within: str = "") -> StackRecord:
@@ -30,7 +30,7 @@ def stack_record(state: LastUpdate) -> StackRecord:
         parent = state.exported[resource_types.INSTANCE, name].get("parent", "")
         instances.setdefault(resource_names.of_urn(parent), []).append(name)
     clusters = {name: cluster_record(state, name, instances[name]) for name in sorted(instances)}
-    deletable = [*_deletable(state, clusters)]
+    deletable = [*_find_deletable(state, clusters)]
     retained: dict[str, list[str]] = {}
     for cluster, command in deletable:
         if state.retains(resource_types.CLUSTER, cluster, command):
@@ -40,7 +40,7 @@ def stack_record(state: LastUpdate) -> StackRecord:
         monitor=_monitor(state),
         resources=tuple(_resource(state, each) for each in state.resources),
         deletions=tuple(
-            Deletion(command.name, cluster, to_delete(command.inputs, command.login))
+            Deletion(command.name, cluster, login_for_deletion(command.inputs, command.login))
             for cluster, command in deletable
             if command.login and command.name not in retained.get(cluster, ())
         ),
@@ -70,7 +70,7 @@ def _monitor(state: LastUpdate) -> MonitorRecord:
         password=state.secret_text(resource_types.STASH, f"{name}-password", "output"),
         ca=pki.certificate(state, resource_types.CA_CERTIFICATE, f"{name}-ca"),
         certificate=pki.certificate(state, resource_types.CERTIFICATE, name),
-        machines={owner: machines.of_monitor(state, owner) for owner in owners if owner},
+        machines={owner: machines.monitor_record(state, owner) for owner in owners if owner},
     )
 
 
@@ -99,7 +99,7 @@ def _resource(state: LastUpdate, resource: Resource) -> ResourceRecord:
     )
 
 
-def _deletable(
+def _find_deletable(
     state: LastUpdate, clusters: Mapping[str, ClusterRecord]
 ) -> Iterator[tuple[str, RecordedCommand]]:
     """Yield the cluster's name and the Command for each Command with a delete script.

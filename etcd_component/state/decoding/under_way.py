@@ -33,8 +33,8 @@ def operations(
     if not record.pki.is_certified:
         return frozenset({Operation.CREATE, *found} if record.installed else found)
 
-    members = {name: record.of(name) for name in record.present}
-    found |= {*_of_counters(members), *_of_version(members)}
+    members = {name: record.instance(name) for name in record.present}
+    found |= {*_counter_changes(members), *_version_changes(members)}
     if _changes_trust(record.pki, members):
         found.add(Operation.CA_ROTATION)
     # Each operation above changes the rollout too, so report a plain restart only if there is no
@@ -43,10 +43,10 @@ def operations(
         found.add(Operation.RESTART)
     if record.access.is_root_changing:
         found.add(Operation.PASSWORD_ROTATION)
-    return frozenset({*found, *_of_membership(state, record)})
+    return frozenset({*found, *_membership_changes(state, record)})
 
 
-def _of_membership(state: LastUpdate, record: ClusterRecord) -> Iterator[Operation]:
+def _membership_changes(state: LastUpdate, record: ClusterRecord) -> Iterator[Operation]:
     """Yield GROW for each instance that is joining, and SHRINK for each that is leaving.
 
     Both kinds of instance lack some of their steps, so only the position in the state tells them
@@ -66,7 +66,7 @@ def _of_membership(state: LastUpdate, record: ClusterRecord) -> Iterator[Operati
             yield Operation.SHRINK
 
 
-def _of_counters(members: _Members) -> Iterator[Operation]:
+def _counter_changes(members: _Members) -> Iterator[Operation]:
     """Yield the unfinished moves, rejoins and repairs, by comparing the steps' counters.
 
     The claim is the first step that gets a new number, and the rollout is the last.
@@ -84,7 +84,7 @@ def _of_counters(members: _Members) -> Iterator[Operation]:
             yield Operation.REPAIR
 
 
-def _of_version(members: _Members) -> Iterator[Operation]:
+def _version_changes(members: _Members) -> Iterator[Operation]:
     """Yield UPGRADE or DOWNGRADE if the members' steps have applied different minor versions.
 
     A version that is only declared does not count yet, because the nodes may have refused it.

@@ -53,6 +53,6 @@ class AccessRecord:
 
     def possible_passwords(self, user: str) -> tuple[str, ...]:
         """Return the passwords that etcd may have for a user, the last seen to work first."""
-        rotation = self.rotations.of(user)
+        rotation = self.rotations.for_client(user)
         held = rotation.passwords if rotation else ()
         return tuple(dict.fromkeys(filter(None, (*held, self.applied_passwords.get(user)))))

@@ -78,7 +78,7 @@ class ClusterRecord:
     has_former_outputs: bool = False
     """Whether the cluster's outputs have the shape of release 0.1."""
 
-    def of(self, instance: str) -> InstanceRecord:
+    def instance(self, instance: str) -> InstanceRecord:
         """Return the record of an instance, which is empty if the instance is new."""
         return self.instances.get(instance) or InstanceRecord(instance, self.name)
 
@@ -120,24 +120,27 @@ class ClusterRecord:
         state, return True. After an interrupted join the instance may be a member although this
         returns False. Its node and the other members then refuse the change.
         """
-        return not self.available or self.of(instance).is_member
+        return not self.available or self.instance(instance).is_member
 
     # ---- comparisons with a declared instance, which choose its login before there is a plan
 
     def reinstalls(self, instance: Instance) -> bool:
         """Return whether `etcd_rejoin` was raised since the instance's node was last claimed."""
-        claim = self.of(instance.name).claim
+        claim = self.instance(instance.name).claim
         return instance.rejoin > (claim.counters.rejoin if claim else 0)
 
     def moves(self, instance: Instance) -> bool:
         """Return whether a member has another address than when its node was last claimed."""
-        recorded = self.of(instance.name)
+        recorded = self.instance(instance.name)
         stays_member = recorded.is_present and not instance.lost
         return stays_member and recorded.address not in {"", instance.node.address}
 
     def has_moved(self, instance: Instance) -> bool:
         """Return whether an instance moves now, or got its address by an earlier move."""
-        return self.moves(instance) or self.of(instance.name).move.address == instance.node.address
+        return (
+            self.moves(instance)
+            or self.instance(instance.name).move.address == instance.node.address
+        )
 
     # ---- what the cluster runs with
 
@@ -176,7 +179,7 @@ class ClusterRecord:
 
         If an unfinished destroy has deleted that rollout, return the cluster's version.
         """
-        recorded = self.of(instance.name)
+        recorded = self.instance(instance.name)
         version = recorded.rollout.version if recorded.rollout else ""
         if version or Operation.DESTROY not in self.under_way:
             return version
@@ -184,11 +187,18 @@ class ClusterRecord:
 
     def etcd_config(self, voters: Iterable[Instance]) -> str:
         """Return the installed configuration of the first of these voters that has one, or ""."""
-        return next(filter(None, (self.of(voter.name).etcd_config for voter in voters)), "")
+        return next(filter(None, (self.instance(voter.name).etcd_config for voter in voters)), "")
 
     def cert_names(self, instance: str) -> set[str]:
         """Return the names in a member's certificate, except those that it always has."""
-        always = {instance, self.name, self.of(instance).address, "localhost", "127.0.0.1", "::1"}
+        always = {
+            instance,
+            self.name,
+            self.instance(instance).address,
+            "localhost",
+            "127.0.0.1",
+            "::1",
+        }
         return self.pki.certificate(instance).names - always
 
     @property

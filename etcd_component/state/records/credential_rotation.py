@@ -46,10 +46,10 @@ class CredentialRotations:
         """The union of the rotations' holds: all that they keep valid."""
         return reduce(or_, (each.hold for each in self.unfinished), Hold())
 
-    def of(self, client: str) -> CredentialRotation | None:
+    def for_client(self, client: str) -> CredentialRotation | None:
         """Return the rotation that retires the credentials of this client name, or None."""
         return next((each for each in self.unfinished if each.client == client), None)
 
-    def to(self, client: str) -> list[CredentialRotation]:
+    def waiting_for(self, client: str) -> list[CredentialRotation]:
         """Return the rotations that wait for the servers of a client."""
         return [each for each in self.unfinished if client in each.successors]

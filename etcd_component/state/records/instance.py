@@ -150,7 +150,7 @@ class InstanceRecord(MachineRecord):
     These steps leave the state when a removal begins, even if the uninstall then fails.
     """
     backed_up_before: str | None = None
-    """The change that the last backup before an update was for; see `render.backup.guarded`."""
+    """The change that the last backup before an update was for (`render.backup.risky_settings`)."""
     defrag_settings: str = field(default="", repr=False)
     preferred_leaders: list[str] | None = None
     """The voters that the node prefers in leader transfers; None without a leader's zone."""

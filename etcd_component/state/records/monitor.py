@@ -31,7 +31,7 @@ class MonitorRecord:
     machines: Mapping[str, MonitorMachine] = field(default_factory=dict)
     """The machines by `resource_names.monitor_on`. After a failed update, there may be two."""
 
-    def of(self, name: str) -> MonitorMachine:
+    def machine(self, name: str) -> MonitorMachine:
         """Return the record of one machine, which is empty if the machine is new."""
         return self.machines.get(name, MonitorMachine())
 
@@ -45,9 +45,9 @@ class MonitorRecord:
         """The address of the monitor's machine; None without one."""
         return next(map(resource_names.address_of_monitor, self.machines), None)
 
-    def displaced_by(self, monitor: Monitor) -> str:
+    def address_displaced_by(self, monitor: Monitor) -> str:
         """Return the address of the monitor that an update to `monitor` would uninstall, or ""."""
-        if monitor.lost or self.of(resource_names.monitor_on(monitor.node.address)).claim:
+        if monitor.lost or self.machine(resource_names.monitor_on(monitor.node.address)).claim:
             return ""
         names = (name for name, each in self.claimed.items() if not each.lost)
         return next(map(resource_names.address_of_monitor, names), "")

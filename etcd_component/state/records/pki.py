@@ -132,6 +132,6 @@ class PkiRecord:
         """Return the certificate of a member or a client, or an empty record."""
         return self.certificates.get(name, CertificateRecord())
 
-    def issued(self, client: str) -> Issued:
+    def issued_to(self, client: str) -> Issued:
         """Return the serial numbers of a client, which has none if it is new."""
         return self.clients.get(client, Issued({}, "", None))

@@ -71,7 +71,7 @@ class StackRecord:
         """Return the record of a cluster, which is empty if the cluster is new."""
         return self.clusters.get(name) or ClusterRecord(name, self.available)
 
-    def only(self, clusters: Container[str]) -> Self:
+    def with_only(self, clusters: Container[str]) -> Self:
         """Return a copy that has only these clusters."""
         kept = {name: each for name, each in self.clusters.items() if name in clusters}
         return replace(self, clusters=kept)
@@ -95,7 +95,7 @@ class StackRecord:
 
     def machine(self, name: str) -> MachineRecord:
         """Return the record of an instance's or a monitor's machine, which is empty if new."""
-        return self.instances.get(name) or self.monitor.of(name)
+        return self.instances.get(name) or self.monitor.machine(name)
 
     def ca_key(self, certificates: str) -> str | None:
         """Return the key of a CA in the PEM text `certificates` that has signed for a cluster.
@@ -129,7 +129,7 @@ class StackRecord:
             is_new=is_reinstalled or name not in tenants or not self.machine(name).is_claimed,
             has_moved=has_moved,
             bastions=tuple(login.bastion for login in everywhere if login and login.bastion),
-        ).pinning(next((login for login in logins if login and login.host_key), None))
+        ).with_host_key_of(next((login for login in logins if login and login.host_key), None))
 
     @cached_property
     def servers(self) -> tuple[Node, ...]:
@@ -143,7 +143,7 @@ class StackRecord:
         pinned = (e.login for e in self.servers if e.address == address and e.login.host_key)
         bastions = filter(None, (each.login.bastion for each in self.servers))
         history = replace(history, bastions=(*history.bastions, *bastions))
-        return history if history.host_key else history.pinning(next(pinned, None))
+        return history if history.host_key else history.with_host_key_of(next(pinned, None))
 
 
 UNAVAILABLE: Final = StackRecord(available=False)

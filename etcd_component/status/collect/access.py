@@ -37,7 +37,7 @@ class UsersAndRoles:
         ]
 
 
-def declared(document: Mapping[str, Any]) -> UsersAndRoles | None:
+def parse_declared(document: Mapping[str, Any]) -> UsersAndRoles | None:
     """Parse the users and roles in a cluster's `desired` output; None if the output is empty.
 
     `render.desired_state` defines the format.
@@ -48,7 +48,7 @@ def declared(document: Mapping[str, Any]) -> UsersAndRoles | None:
         {name: frozenset(roles) for name, roles in document["users"].items()},
         {
             name: frozenset(
-                RangePermission.of(entry[0], *model.Permission(*entry).span)
+                RangePermission.from_bytes(entry[0], *model.Permission(*entry).span)
                 for entry in permissions
             )
             for name, permissions in document["roles"].items()
@@ -74,17 +74,17 @@ def fetch(call: Call) -> UsersAndRoles:
     )
 
 
-def unmanaged(desired: UsersAndRoles, actual: UsersAndRoles, hold: Hold) -> str:
+def describe_unmanaged(desired: UsersAndRoles, actual: UsersAndRoles, hold: Hold) -> str:
     """Describe the users and roles that are neither declared nor kept by a credential rotation.
 
     The text reads like `user a and role b, c`, and is empty if there are none.
     """
     present = Names(tuple(sorted(actual.users)), tuple(sorted(actual.roles)))
-    present = present.excluding(hold.among(present))
+    present = present.excluding(hold.select_held(present))
     return str(present.excluding(Names(tuple(desired.users), tuple(desired.roles))))
 
 
-def differences(desired: UsersAndRoles, actual: UsersAndRoles) -> Iterator[str]:
+def describe_differences(desired: UsersAndRoles, actual: UsersAndRoles) -> Iterator[str]:
     """Yield a message for each declared role and user that is missing or differs."""
     for role, grants in sorted(desired.roles.items()):
         if role not in actual.roles:

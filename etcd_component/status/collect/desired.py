@@ -14,7 +14,7 @@ from etcd_component.model import Permission, resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.zones import Zones
 from etcd_component.plan.access import former_files
-from etcd_component.plan.destroy.erased_members import Remains, remains
+from etcd_component.plan.destroy.erased_members import Remains, find_remains
 from etcd_component.render import desired_state
 from etcd_component.shared.access.hold import Hold
 from etcd_component.shared.adoption.found import PIGSTY
@@ -176,7 +176,7 @@ def read(state: Mapping[str, Any], stack: str) -> tuple[DesiredCluster, ...]:
     previous = from_export({"deployment": state}, resource_types.CLUSTER)
     running = {cluster.name: cluster for cluster in formed_clusters(previous)}
     clusters = tuple(
-        _partly_adopted(record) or running.get(name) or _unformed(record)
+        _build_if_partly_adopted(record) or running.get(name) or _build_unformed(record)
         for name, record in previous.clusters.items()
     )
     if not clusters:
@@ -185,7 +185,7 @@ def read(state: Mapping[str, Any], stack: str) -> tuple[DesiredCluster, ...]:
         )
     is_shared = len(clusters) > 1
     return tuple(
-        replace(each, terms=record.terms, shares_stack=is_shared, remains=remains(record))
+        replace(each, terms=record.terms, shares_stack=is_shared, remains=find_remains(record))
         for each, record in zip(clusters, previous.clusters.values(), strict=True)
     )
 
@@ -201,7 +201,7 @@ def _require_schema(name: str, schema: object) -> None:
         )
 
 
-def _declared(instance: InstanceRecord) -> Declared:
+def _require_declared(instance: InstanceRecord) -> Declared:
     """Return what the last update declared for the instance. Raises ReportedError."""
     if instance.declared is None:
         raise ReportedError(
@@ -241,11 +241,11 @@ def _situation(record: ClusterRecord) -> Situation:
 def formed_clusters(previous: StackRecord) -> Iterator[DesiredCluster]:
     """Yield the clusters whose members can be queried. Raises ReportedError."""
     for record in previous.clusters.values():
-        if cluster := formed(record):
+        if cluster := build_if_formed(record):
             yield cluster
 
 
-def formed(record: ClusterRecord) -> DesiredCluster | None:
+def build_if_formed(record: ClusterRecord) -> DesiredCluster | None:
     """Return the desired cluster, or None if it cannot be queried. Raises ReportedError."""
     configured = [
         each
@@ -279,7 +279,7 @@ def formed(record: ClusterRecord) -> DesiredCluster | None:
         certificate,
         key,
         passwords,
-        access.declared(document),
+        access.parse_declared(document),
         clients=document.get("clients", {}),
         patroni_clients={
             name: Permission(*permission).key
@@ -287,14 +287,14 @@ def formed(record: ClusterRecord) -> DesiredCluster | None:
             if kind == "patroni"
             for permission in document["roles"].get(name, ())
         },
-        outdated_files=former_files.recorded(record),
+        outdated_files=former_files.find_outdated(record),
         hosted=tuple(hosted_clients(record)),
         rotations=record.access.rotations,
         restored=record.restored,
         restoring=record.restoring,
         former_outputs=record.has_former_outputs,
         left_behind=(
-            *(FormerMember(each.name, _declared(each).client_url) for each in lost),
+            *(FormerMember(each.name, _require_declared(each).client_url) for each in lost),
             *(FormerMember(each.name, each.client_url) for each in record.left_behind),
         ),
         adopting=record.adoption.is_pending,
@@ -306,11 +306,13 @@ def formed(record: ClusterRecord) -> DesiredCluster | None:
     )
 
 
-def _unformed(record: ClusterRecord) -> DesiredCluster:
+def _build_unformed(record: ClusterRecord) -> DesiredCluster:
     """Describe a cluster that no update has completed, including what is missing."""
     instances = _instances(record)
     members = tuple(_member(record, each) for each in instances)
-    missing = tuple((each.name, text) for each in instances if (text := _missing(each)))
+    missing = tuple(
+        (each.name, text) for each in instances if (text := _describe_missing_step(each))
+    )
     missing = missing or (("", "it has no client certificate yet"),)
     passwords = next((each.early_passwords for each in instances if each.early_passwords), ())
     return DesiredCluster(
@@ -326,7 +328,7 @@ def _unformed(record: ClusterRecord) -> DesiredCluster:
     )
 
 
-def _partly_adopted(record: ClusterRecord) -> DesiredCluster | None:
+def _build_if_partly_adopted(record: ClusterRecord) -> DesiredCluster | None:
     """Describe a cluster whose adoption has not reached all members; None if there is none.
 
     The remaining members may still run with their old configuration, and reject this stack's
@@ -336,10 +338,10 @@ def _partly_adopted(record: ClusterRecord) -> DesiredCluster | None:
     if not waiting:
         return None
     missing = tuple((each, "it is not taken over yet") for each in waiting)
-    return replace(_unformed(record), missing=missing, adopting=True)
+    return replace(_build_unformed(record), missing=missing, adopting=True)
 
 
-def _missing(applied: InstanceRecord) -> str:
+def _describe_missing_step(applied: InstanceRecord) -> str:
     """Describe the first step of an update that the instance lacks; empty if it lacks none."""
     if applied.claim is None:
         return "its node is not claimed yet"
@@ -351,7 +353,7 @@ def _missing(applied: InstanceRecord) -> str:
 
 
 def _member(record: ClusterRecord, applied: InstanceRecord) -> DesiredMember:
-    declared = _declared(applied)
+    declared = _require_declared(applied)
     is_rejoining = applied.claim and applied.claim.counters.rejoin > applied.joined_with.rejoin
     return DesiredMember(
         applied.name,
@@ -389,7 +391,7 @@ def _former_url(record: ClusterRecord, url: str) -> str:
 
 
 def _files(record: ClusterRecord, applied: InstanceRecord) -> Files | None:
-    declared = _declared(applied)
+    declared = _require_declared(applied)
     config, pki, login = applied.config, applied.pki, _login(applied)
     if not (applied.claim and pki and config and login):
         return None

@@ -10,7 +10,7 @@ from typing import Final
 
 from etcd_component.debug_log.errors import ignoring
 from etcd_component.model import Login
-from etcd_component.remote_agent.command_line import as_root, command_line
+from etcd_component.remote_agent.command_line import command_line, sudo_prefix
 from etcd_component.shared.io.output import JOURNAL_TAG
 from etcd_component.ssh import client
 from etcd_component.status.collect import nodes
@@ -34,9 +34,9 @@ class Follower:
 
         A machine that does not answer gives no lines, or one of those errors.
         """
-        command = command_line([*as_root(sudo=login.sudo), "sh", "-c", _SCRIPT])
+        command = command_line([*sudo_prefix(sudo=login.sudo), "sh", "-c", _SCRIPT])
         self._ready = threading.Event()
-        with client.prepared(login, keys) as node:
+        with client.open_temporary(login, keys) as node:
             self._socket, remote = socket.socketpair()
             with remote, contextlib.ExitStack() as on_error:
                 on_error.enter_context(self._socket)
@@ -65,4 +65,4 @@ class Follower:
         with self._socket:
             self._ssh.stdin.close()
             self._reader.join(nodes.SECONDS)
-        client.end(self._ssh)
+        client.abort(self._ssh)

@@ -124,14 +124,14 @@ def query_member(
     try:
         der, expires = session.served_certificate(seconds)
         metrics = session.get("/metrics", seconds).decode(errors="replace")
-        version = _object(session, "/version", seconds)
-        health = _object(session, _HEALTH, seconds)
+        version = _fetch_json_object(session, "/version", seconds)
+        health = _fetch_json_object(session, _HEALTH, seconds)
     except Unreachable as error:
         # A certificate error also proves that the member was reached. With TLS 1.3, the server
         # rejects a client certificate only after the client has finished its handshake.
         reached = bool(der) or isinstance(error, CertificateRefused | CertificateUntrusted)
         return ObservedMember(
-            error=_reason(error),
+            error=_describe_error(error),
             reached=reached,
             is_silent=reached and isinstance(error, AnswerTimeout),
             is_unresolved=isinstance(error, Unresolved),
@@ -153,7 +153,7 @@ def query_member(
     return seen.with_metrics(metrics)
 
 
-def _object(session: Connection, path: str, seconds: float) -> Mapping[str, Any]:
+def _fetch_json_object(session: Connection, path: str, seconds: float) -> Mapping[str, Any]:
     try:
         document = session.get_json(path, seconds)
     except UnexpectedAnswer:
@@ -162,7 +162,7 @@ def _object(session: Connection, path: str, seconds: float) -> Mapping[str, Any]
     return document if isinstance(document, dict) else {}
 
 
-def _reason(error: ApiError) -> str:
+def _describe_error(error: ApiError) -> str:
     """Describe why a member did not answer, for use in a message."""
     if isinstance(error, AnswerTimeout | ConnectTimeout):
         return "no answer"
@@ -191,7 +191,7 @@ def query_cluster(
         try:
             return _cluster_status(session, passwords, read_scopes)
         except ApiError as error:
-            reason = f"query as root failed at {url}: {_reason(error)}"
+            reason = f"query as root failed at {url}: {_describe_error(error)}"
         finally:
             session.close()
         if time.monotonic() > deadline:

@@ -44,6 +44,10 @@ def login_failure(login: Login, seconds: float = SECONDS) -> str:
     if status == client.UNREACHABLE:
         return failure_reason(login, status, stderr)
     if status:
-        return sudoers.refusal(route.effective(login), stderr) or ""
-    uid = command_line.labelled(stdout, "etcd-uid")
-    return sudoers.not_root(route.effective(login)) if uid.isdecimal() and int(uid) else ""
+        return sudoers.refusal(route.effective_login(login), stderr) or ""
+    uid = command_line.labelled_value(stdout, "etcd-uid")
+    return (
+        sudoers.not_root_failure(route.effective_login(login))
+        if uid.isdecimal() and int(uid)
+        else ""
+    )

@@ -7,7 +7,7 @@ from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.collect import desired, scopes
 
 
-def accepted(record: ClusterRecord) -> dict[str, str]:
+def find_accepted(record: ClusterRecord) -> dict[str, str]:
     """Return the password that etcd accepts for each user.
 
     etcd is only queried while a password change is unfinished. If the query fails, the last
@@ -17,7 +17,7 @@ def accepted(record: ClusterRecord) -> dict[str, str]:
     possible = {user: record.access.possible_passwords(user) for user in passwords}
     doubtful = {user: each for user, each in possible.items() if len(each) > 1}
     with ignoring(ApiError, ReportedError):
-        if doubtful and (cluster := desired.formed(record)):
+        if doubtful and (cluster := desired.build_if_formed(record)):
             with scopes.ScopeReader(cluster, {}) as reader:
                 for user, candidates in doubtful.items():
                     working = (each for each in candidates if reader.accepts(user, each))

@@ -7,7 +7,7 @@ from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh.diagnosis.failures import Failure, Kind
 
 
-def with_silent_machines(facts: Mapping[str, Facts | str]) -> dict[str, Facts | str]:
+def explain_unclear_failures(facts: Mapping[str, Facts | str]) -> dict[str, Facts | str]:
     """Return the facts, rewording each unclear SSH failure that the other nodes explain.
 
     If the other nodes answer and cannot reach the machine either, the SSH proxy is not at fault.

@@ -36,7 +36,7 @@ def dial(node: SshClient, host: str, port: int, seconds: float) -> socket.socket
     Raises Unreachable and OSError.
     """
     command, script = command_line.script("relay", [_MARK, host, str(port), str(seconds)])
-    with local_failures.reported():
+    with local_failures.translate_errors():
         local, remote = socket.socketpair()
     with remote:
         # `ssh` ends when the connection is closed.
@@ -51,7 +51,7 @@ def dial(node: SshClient, host: str, port: int, seconds: float) -> socket.socket
         _await_connection(local)
     except (OSError, Unreachable):
         local.close()
-        client.end(process)
+        client.abort(process)
         raise
     threading.Thread(target=process.wait, daemon=True).start()  # Reaps `ssh`, and logs its end.
     return local

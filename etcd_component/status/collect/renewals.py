@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable
 from dataclasses import replace
 
-from etcd_component.shared.patroni.renewal import renewed
+from etcd_component.shared.patroni.renewal import find_renewed_members
 from etcd_component.shared.patroni.scope import ScopesReading
 
 _PAUSE, _MOST_SECONDS = 1.0, 70.0
@@ -16,7 +16,7 @@ _ELECTION_SECONDS = 5.0
 """How long a failed reading is retried. A member may just have left and caused an election."""
 
 
-def awaited(
+def wait_for_leaders(
     read: Callable[[], ScopesReading], before: ScopesReading
 ) -> tuple[ScopesReading, set[str]]:
     """Poll the scopes until each leader has renewed its key, or the time is up.
@@ -25,7 +25,7 @@ def awaited(
     this after the last change. A leader that has disappeared is waited for too, because it may come
     back.
     """
-    first = base = last = confirmed(read)
+    first = base = last = read_confirmed(read)
     used = {each.prefix for each in before.scopes if each.servers}
     waiting = {
         each.prefix: each.renewal_seconds(each.leading)
@@ -38,16 +38,18 @@ def awaited(
         if last.began - first.ended > _MOST_SECONDS:
             return replace(last, error=f"no renewal was seen within {_MOST_SECONDS:g} s"), set()
         time.sleep(_PAUSE)
-        last = confirmed(read)
+        last = read_confirmed(read)
         for scope in last.scopes:
-            if scope.prefix in waiting and scope.leader in renewed(base, last, scope.prefix):
+            if scope.prefix in waiting and scope.leader in find_renewed_members(
+                base, last, scope.prefix
+            ):
                 del waiting[scope.prefix]
         if last.term != base.term:
             base = last
     return last, {*waiting}
 
 
-def confirmed(read: Callable[[], ScopesReading]) -> ScopesReading:
+def read_confirmed(read: Callable[[], ScopesReading]) -> ScopesReading:
     """Retry until a quorum confirms a reading. On timeout, return the last failed reading."""
     end = time.monotonic() + _ELECTION_SECONDS
     while ((reading := read()).error or reading.is_stale) and time.monotonic() < end:

@@ -32,7 +32,7 @@ _HEAD_START = 0.3
 """The seconds that a connection attempt gets before the next attempt starts in parallel."""
 
 
-def hints(cluster: DesiredCluster) -> set[str]:
+def declared_prefixes(cluster: DesiredCluster) -> set[str]:
     """Return the key prefixes that the cluster's declared roles may use."""
     roles = cluster.access.roles.values() if cluster.access else ()
     return {each.key for role in roles for each in role}
@@ -75,7 +75,7 @@ class ScopeReader(contextlib.AbstractContextManager["ScopeReader"]):
             self._close()
         return without_kubernetes(reading, self._cluster)
 
-    def users_and_roles(self) -> access.UsersAndRoles:
+    def fetch_users_and_roles(self) -> access.UsersAndRoles:
         """Fetch etcd's users and roles after a reading that has succeeded. Raises ApiError."""
         assert self._session is not None
         return access.fetch(self._session)
@@ -124,7 +124,7 @@ class ScopeReader(contextlib.AbstractContextManager["ScopeReader"]):
             with ignoring(ReportedError, OSError), _key_directory() as keys:
                 dial = partial(relay.dial, client.prepare(login, Path(keys) / own.name))
                 seen = members.query_member(entry.client_url, voter.tls, dial)
-        return replace(ObservedMember.of(entry), error=seen.error, version=seen.version)
+        return replace(ObservedMember.from_entry(entry), error=seen.error, version=seen.version)
 
     def _close(self) -> None:
         if self._session:
@@ -142,22 +142,22 @@ def _log_in(cluster: DesiredCluster, logins: Mapping[str, Login]) -> Caller | st
         return "the state no longer has root's password"
     try:
         with (
-            local_failures.reported(local_failures.temporary_directory()),
+            local_failures.translate_errors(local_failures.temporary_directory()),
             _key_directory() as keys,
         ):
-            return _first(_attempts(cluster, logins, Path(keys)))
+            return _race_attempts(_list_attempts(cluster, logins, Path(keys)))
     except WorkstationError:
         raise  # The fault is on this machine, so callers must not conclude that etcd is down.
     except (ReportedError, OSError) as error:
         return str(error)
 
 
-def _attempts(
+def _list_attempts(
     cluster: DesiredCluster, logins: Mapping[str, Login], keys: Path
 ) -> list[Callable[[], Caller]]:
     tls = members.client_context(cluster, keys)
     voters = [each for each in cluster.members if not each.learner]
-    attempt = partial(_attempt, tls, cluster.root_passwords)
+    attempt = partial(_open_session, tls, cluster.root_passwords)
     urls = [(each, url) for each in voters for url in (each.client_url, each.former_url) if url]
     direct = [partial(attempt, url, None, keys) for _, url in urls]
     relayed = [
@@ -168,7 +168,7 @@ def _attempts(
     return [*direct, *relayed]
 
 
-def _attempt(
+def _open_session(
     tls: ssl.SSLContext, passwords: Sequence[str], url: str, node: Login | None, keys: Path
 ) -> Caller:
     dial = partial(relay.dial, client.prepare(node, keys)) if node else members.dial_directly
@@ -180,7 +180,7 @@ def _attempt(
         raise
 
 
-def _first(attempts: Sequence[Callable[[], Caller]]) -> Caller | str:
+def _race_attempts(attempts: Sequence[Callable[[], Caller]]) -> Caller | str:
     """Return the first session that is established, or else the most informative error."""
     results: queue.SimpleQueue[Caller | Exception] = queue.SimpleQueue()
     winner = threading.Lock()

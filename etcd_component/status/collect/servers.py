@@ -42,7 +42,9 @@ def hosted_clients(record: ClusterRecord) -> Iterator[HostedClient]:
             record.pki.bundle,
             *record.pki.certificate(resource_names.client(record.name, client.name)).identity,
         )
-        former = {each.client for each in record.access.rotations.to(client.name)} - {client.name}
+        former = {each.client for each in record.access.rotations.waiting_for(client.name)} - {
+            client.name
+        }
         yield HostedClient(
             replace(client, delivery=delivery),
             request(bundle, delivery, LOOK, former_names=tuple(sorted(former))),

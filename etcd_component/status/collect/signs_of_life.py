@@ -21,7 +21,7 @@ _SECONDS: Final = 1.0
 _LOGIN_SECONDS: Final = 2
 
 
-def of_machine(previous: StackRecord, host: str) -> str:
+def find_for_machine(previous: StackRecord, host: str) -> str:
     """Return evidence that the machine with this address or SSH host runs; empty if none.
 
     A refused connection is no evidence, because a firewall or a NAT on the way may have sent the
@@ -41,7 +41,7 @@ def of_machine(previous: StackRecord, host: str) -> str:
             continue
         # If SSH needs a proxy, the node's private address may belong to another machine when
         # dialled from here.
-        if not route.is_proxied(logins[own.name]) and _accepts(own.address, port):
+        if not route.is_proxied(logins[own.name]) and _accepts_connection(own.address, port):
             return f"its etcd accepts connections on port {port}"
         peers = (each.name for each in records if each.cluster == own.cluster and each is not own)
         if name := first_to_reach({each: logins[each] for each in peers}, own.address, port):
@@ -51,31 +51,31 @@ def of_machine(previous: StackRecord, host: str) -> str:
 
 def first_to_reach(nodes: Mapping[str, Login], address: str, port: int) -> str:
     """Return the name of one of these nodes that can connect to a port; empty if none can."""
-    answers = for_each(lambda login: _reaches(login, address, port), nodes.values())
+    answers = for_each(lambda login: _can_reach(login, address, port), nodes.values())
     return next((name for name, reaches in zip(nodes, answers, strict=True) if reaches), "")
 
 
-def _accepts(address: str, port: int) -> bool:
+def _accepts_connection(address: str, port: int) -> bool:
     with (
         ignoring(OSError, host=address),
-        local_failures.reported(),
+        local_failures.translate_errors(),
         socket.create_connection((address, port), _SECONDS),
     ):
         return True
     return False
 
 
-def _reaches(login: Login, address: str, port: int) -> bool:
-    return obstacle(login, address, port) == ""
+def _can_reach(login: Login, address: str, port: int) -> bool:
+    return connect_error(login, address, port) == ""
 
 
-def obstacle(login: Login, address: str, port: int) -> str | None:
+def connect_error(login: Login, address: str, port: int) -> str | None:
     """Return why a node cannot connect to a port.
 
     The result is empty if the node can connect, and None if the node itself is unreachable.
     """
     try:
-        with client.prepared(login, dial_seconds=_LOGIN_SECONDS) as node:
+        with client.open_temporary(login, dial_seconds=_LOGIN_SECONDS) as node:
             relay.dial(node, address, port, _SECONDS).close()
     except (InspectionError, NoRelayError, OSError):
         log_ignored()

@@ -24,14 +24,14 @@ def read(cluster: DesiredCluster, inspected: Mapping[str, Facts]) -> ScopesReadi
         if each.login and (facts := inspected.get(each.name))
         if facts.data == "whole" and not facts.is_fenced
     ]
-    answers = filter(None, for_each(partial(_ask, cluster.name), places))
+    answers = filter(None, for_each(partial(_read_from_node, cluster.name), places))
     newest = max(answers, key=lambda each: each["revision"], default=None)
     if newest is None:
         return None
     return ScopesReading(tuple(from_json(Scope, each) for each in newest["scopes"]), is_stale=True)
 
 
-def _ask(cluster: str, place: tuple[Login, str]) -> dict[str, Any]:
+def _read_from_node(cluster: str, place: tuple[Login, str]) -> dict[str, Any]:
     login, data_dir = place
     try:
         return Agent(login, cluster).call("stored-scopes", "--data", data_dir).document

@@ -33,10 +33,10 @@ def visit(
     """
     # Clear `known_in`, so that the advice for a changed host key does not mention known_hosts
     # files. The command `relogin` replaces the host key even of a server that no stack has yet.
-    login = replace(sudo_password.on_server(login), known_in=())
+    login = replace(sudo_password.for_server(login), known_in=())
     seconds = sum(_SECONDS.get(request.mode, _WRITE_SECONDS) for request in requests)
     try:
-        answer = calls.guest(
+        answer = calls.run_guest(
             login, json.dumps([*map(asdict, requests)]), min(seconds, most_seconds)
         )
     except CallError as error:

@@ -50,7 +50,7 @@ class ScopeMove:
         return self.expected == 0 and not (self.arrived or self.left)
 
 
-def obstacles(move: ScopeMove) -> list[MachineFinding]:
+def find_obstacles(move: ScopeMove) -> list[MachineFinding]:
     """Return the reasons why Patroni must not be resumed, the most urgent first."""
     if move.is_unused:
         return []
@@ -59,10 +59,10 @@ def obstacles(move: ScopeMove) -> list[MachineFinding]:
         return [
             MachineFinding(problem, by_hand(Action.LOOK, f"check each by hand, as in {_BY_HAND}"))
         ]
-    on_the_way = [*_left(move), *_absent(move)]
+    on_the_way = [*_check_old_etcd(move), *_check_absent_members(move)]
     # The pause and the client only matter for members that are still to come.
-    preconditions = [*_pause(move), *_client(move)] if on_the_way else []
-    return [*_primaries(move), *preconditions, *on_the_way, *_new_scope(move)]
+    preconditions = [*_check_pause(move), *_check_client(move)] if on_the_way else []
+    return [*_check_primaries(move), *preconditions, *on_the_way, *_check_new_scope(move)]
 
 
 def summary(move: ScopeMove) -> str:
@@ -76,7 +76,7 @@ def summary(move: ScopeMove) -> str:
     return text if move.new.is_paused else f"{text} It is not paused."
 
 
-def _primaries(move: ScopeMove) -> Iterator[MachineFinding]:
+def _check_primaries(move: ScopeMove) -> Iterator[MachineFinding]:
     servers = (server for scope in (*move.old, move.new) for server in scope.servers)
     primaries = {server.name for server in servers if server.is_primary and server.is_running}
     if len(primaries) > 1:
@@ -90,7 +90,7 @@ def _primaries(move: ScopeMove) -> Iterator[MachineFinding]:
         )
 
 
-def _pause(move: ScopeMove) -> Iterator[MachineFinding]:
+def _check_pause(move: ScopeMove) -> Iterator[MachineFinding]:
     if any(scope.servers and not _is_paused(scope) for scope in move.old):
         yield MachineFinding(
             "it is not paused in the old etcd, where a replica is promoted once the primary leaves",
@@ -123,7 +123,7 @@ def _is_paused(scope: Scope) -> bool:
     return scope.is_paused is not False and all(server.is_paused for server in scope.servers)
 
 
-def _client(move: ScopeMove) -> Iterator[MachineFinding]:
+def _check_client(move: ScopeMove) -> Iterator[MachineFinding]:
     if move.missing_client:
         fix = Remedy(
             "add one of the kind patroni with the prefix {prefix} to {clients}, and run {up}",
@@ -134,7 +134,7 @@ def _client(move: ScopeMove) -> Iterator[MachineFinding]:
         yield MachineFinding("the new cluster has no client for it", fix)
 
 
-def _left(move: ScopeMove) -> Iterator[MachineFinding]:
+def _check_old_etcd(move: ScopeMove) -> Iterator[MachineFinding]:
     if staying := move.left - move.arrived:
         yield MachineFinding(
             f"only in the old etcd: {_names(staying)}", by_hand(Action.OTHER, f"follow {_SWITCH}")
@@ -151,7 +151,7 @@ def _left(move: ScopeMove) -> Iterator[MachineFinding]:
         )
 
 
-def _absent(move: ScopeMove) -> Iterator[MachineFinding]:
+def _check_absent_members(move: ScopeMove) -> Iterator[MachineFinding]:
     seen, flag = len(move.arrived | move.left), f"--members {move.new.prefix}="
     start = by_hand(
         Action.LOOK, f"read Patroni's log on the missing servers, and start it as in {_SWITCH}"
@@ -180,7 +180,7 @@ def _absent(move: ScopeMove) -> Iterator[MachineFinding]:
         )
 
 
-def _new_scope(move: ScopeMove) -> Iterator[MachineFinding]:
+def _check_new_scope(move: ScopeMove) -> Iterator[MachineFinding]:
     new = move.new
     if move.elsewhere:
         yield MachineFinding(

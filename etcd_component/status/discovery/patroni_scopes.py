@@ -30,7 +30,7 @@ def read(nodes: Sequence[Node], query: Query) -> list[MachineAnswer]:
     def ask(node: Node) -> MachineAnswer:
         try:
             answer = Agent(node.login).call("contents", stdin=stdin)
-            return MachineAnswer(node, answer.decoded(Contents))
+            return MachineAnswer(node, answer.decode(Contents))
         except CallError as error:
             return MachineAnswer(node, error=str(error))
 
@@ -47,7 +47,7 @@ def scopes_in(stores: Iterable[ClusterKeys]) -> list[Scope]:
     return [found[key] for key in sorted(found)]
 
 
-def unread(stores: Sequence[ClusterKeys]) -> list[MachineFinding]:
+def report_failed_reads(stores: Sequence[ClusterKeys]) -> list[MachineFinding]:
     """Return a finding for each failed read that may hide further scopes.
 
     An error is ignored if another member of the same cluster has read all keys, unless a login is

@@ -10,7 +10,7 @@ from etcd_component.advice.remedy import Action, Command, Manual, Remedy
 from etcd_component.advice.text import join
 from etcd_component.etcd_api.members import Member
 from etcd_component.model.words import join_words
-from etcd_component.plan.destroy.erased_members import Kept, Remains, data_recovery
+from etcd_component.plan.destroy.erased_members import Kept, Remains, advise_data_recovery
 from etcd_component.shared.adoption.adoption import endpoint
 from etcd_component.shared.adoption.found import ACCEPTED, Found
 from etcd_component.shared.machine.finding import MachineFinding
@@ -40,20 +40,20 @@ def find(answers: Sequence[Inspection]) -> Iterator[Uninstalled]:
             member: answer
             for member in own[0].members
             for answer in answers
-            if member.started and member.id not in seen and _has_lost(answer, name, member)
+            if member.started and member.id not in seen and _was_uninstalled(answer, name, member)
         }
         if gone:
             yield Uninstalled(name, tuple(gone.values()), own, _finding(gone, own))
 
 
-def _has_lost(answer: Inspection, cluster: str, member: Member) -> bool:
+def _was_uninstalled(answer: Inspection, cluster: str, member: Member) -> bool:
     if answer.clusters is None or cluster in answer.clusters:
         return False
     is_at_its_address = answer.node.address == endpoint(member.peer_url)[0]
-    return is_at_its_address or bool(_snapshot(answer, member))
+    return is_at_its_address or bool(_newest_final_snapshot(answer, member))
 
 
-def _snapshot(answer: Inspection, member: Member) -> str:
+def _newest_final_snapshot(answer: Inspection, member: Member) -> str:
     """Return the name of a member's newest final snapshot; empty if there is none.
 
     A snapshot's name ends with a time and a revision.
@@ -69,7 +69,7 @@ def _finding(gone: dict[Member, Inspection], running: Sequence[Found]) -> Machin
     seen = {each.name: each.data_dir for each in running}
     others = (each.name for each in running[0].members if each.started)
     left = {name: "" for name in others if name not in {*names, *seen}} | seen
-    snapshots = sorted(_snapshot(answer, member) for member, answer in gone.items())
+    snapshots = sorted(_newest_final_snapshot(answer, member) for member, answer in gone.items())
     if all(snapshots):
         found = Remains(names, left, Kept.FINAL_SNAPSHOT)
         problem = f"a destroy {found.loss} ({', '.join(snapshots)})"
@@ -79,7 +79,7 @@ def _finding(gone: dict[Member, Inspection], running: Sequence[Found]) -> Machin
     # The inspection tries logins only while the cluster has a quorum, so a working login shows that
     # the remaining members still serve.
     if not any(each.access.login == ACCEPTED or each.access.has_backup_login for each in running):
-        return MachineFinding(problem, data_recovery(found))
+        return MachineFinding(problem, advise_data_recovery(found))
     removals = (Command(f"etcdctl member remove {member.id:x}") for member in gone)
     fix = Remedy(
         "the others still serve, so run {remove}, and {adopt}",

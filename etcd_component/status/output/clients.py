@@ -36,10 +36,10 @@ def lines(report: ClientsReport, layout: TextLayout) -> Iterator[str]:
     if alike:
         yield ""
     for first, *others in alike.values():
-        yield from layout.wrapped("- " if first.note else "! ", first.line)
+        yield from layout.wrap("- " if first.note else "! ", first.line)
         if others:
             names = join_words(each.member for each in others)
-            yield from layout.wrapped("  ", f"Likewise: {names}.")
+            yield from layout.wrap("  ", f"Likewise: {names}.")
 
 
 def _cells(row: ServerRow, report: ClientsReport) -> tuple[str, ...]:

@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 
 from etcd_component.advice.remedy import Command, Edit, EditKind, Manual, Step
 from etcd_component.advice.terms import Terms
-from etcd_component.advice.text import Text, capitalised, either
+from etcd_component.advice.text import Text, capitalise, either
 from etcd_component.model.words import join_words
 from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.output.layout import TextLayout
@@ -29,7 +29,7 @@ def lines(
 ) -> Iterator[str]:
     """Yield the steps as one sentence or a numbered list; nothing if there are no steps."""
     instructions = [
-        _instruction(list(group), cluster, layout) for _, group in groupby(steps, _group)
+        _instruction(list(group), cluster, layout) for _, group in groupby(steps, _group_key)
     ]
     match instructions:
         case []:
@@ -39,13 +39,13 @@ def lines(
     yield ""
     if len(instructions) == 1:
         ((words, block),) = instructions
-        yield from layout.wrapped(f"{title}: ", words + (":" if block else "."))
+        yield from layout.wrap(f"{title}: ", words + (":" if block else "."))
         yield from ["", *(f"    {layout.words(line)}" for line in block)] if block else ()
         return
     yield f"{title}:"
     for number, (words, block) in enumerate(instructions, 1):
-        sentence = capitalised(words) + (":" if block else ".")
-        yield from layout.wrapped(f"  {number}. ", sentence)
+        sentence = capitalise(words) + (":" if block else ".")
+        yield from layout.wrap(f"  {number}. ", sentence)
         yield from (f"       {layout.words(line)}" for line in block)
 
 
@@ -65,7 +65,7 @@ def host_line(edit: Edit, cluster: DesiredCluster) -> str:
     )
 
 
-def _group(step: Step) -> object:
+def _group_key(step: Step) -> object:
     """Return the key by which adjacent steps merge into one instruction.
 
     Edits that set values merge, and so does the same step on several nodes.

@@ -14,8 +14,8 @@ from etcd_component.model import deprecated
 from etcd_component.model.words import join_words
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.shared.values.sizes import described_size as size
-from etcd_component.shared.values.times import utc
+from etcd_component.shared.values.sizes import format_size as size
+from etcd_component.shared.values.times import format_utc
 from etcd_component.status.findings.backups.outdated import unseen_voters
 from etcd_component.status.findings.cluster import defrag, split_brain
 from etcd_component.status.findings.operations.restores import TWO_CLUSTERS
@@ -92,7 +92,9 @@ def _backup_lines(report: Report, width: int) -> Iterator[str]:
     unseen = unseen_voters(report.rows)
     none = "unknown" if unseen else "none"
     for backup in report.backups:
-        taken, verified = (utc(time) if time else none for time in (backup.taken, backup.verified))
+        taken, verified = (
+            format_utc(time) if time else none for time in (backup.taken, backup.verified)
+        )
         parts = f"newest backup in {backup.target}: {taken},", f"newest verified one: {verified}"
         line = " ".join(parts)
         yield from [line] if len(line) <= width else [parts[0], f"  {parts[1]}"]
@@ -105,17 +107,17 @@ def _cluster_lines(report: Report, layout: TextLayout, table_width: int) -> Iter
     yield from textwrap.wrap(_summary(report), layout.width, subsequent_indent="  ")
     yield from zones.lines(report)
     yield from _backup_lines(report, layout.width)
-    if newest := defrag.newest(report.rows):
+    if newest := defrag.last_defragmented(report.rows):
         name, timer = newest
-        last = f"{name}, {utc(timer.finished)}, {size(timer.reclaimed)} reclaimed"
+        last = f"{name}, {format_utc(timer.finished)}, {size(timer.reclaimed)} reclaimed"
         yield f"last defragmentation: {last if timer.finished else 'none'}"
     yield ""
-    yield from _fitting_table([_cells(row) for row in report.rows], table_width)
+    yield from _fit_table([_cells(row) for row in report.rows], table_width)
     yield ""
     if not report.findings:
         yield "No drift."
     for finding in without_repeats(report.findings, fix.steps_of(report)):
-        yield from layout.wrapped("- " if finding.note else "! ", finding.line)
+        yield from layout.wrap("- " if finding.note else "! ", finding.line)
         yield from (f"      {line}" for line in finding.diff)
 
 
@@ -125,7 +127,7 @@ def _fix_lines(report: Report, layout: TextLayout) -> Iterator[str]:
     actions = {each.action for each in steps if isinstance(each, Manual)}
     if Action.START_MACHINE in actions and not report.has_quorum:
         last_resort = "Only if too few machines can come back, see `etcd-cluster help restore`."
-        yield from layout.wrapped("", last_resort)
+        yield from layout.wrap("", last_resort)
     for side in report.sides:
         title = f"To keep {join_words(side.names)}"
         yield from fix_text.lines(fix.steps_for(side, report), report.cluster, layout, title)
@@ -188,7 +190,7 @@ def _cells(row: Row) -> tuple[str, ...]:
         row.observed.address,
         row.observed.role,
         status.version,
-        table.shortened(row.observed.health, _MAX_HEALTH),
+        table.shorten(row.observed.health, _MAX_HEALTH),
         str(status.index),
         "" if row.lag is None else str(row.lag),
         size(status.size),
@@ -198,7 +200,7 @@ def _cells(row: Row) -> tuple[str, ...]:
     )
 
 
-def _fitting_table(rows: Sequence[Sequence[str]], width: int) -> list[str]:
+def _fit_table(rows: Sequence[Sequence[str]], width: int) -> list[str]:
     for count in range(len(_DISPENSABLE) + 1):
         shown = [column not in _DISPENSABLE[:count] for column in _COLUMNS]
         cells = [tuple(compress(row, shown)) for row in (_COLUMNS, *rows)]
@@ -210,7 +212,9 @@ def _fitting_table(rows: Sequence[Sequence[str]], width: int) -> list[str]:
 
 def edits(report: Report) -> Iterator[str]:
     """Yield an inventory line for each host on which a counter such as `etcd_repair` must rise."""
-    return (fix_text.host_line(edit, report.cluster) for edit in fix.counters(report.findings))
+    return (
+        fix_text.host_line(edit, report.cluster) for edit in fix.raised_counters(report.findings)
+    )
 
 
 def as_json(stack: str, reports: Sequence[Report], **counted: bool) -> dict[str, Any]:
@@ -260,7 +264,7 @@ def _cluster_json(report: Report, exit_status: int) -> dict[str, Any]:
         "sides": [
             {
                 "members": side.names,
-                "has_quorum": split_brain.serves(side, report.rows),
+                "has_quorum": split_brain.is_serving(side, report.rows),
                 "revision": split_brain.revision(side, report.rows) or None,
                 "steps": [_step_json(step) for step in fix.steps_for(side, report)],
             }
@@ -331,7 +335,7 @@ def _step_json(step: Step) -> dict[str, Any]:
 
 
 def _defrag_json(report: Report) -> dict[str, Any] | None:
-    if not (newest := defrag.newest(report.rows)):
+    if not (newest := defrag.last_defragmented(report.rows)):
         return None
     name, timer = newest
     member = name if timer.finished else None

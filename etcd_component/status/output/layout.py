@@ -21,6 +21,6 @@ class TextLayout:
         """Return a message with the reader's terms and commands."""
         return flatten(text, self.terms, self.spell)
 
-    def wrapped(self, label: str, sentence: str) -> list[str]:
+    def wrap(self, label: str, sentence: str) -> list[str]:
         """Break a sentence into lines. A command is never broken, so that it can be copied."""
         return wrap(self.words(sentence), self.width, label=label, indent=len(label))

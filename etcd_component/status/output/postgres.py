@@ -52,10 +52,10 @@ def lines(report: PostgresReport, layout: TextLayout, *, all_scopes: bool) -> It
     for first, *others in groups:
         # Omit the first finding's remedy, because the closing "Fix" prints it.
         line = replace(first, remedy=NO_REMEDY).line if first is report.first else first.line
-        yield from layout.wrapped("- " if first.note else "! ", line)
+        yield from layout.wrap("- " if first.note else "! ", line)
         if others:
             names = some_of([each.member for each in others])
-            yield from layout.wrapped("  ", f"Likewise: {names}.")
+            yield from layout.wrap("  ", f"Likewise: {names}.")
     if more := len(report.findings) - sum(map(len, groups)):
         yield f"Further findings: {more}; --all-scopes lists all."
 
@@ -64,10 +64,10 @@ def _table(rows: Sequence[ScopeRow], width: int | None, *, is_stale: bool) -> It
     cells = [_cells(row.scope, is_stale=is_stale) for row in rows]
     if width is None:
         return table.lines([_COLUMNS, *cells])
-    cells = [(*(table.shortened(each, _MAX_CELL) for each in row[:-1]), row[-1]) for row in cells]
+    cells = [(*(table.shorten(each, _MAX_CELL) for each in row[:-1]), row[-1]) for row in cells]
     head, *body = table.lines([_COLUMNS, *cells])
     width = max(width, head.rindex(" ") + _MIN_MEMBERS)
-    return (table.shortened(line, width) for line in (head, *body))
+    return (table.shorten(line, width) for line in (head, *body))
 
 
 def _cells(scope: Scope, *, is_stale: bool) -> tuple[str, ...]:

@@ -19,7 +19,7 @@ _SAME, _SAME_PRIMARY = "the same primary and timeline as before", "the same prim
 _BY_KEYS = "a primary, according to Patroni's keys"
 
 
-def compared(
+def compare_primaries(
     cluster: str, before: ScopesReading, after: ScopesReading, stopped: Collection[str] | None
 ) -> tuple[str, bool]:
     """Compare the scopes before and after an update; return a text and whether it warns.
@@ -28,20 +28,20 @@ def compared(
     if the update did not wait for renewals, and the age of the lease is then used instead.
     """
     if after.error or after.is_stale:
-        return unproven(cluster, after.error or "etcd has no quorum"), True
+        return describe_unproven(cluster, after.error or "etcd has no quorum"), True
     troubles, changes, news, same = [], [], [], dict.fromkeys((_SAME, _SAME_PRIMARY, _BY_KEYS), 0)
     for old in (each for each in before.scopes if each.servers):
         new = after.scope(old.prefix) or Scope(old.prefix)
         if before.is_stale and not new.leading:
             troubles.append(f"PostgreSQL cluster {old.name} has no leader.")
-        elif trouble := _trouble(old, new, stopped):
+        elif trouble := _describe_trouble(old, new, stopped):
             troubles.append(f"PostgreSQL cluster {old.name} {trouble}.")
         elif before.is_stale:
             unknown = "which one it had before is unknown"
             news.append(f"PostgreSQL cluster {old.name} has the primary {new.leader}; {unknown}.")
         elif not old.leading:
             news.append(f"PostgreSQL cluster {old.name} has a primary again, {new.leader}.")
-        elif change := _change(old, new):
+        elif change := _describe_change(old, new):
             changes.append(f"PostgreSQL cluster {old.name} {change}.")
         elif stopped is None:
             same[_BY_KEYS] += 1
@@ -61,7 +61,7 @@ def compared(
     return f"Cluster {cluster}: " + join("\n  ", lines), bool(troubles)
 
 
-def unproven(cluster: str, reason: str) -> str:
+def describe_unproven(cluster: str, reason: str) -> str:
     """Return the closing message of an update that could not check PostgreSQL's primary."""
     return Text(
         "Cluster {cluster}: the update could not tell whether PostgreSQL has kept its primary:"
@@ -72,7 +72,9 @@ def unproven(cluster: str, reason: str) -> str:
     )
 
 
-def protection(plan: ClusterPlan, before: ScopesReading, joined: float, now: float) -> str:
+def advise_on_new_voters(
+    plan: ClusterPlan, before: ScopesReading, joined: float, now: float
+) -> str:
     """Return a warning to keep the other members up until Patroni knows the new voters.
 
     It is empty if no voter has joined, or if Patroni knows them by now. `joined` is when they had
@@ -89,7 +91,7 @@ def protection(plan: ClusterPlan, before: ScopesReading, joined: float, now: flo
     )
 
 
-def uncompared(plan: ClusterPlan, before: ScopesReading) -> str:
+def describe_unchecked(plan: ClusterPlan, before: ScopesReading) -> str:
     """Return the closing message of an update that saw no Patroni member but may affect one."""
     is_declared = any(each.kind == PATRONI for each in plan.cluster.settings.clients)
     may_end_outage = plan.restore or (before.doubt and plan.previous.is_formed)
@@ -114,7 +116,7 @@ def _has_primary(scope: Scope) -> bool:
     return leader.is_running and (leader.is_primary or leader.role == "standby_leader")
 
 
-def _trouble(old: Scope, new: Scope, stopped: Collection[str] | None) -> str:
+def _describe_trouble(old: Scope, new: Scope, stopped: Collection[str] | None) -> str:
     if stopped is None:
         has_stopped, when = bool(new.leading and new.is_silent(new.leading)), "in time"
     else:
@@ -135,7 +137,7 @@ def _trouble(old: Scope, new: Scope, stopped: Collection[str] | None) -> str:
     return "" if _has_primary(new) else f"has the leader {new.leader}, which is no running primary"
 
 
-def _change(old: Scope, new: Scope) -> str:
+def _describe_change(old: Scope, new: Scope) -> str:
     if old.system_id and new.system_id not in {"", old.system_id}:
         return f"was initialized again, with the primary {new.leader}"
     was, now = _timeline(old), _timeline(new)
@@ -154,7 +156,7 @@ def _clusters_have(count: int) -> str:
     return f"{count} PostgreSQL {'cluster has' if count == 1 else 'clusters have'}"
 
 
-def destroyed(cluster: str, reading: ScopesReading) -> str:
+def describe_planned_destroy(cluster: str, reading: ScopesReading) -> str:
     """Describe what destroying a cluster would do to PostgreSQL; empty if no Patroni uses it."""
     names = live_names(reading.scopes)
     if not names:
@@ -171,12 +173,12 @@ def destroyed(cluster: str, reading: ScopesReading) -> str:
     )
 
 
-def after_destroy(cluster: str, reading: ScopesReading) -> str:
+def describe_finished_destroy(cluster: str, reading: ScopesReading) -> str:
     """Describe what becomes of PostgreSQL after a destroy; empty if no Patroni used the cluster."""
     live = [each for each in reading.scopes if each.is_live]
     fates: dict[str, list[str]] = {}
     for each in live:
-        fates.setdefault(_fate(each), []).append(each.name)
+        fates.setdefault(_describe_fate(each), []).append(each.name)
     lines = [
         f"{'Each of the PostgreSQL clusters' if names[1:] else 'PostgreSQL cluster'}"
         f" {some_of(names, _MOST)} {fate}."
@@ -188,7 +190,7 @@ def after_destroy(cluster: str, reading: ScopesReading) -> str:
     return "\n  ".join([f"cluster {cluster} is gone.", *lines, advice]) if lines else ""
 
 
-def _fate(scope: Scope) -> str:
+def _describe_fate(scope: Scope) -> str:
     if scope.stays_paused:
         return "keeps its primary only while it stays paused, and cannot fail over"
     if scope.is_failsafe:

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from etcd_component.advice.remedy import NO_REMEDY, Manual, Remedy, Step
 from etcd_component.shared.diagnosis.finding_type import Trait
-from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merged
+from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
 from etcd_component.status.results import Finding, Report
 
 
@@ -16,7 +16,7 @@ def without_repeats(findings: Sequence[Finding], listed: Sequence[Step] = ()) ->
     closing "Fix".
     """
     alike = [each for each in findings if Trait.PRINTED_ONCE in each.type.traits]
-    shared = merged(MachineFailure(e.member, e.host, e.message) for e in alike)
+    shared = merge_failures(MachineFailure(e.member, e.host, e.message) for e in alike)
     by_first = {(each.names[0], each.words): each for each in shared}
     for finding in findings:
         if finding not in alike:
@@ -39,7 +39,7 @@ def steps_without_repeats(steps: Sequence[Step], report: Report) -> Iterator[Ste
         for step in row.ssh_failure.remedy.steps
     }
     alike = [each for each in steps if isinstance(each, Manual) and each in hosts]
-    shared = merged(MachineFailure("", hosts[each], each.words) for each in alike)
+    shared = merge_failures(MachineFailure("", hosts[each], each.words) for each in alike)
     likewise = {each.words: each.likewise for each in shared}
     for step in steps:
         if not (isinstance(step, Manual) and step in alike):

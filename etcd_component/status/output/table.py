@@ -17,10 +17,10 @@ def lines(rows: Sequence[Sequence[str]], right_aligned: Collection[str] = ()) ->
         ]
         if len(row) < len(columns):
             width = sum(widths[len(row) - 1 :]) + 2 * (len(columns) - len(row))
-            cells[-1] = shortened(row[-1], width)
+            cells[-1] = shorten(row[-1], width)
         yield f"  {'  '.join(cells)}".rstrip()
 
 
-def shortened(text: str, length: int) -> str:
+def shorten(text: str, length: int) -> str:
     """Cut a text to a length, and end it with an ellipsis if it was longer."""
     return text if len(text) <= length else f"{text[: length - 1]}…"

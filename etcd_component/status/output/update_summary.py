@@ -13,7 +13,7 @@ _Results = Mapping[str, Result]
 _NOSPACE_ENDED = "the alarm NOSPACE has ended, and the cluster accepts writes again"
 
 
-def done(
+def build(
     plan: ClusterPlan,
     outputs: Mapping[str, str | None],
     *,
@@ -31,26 +31,26 @@ def done(
     previous, cluster = plan.previous, plan.cluster
     ran = run_results.read(previous, cluster, outputs)
     parts = [
-        *_new_ca(plan, ran.rollouts),
-        *(_renewed(plan) if is_whole else ()),
-        *_restored(plan, ran.restores),
-        *_lost(plan, outputs),
-        *_joined(plan, ran.joins, ran.rollouts),
-        *_resumed(plan, ran.joins),
-        *_restarted(cluster, ran.rollouts),
+        *_describe_new_ca(plan, ran.rollouts),
+        *(_describe_renewals(plan) if is_whole else ()),
+        *_describe_restore(plan, ran.restores),
+        *_describe_lost(plan, outputs),
+        *_describe_joins(plan, ran.joins, ran.rollouts),
+        *_describe_resumed_joins(plan, ran.joins),
+        *_describe_restarts(cluster, ran.rollouts),
         *([_NOSPACE_ENDED] if ran.has_ended_nospace else ()),
-        *(_removals(plan, is_over=is_over) if deletes else ()),
+        *(_describe_removals(plan, is_over=is_over) if deletes else ()),
     ]
     return f"Done in cluster {cluster.name}: {'; '.join(parts)}." if parts else ""
 
 
-def _lost(plan: ClusterPlan, outputs: Mapping[str, str | None]) -> Iterator[str]:
+def _describe_lost(plan: ClusterPlan, outputs: Mapping[str, str | None]) -> Iterator[str]:
     lost = names_of(plan.members_to(MemberAction.REMOVE_LOST))
     if names := [name for name in lost if outputs.get(resource_names.of_step(name, "lost"))]:
         yield f"{join_words(names)} {'were' if names[1:] else 'was'} removed as lost"
 
 
-def _removals(plan: ClusterPlan, *, is_over: bool) -> Iterator[str]:
+def _describe_removals(plan: ClusterPlan, *, is_over: bool) -> Iterator[str]:
     previous, cluster = plan.previous, plan.cluster
     declared = {instance.name for instance in cluster.instances}
     # If the address is declared under another number, the machine did not hold the recorded member,
@@ -74,13 +74,13 @@ def _removals(plan: ClusterPlan, *, is_over: bool) -> Iterator[str]:
         yield join_words(logins) + (f" {was} removed" if is_over else f" {will} removed at the end")
 
 
-def _new_ca(plan: ClusterPlan, rollouts: _Results) -> Iterator[str]:
+def _describe_new_ca(plan: ClusterPlan, rollouts: _Results) -> Iterator[str]:
     is_rolled_out = all(each.name in rollouts for each in plan.present)
     if is_rolled_out and plan.pki.replaces_expired_ca:
         yield "all members run with a valid CA"
 
 
-def _renewed(plan: ClusterPlan) -> Iterator[str]:
+def _describe_renewals(plan: ClusterPlan) -> Iterator[str]:
     certificates = plan.pki.certificates
     if plan.pki.trust.renewed:
         yield "renewed the CA"
@@ -92,7 +92,7 @@ def _renewed(plan: ClusterPlan) -> Iterator[str]:
         )
 
 
-def _restored(plan: ClusterPlan, switches: Iterable[tuple[str, Result]]) -> Iterator[str]:
+def _describe_restore(plan: ClusterPlan, switches: Iterable[tuple[str, Result]]) -> Iterator[str]:
     """Describe what the pending restore has done, in this update and in interrupted ones."""
     if not plan.restore:
         return
@@ -105,7 +105,7 @@ def _restored(plan: ClusterPlan, switches: Iterable[tuple[str, Result]]) -> Iter
             yield f"{join_words(keepers)} kept the former data as {copy}"
 
 
-def _joined(plan: ClusterPlan, members: _Results, rollouts: _Results) -> Iterator[str]:
+def _describe_joins(plan: ClusterPlan, members: _Results, rollouts: _Results) -> Iterator[str]:
     if plan.mode is Mode.ADOPT:
         if adopted := [name for name in members if name not in plan.previous.members]:
             yield f"{join_words(adopted)} {'were' if adopted[1:] else 'was'} taken over"
@@ -126,24 +126,24 @@ def _joined(plan: ClusterPlan, members: _Results, rollouts: _Results) -> Iterato
         yield f"{join_words(joined)} joined"
 
 
-def _resumed(plan: ClusterPlan, joins: _Results) -> Iterator[str]:
+def _describe_resumed_joins(plan: ClusterPlan, joins: _Results) -> Iterator[str]:
     """Name the role of each member that was added before, and has now finished joining."""
     if plan.mode is Mode.ADOPT or plan.unfinished_destroy or not plan.previous.is_formed:
-        return  # `_joined` reports these members.
+        return  # `_describe_joins` reports these members.
     for name, result in joins.items():
         if result.member != "running":
             continue
         role = "learner" if result.learner else "voter"
         if name in names_of(plan.joining):
             yield f"{name} finished joining as a {role}"
-        elif plan.previous.of(name).is_learner and not result.learner:
+        elif plan.previous.instance(name).is_learner and not result.learner:
             yield f"{name} became a voter"
         elif name in names_of(plan.rejoining):
             # The member may have rejoined in an interrupted update, or have kept sound data.
             yield f"{name} runs as a {role}"
 
 
-def _restarted(cluster: Cluster, rollouts: _Results) -> Iterator[str]:
+def _describe_restarts(cluster: Cluster, rollouts: _Results) -> Iterator[str]:
     if names := [name for name, each in rollouts.items() if each.restarted or each.new_leader]:
         yield f"{join_words(names)} restarted"
     if any(result.all_run_version for result in rollouts.values()):

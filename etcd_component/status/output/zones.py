@@ -26,9 +26,9 @@ def health(report: Report) -> list[ZoneHealth]:
     return [
         ZoneHealth(
             zone,
-            len(zones.within(zone, voters)),
-            len(zones.within(zone, healthy)),
-            len(zones.outside(zone, reliable)) >= report.quorum,
+            len(zones.instances_in(zone, voters)),
+            len(zones.instances_in(zone, healthy)),
+            len(zones.instances_outside(zone, reliable)) >= report.quorum,
         )
         for zone in zones.names(voters)
     ]
@@ -43,7 +43,7 @@ def lines(report: Report) -> Iterator[str]:
         if not each.healthy_voters:
             verdict = "no healthy voter"
         preferred = "; preferred for the leader" if each.zone == zones.leader else ""
-        names = ", ".join(zones.within(each.zone, voters))
+        names = ", ".join(zones.instances_in(each.zone, voters))
         yield f"zone {each.zone} ({names}): {verdict}{preferred}"
-    if zones.by_instance and (unplaced := zones.within(None, voters)):
+    if zones.by_instance and (unplaced := zones.instances_in(None, voters)):
         yield f"no zone ({', '.join(unplaced)}): assumed to outlast the loss of any zone"

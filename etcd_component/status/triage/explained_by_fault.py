@@ -6,7 +6,7 @@ from dataclasses import replace
 from etcd_component.advice.remedy import NO_REMEDY, Action, Remedy, by_hand
 from etcd_component.shared.diagnosis.disks import DISK_ERRORS
 from etcd_component.shared.diagnosis.finding_type import Condition, Trait
-from etcd_component.status.findings.machines.mounts import mount_first
+from etcd_component.status.findings.machines.mounts import advise_mounting_first
 from etcd_component.status.findings.members.lost_writes import crashed_leaders, members_ahead
 from etcd_component.status.findings.nodes.units import UNIT_DOWN
 from etcd_component.status.results import ClusterView, Finding, RemedyKind, Row
@@ -62,7 +62,9 @@ def hide_by_missing_mounts(view: ClusterView) -> Iterator[Finding]:
                 yield finding
         elif voters and not has_quorum and Trait.MAY_ADVISE_RESTORE in finding.type.traits:
             rejoin = finding.remedy if finding.kind is RemedyKind.REJOIN else NO_REMEDY
-            yield replace(finding, remedy=Remedy("{mount}", mount=mount_first(voters), then=rejoin))
+            yield replace(
+                finding, remedy=Remedy("{mount}", mount=advise_mounting_first(voters), then=rejoin)
+            )
         else:
             yield finding
 

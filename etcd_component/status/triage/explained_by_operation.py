@@ -6,7 +6,10 @@ from etcd_component.shared.diagnosis.finding_type import Condition, Trait
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.findings.nodes.inspection import DATA_LOST
 from etcd_component.status.findings.nodes.units import UNIT_DOWN
-from etcd_component.status.findings.operations.restores import former_cluster, missed_restore
+from etcd_component.status.findings.operations.restores import (
+    members_missing_restore,
+    report_former_cluster,
+)
 from etcd_component.status.results import ClusterView, Finding, RemedyKind, Row
 
 _REMOVALS = frozenset({Operation.SHRINK, Operation.DESTROY})
@@ -36,10 +39,10 @@ def hide_by_restore(view: ClusterView) -> Iterator[Finding]:
             and Condition.RESTORE not in finding.type.hidden_by
         )
         return
-    missed = missed_restore(view.observation)
+    missed = members_missing_restore(view.observation)
     # If declared members may run in both the former and the restored cluster, no finding can be
     # trusted, because the member list may have come from the former cluster.
-    if not (missed and any(former_cluster(view.observation, missed))):
+    if not (missed and any(report_former_cluster(view.observation, missed))):
         yield from (finding for finding in view.findings if finding.member not in missed)
 
 
@@ -72,10 +75,10 @@ def _is_explained(
             return True
     # On a bare node, keep the findings: the update would not repeat the steps that the state
     # records as done.
-    return bool(recorded) and not row.is_bare and _is_of_update(finding, row, recorded)
+    return bool(recorded) and not row.is_bare and _is_explained_by_update(finding, row, recorded)
 
 
-def _is_of_update(finding: Finding, row: Row, recorded: frozenset[Operation]) -> bool:
+def _is_explained_by_update(finding: Finding, row: Row, recorded: frozenset[Operation]) -> bool:
     if Condition.UPDATE in finding.type.hidden_by:
         return True
     if finding.type is UNIT_DOWN and row.facts and row.facts.crash and row.facts.data == "whole":

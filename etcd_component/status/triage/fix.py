@@ -19,19 +19,21 @@ def steps_of(report: Report) -> tuple[Step, ...]:
     """Return what to do now, in order; empty if there is nothing to do."""
     problems = [each for each in report.findings if not each.note and each.own_steps]
     if problems:
-        steps = _beginning_with(min(problems, key=lambda each: _urgency(each, report)), problems)
+        steps = _steps_starting_with(
+            min(problems, key=lambda each: _urgency(each, report)), problems
+        )
         steps = [*_checks_before(steps, report), *steps]
     elif other_ways := [each.alternative.steps for each in report.findings if each.alternative]:
         steps = list(other_ways[0])
     else:
         steps = [UP] if any(each.kind is RemedyKind.UP for each in report.findings) else []
-    return tuple(runnable(step, report.cluster, report.stack) for step in steps)
+    return tuple(make_runnable(step, report.cluster, report.stack) for step in steps)
 
 
 def steps_for(side: Side, report: Report) -> tuple[Step, ...]:
     """Return what to do once this side of a split brain is chosen, in order."""
     steps = steps_to_keep(side, report)
-    return tuple(runnable(step, report.cluster, report.stack) for step in steps)
+    return tuple(make_runnable(step, report.cluster, report.stack) for step in steps)
 
 
 def _urgency(finding: Finding, report: Report) -> Urgency:
@@ -83,7 +85,7 @@ def _is_silent(member: str, report: Report) -> bool:
     )
 
 
-def _beginning_with(first: Finding, problems: Sequence[Finding]) -> list[Step]:
+def _steps_starting_with(first: Finding, problems: Sequence[Finding]) -> list[Step]:
     """Return the steps for one problem, and for the others that can be fixed along with it."""
     if _is_unexplained(first):
         # Without a known cause, the fault may be on any of the members that do not serve.
@@ -97,7 +99,7 @@ def _beginning_with(first: Finding, problems: Sequence[Finding]) -> list[Step]:
         return [step for stage in stages for step in _unique(stage)]
     by_update = [each for each in problems if each.kind is not RemedyKind.MANUAL]
     checks = (step for each in by_update for step in each.own_steps if isinstance(step, Manual))
-    return [*_unique(checks), *counters(by_update), UP]
+    return [*_unique(checks), *raised_counters(by_update), UP]
 
 
 def _checks_before(steps: Sequence[Step], report: Report) -> list[Step]:
@@ -134,7 +136,7 @@ def _unique(steps: Iterable[Step]) -> list[Step]:
     return [step for index, step in enumerate(listed) if step not in listed[:index]]
 
 
-def counters(findings: Iterable[Finding]) -> list[Edit]:
+def raised_counters(findings: Iterable[Finding]) -> list[Edit]:
     """Return the raised counters that the findings ask for, at most one for each host."""
     edits = [step for each in findings for step in each.steps if isinstance(step, Edit)]
     # A rejoin installs all files again, so it replaces a repair.
@@ -147,7 +149,7 @@ def counters(findings: Iterable[Finding]) -> list[Edit]:
     return sorted(raised.values(), key=lambda edit: int(edit.instance.rpartition("-")[2]))
 
 
-def runnable(step: Step, cluster: DesiredCluster, stack: str) -> Step:
+def make_runnable(step: Step, cluster: DesiredCluster, stack: str) -> Step:
     """Add the stack, cluster and login that a local command needs to reach this cluster."""
     if not isinstance(step, Command) or step.instance:
         return step

@@ -16,17 +16,17 @@ from etcd_component.status.triage.explained_by_operation import (
     hide_by_restore,
     hide_by_unfinished,
 )
-from etcd_component.status.triage.refused_edits import refusal_first
-from etcd_component.status.triage.situation import admitted
-from etcd_component.status.triage.symptoms import causes_first, defer_to_split_brain
+from etcd_component.status.triage.refused_edits import put_refusal_first
+from etcd_component.status.triage.situation import replace_refused_advice
+from etcd_component.status.triage.symptoms import defer_to_split_brain, put_causes_first
 
 
 def findings_of(view: ClusterView) -> tuple[Finding, ...]:
     """Return the findings of a report in their order, each with advice that works now."""
     if view.cluster.missing:
-        view = _find(view, FinderStage.UNFORMED)
+        view = _run_stage(view, FinderStage.UNFORMED)
     else:
-        view = _find(view, FinderStage.HEALTH)
+        view = _run_stage(view, FinderStage.HEALTH)
         view = _filter(
             view,
             hide_by_lost_writes,
@@ -36,15 +36,17 @@ def findings_of(view: ClusterView) -> tuple[Finding, ...]:
             hide_by_pending_restarts,
             hide_by_restore,
         )
-        view = _find(view, FinderStage.RESTORE)
+        view = _run_stage(view, FinderStage.RESTORE)
     if view.is_being_destroyed or not view.cluster.missing:
         view = _filter(view, hide_by_unfinished)
-        view = _find(view, FinderStage.UNFINISHED)
-    view = _filter(view, causes_first, admitted, refusal_first, defer_to_split_brain)
-    return _find(view, FinderStage.SPLIT_BRAIN).findings
+        view = _run_stage(view, FinderStage.UNFINISHED)
+    view = _filter(
+        view, put_causes_first, replace_refused_advice, put_refusal_first, defer_to_split_brain
+    )
+    return _run_stage(view, FinderStage.SPLIT_BRAIN).findings
 
 
-def _find(view: ClusterView, stage: FinderStage) -> ClusterView:
+def _run_stage(view: ClusterView, stage: FinderStage) -> ClusterView:
     """Run a stage, and put its findings before the earlier ones, which they may explain."""
     return replace(view, findings=(*find(stage, view), *view.findings))
 

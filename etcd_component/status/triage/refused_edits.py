@@ -10,7 +10,7 @@ from etcd_component.status.results import ClusterView, Finding, Observation, Rem
 _WITH_COUNTER = frozenset({RemedyKind.REPAIR, RemedyKind.REJOIN})
 
 
-def refusal_first(view: ClusterView) -> list[Finding]:
+def put_refusal_first(view: ClusterView) -> list[Finding]:
     """Put what the nodes have refused before the advice to repeat the update."""
     found, first = list(view.findings), _first_step(view.observation)
     index = next((at for at, each in enumerate(found) if UP in each.steps and not each.note), None)

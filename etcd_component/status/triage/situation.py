@@ -16,8 +16,8 @@ from etcd_component.shared.operations.operations import (
     Trouble,
     quorum_troubles,
 )
-from etcd_component.status.findings.machines.causes import diagnosed
-from etcd_component.status.findings.machines.mounts import mount_first
+from etcd_component.status.findings.machines.causes import diagnose_rows
+from etcd_component.status.findings.machines.mounts import advise_mounting_first
 from etcd_component.status.findings.members.lost_writes import crashed_leaders
 from etcd_component.status.findings.nodes.inspection import NOT_FINISHED
 from etcd_component.status.results import ClusterView, Finding, Observation, RemedyKind, Row
@@ -30,8 +30,8 @@ _FOR_CAUSES = frozenset({Action.OPEN_PORT, Action.MEND_NETWORK, Action.SPEED_UP_
 def situation_of(observation: Observation, rows: tuple[Row, ...]) -> Situation:
     """Return the operations in progress and the troubles, from the state and the nodes."""
     recorded = observation.cluster.situation
-    troubles = set(_of_quorum(rows, lambda row: row.is_up))
-    causes = ClusterView(observation, rows, findings=tuple(diagnosed(rows)))
+    troubles = set(_quorum_troubles(rows, lambda row: row.is_up))
+    causes = ClusterView(observation, rows, findings=tuple(diagnose_rows(rows)))
     troubles |= {
         each.trouble for each in hide_by_missing_mounts(causes) if each.is_cause and each.trouble
     }
@@ -48,7 +48,7 @@ def situation_of(observation: Observation, rows: tuple[Row, ...]) -> Situation:
     )
 
 
-def _of_quorum(rows: tuple[Row, ...], is_up: Callable[[Row], bool]) -> frozenset[Trouble]:
+def _quorum_troubles(rows: tuple[Row, ...], is_up: Callable[[Row], bool]) -> frozenset[Trouble]:
     if not any(row.observed.reached or row.facts for row in rows):
         return frozenset()  # Nothing answers, so the fault may be on this machine or its network.
     voters = [row for row in rows if row.observed.is_voter]
@@ -63,14 +63,16 @@ def _of_quorum(rows: tuple[Row, ...], is_up: Callable[[Row], bool]) -> frozenset
 
 def decision_on(remedy: Remedy, situation: Situation, rows: tuple[Row, ...]) -> table.Decision:
     """Return the table's decision on the first step of a remedy."""
-    asked = table.asked_by(remedy)
+    asked = table.first_operation_of(remedy)
     if asked is not Operation.CONTINUE:
         return table.decide(situation, asked) if asked else table.Decision()
     # Recount the quorum as if the members that the update has stopped, and those that only wait for
     # others, were up. Continuing the update brings them back.
-    troubles = situation.troubles - _of_quorum(rows, lambda row: row.is_up)
+    troubles = situation.troubles - _quorum_troubles(rows, lambda row: row.is_up)
     has_quorum = any(row.observed.healthy for row in rows)
-    troubles |= _of_quorum(rows, lambda row: row.is_up or _comes_back(row, has_quorum=has_quorum))
+    troubles |= _quorum_troubles(
+        rows, lambda row: row.is_up or _will_come_back(row, has_quorum=has_quorum)
+    )
     recoveries = [Operation.RAISE_QUOTA] if any(row.awaits_higher_quota for row in rows) else []
     decision = table.decide(replace(situation, troubles=troubles), asked, recoveries)
     # If the update is refused anyway, decide on the real situation, because the remedy must work
@@ -78,7 +80,7 @@ def decision_on(remedy: Remedy, situation: Situation, rows: tuple[Row, ...]) -> 
     return table.decide(situation, asked, recoveries) if decision.is_refused else decision
 
 
-def _comes_back(row: Row, *, has_quorum: bool) -> bool:
+def _will_come_back(row: Row, *, has_quorum: bool) -> bool:
     """Return whether a member only waits for other members, or for an update to start it.
 
     A member that runs but does not serve while the others have a quorum has a fault of its own,
@@ -97,7 +99,7 @@ def _is_stopped(row: Row) -> bool:
     return is_sound and files is not None and not files.rolled_out
 
 
-def admitted(view: ClusterView) -> Iterator[Finding]:
+def replace_refused_advice(view: ClusterView) -> Iterator[Finding]:
     """Replace advice that the table of operations refuses with the table's own remedy."""
     situation, rows, findings = view.situation, view.rows, list(view.findings)
     decisions = [_decision_for(each, situation, rows, findings) for each in findings]
@@ -116,7 +118,7 @@ def admitted(view: ClusterView) -> Iterator[Finding]:
         if is_repeated and finding.type is NOT_FINISHED:
             continue  # The finding about the whole update already gives this advice.
         first, *others = decision.ways
-        if (exact := _by_evidence(first, rows, curable)) is not None:
+        if (exact := _refine_remedy(first, rows, curable)) is not None:
             first, others = exact, []
         blocked = Text(
             "by the rule {rule}, that cannot be fixed while {reason}",
@@ -127,7 +129,7 @@ def admitted(view: ClusterView) -> Iterator[Finding]:
             remedy = Remedy("{blocked}", blocked=blocked, first=first)
         else:
             remedy = Remedy("{blocked}: {first}", blocked=blocked, first=first)
-            remedy = remedy.otherwise(*("or " + way for way in others))
+            remedy = remedy.with_alternatives(*("or " + way for way in others))
         # The alternative is an update too, which would meet the same cause.
         alternative = NO_REMEDY if first is SEE_CAUSE else finding.alternative
         yield replace(
@@ -142,8 +144,12 @@ def _decision_for(
     situation = replace(situation, troubles=situation.troubles.difference([finding.trouble]))
     match finding.steps:
         case (Command(line), *_) if line.startswith("etcdctl "):
-            return table.in_trouble(Operation.SHRINK, situation.troubles)  # It needs a quorum.
-        case (Edit(), then, *_) if not (finding.is_cause or table.asked_by(finding.remedy)):
+            return table.decide_in_trouble(
+                Operation.SHRINK, situation.troubles
+            )  # It needs a quorum.
+        case (Edit(), then, *_) if not (
+            finding.is_cause or table.first_operation_of(finding.remedy)
+        ):
             # The table has no rule for this edit, so decide on the update that applies it.
             return decision_on(Remedy("", then=then), situation, rows)
     decision = decision_on(finding.remedy, situation, rows)
@@ -152,12 +158,12 @@ def _decision_for(
     # Decide on the restart as if the members with a repair or a rejoin were up, because the same
     # update brings them back first.
     back = {each.member for each in findings if each.kind in {RemedyKind.REPAIR, RemedyKind.REJOIN}}
-    troubles = situation.troubles - _of_quorum(rows, lambda row: row.is_up)
-    troubles |= _of_quorum(rows, lambda row: row.is_up or row.name in back)
-    return table.in_trouble(Operation.RESTART, troubles)
+    troubles = situation.troubles - _quorum_troubles(rows, lambda row: row.is_up)
+    troubles |= _quorum_troubles(rows, lambda row: row.is_up or row.name in back)
+    return table.decide_in_trouble(Operation.RESTART, troubles)
 
 
-def _by_evidence(way: Remedy, rows: tuple[Row, ...], curable: list[Finding]) -> Remedy | None:
+def _refine_remedy(way: Remedy, rows: tuple[Row, ...], curable: list[Finding]) -> Remedy | None:
     """Return a more specific remedy than the table's, if the nodes show more than it knows."""
     actions = [step.action for step in way.steps if isinstance(step, Manual)]
     if _FOR_CAUSES.intersection(actions) and any(each.is_cause for each in curable):
@@ -167,11 +173,13 @@ def _by_evidence(way: Remedy, rows: tuple[Row, ...], curable: list[Finding]) -> 
     if names := [
         row.name for row in rows if row.facts and row.facts.missing_mount and not row.is_up
     ]:
-        return mount_first(names)
-    return _bring_back([row for row in rows if row.observed.is_voter and not row.is_up], curable)
+        return advise_mounting_first(names)
+    return _advise_on_absent_voters(
+        [row for row in rows if row.observed.is_voter and not row.is_up], curable
+    )
 
 
-def _bring_back(away: list[Row], curable: list[Finding]) -> Remedy | None:
+def _advise_on_absent_voters(away: list[Row], curable: list[Finding]) -> Remedy | None:
     """Return the remedy that brings the absent voters back, or None if a machine may be off."""
     down = [row for row in away if row.observed.error and not row.is_waiting] or away
     unseen = (row for row in down if not (row.facts or row.observed.reached or row.ssh_failure))

@@ -13,7 +13,7 @@ from etcd_component.status.results import ClusterView, Finding
 SEE_CAUSE = by_hand(Action.REFER, "fix its cause first")
 
 
-def causes_first(view: ClusterView) -> Iterator[Finding]:
+def put_causes_first(view: ClusterView) -> Iterator[Finding]:
     """Put the causes before the other findings, and let each symptom refer to its cause."""
     rows, findings = view.rows, view.findings
     causes = [finding for finding in findings if finding.is_cause]
@@ -21,13 +21,13 @@ def causes_first(view: ClusterView) -> Iterator[Finding]:
     if causes and not any(row.observed.healthy for row in rows):
         ailing |= {row.name for row in rows if row.is_waiting or not row.observed.error}
     yield from causes
-    for finding in _silence_last(each for each in findings if not each.is_cause):
+    for finding in _put_no_answer_last(each for each in findings if not each.is_cause):
         has_cause = finding.member in ailing if finding.member else bool(causes)
         is_symptom = has_cause and Trait.SYMPTOM in finding.type.traits
         yield replace(finding, remedy=SEE_CAUSE) if is_symptom else finding
 
 
-def _silence_last(findings: Iterable[Finding]) -> Iterator[Finding]:
+def _put_no_answer_last(findings: Iterable[Finding]) -> Iterator[Finding]:
     """Put "does not answer" after the same member's findings that explain it."""
     for _, own in groupby(findings, lambda each: each.member):
         yield from sorted(own, key=lambda each: each.type is NO_ANSWER and not each.own_steps)

@@ -22,7 +22,7 @@ class Members:
     owner: str
     logins: str = field(repr=False)
 
-    def renewals(self, name: str, seconds: Mapping[str, float]) -> Renewals:
+    def watch_renewals(self, name: str, seconds: Mapping[str, float]) -> Renewals:
         """Read the scopes at a member, and wait for their renewals.
 
         `seconds` gives the longest wait for each prefix.
@@ -44,5 +44,9 @@ class Members:
         return dict(zip(names, seen, strict=True))
 
     def _ask(self, name: str, command: str, stdin: str, kind: type[_T]) -> _T:
-        named = (Agent.of(each, self.owner) for each in self.cluster.instances if each.name == name)
-        return calls.first_answer(named, lambda at: at.call(command, stdin=stdin).decoded(kind))
+        named = (
+            Agent.from_instance(each, self.owner)
+            for each in self.cluster.instances
+            if each.name == name
+        )
+        return calls.first_answer(named, lambda at: at.call(command, stdin=stdin).decode(kind))

@@ -28,12 +28,12 @@ class StopError(Exception):
         super().__init__(evidence)
         self.scopes, self.evidence, self.step = scopes, evidence, step
 
-    def new_files(self, plan: ClusterPlan, stack: str, *, is_shared: bool) -> str:
+    def advise_on_new_files(self, plan: ClusterPlan, stack: str, *, is_shared: bool) -> str:
         """Describe how the scopes get their current files.
 
         `is_shared` says whether the stack has other clusters.
         """
-        return ClientCommands(stack, plan.cluster.name if is_shared else "").renew(
+        return ClientCommands(stack, plan.cluster.name if is_shared else "").renewal_advice(
             plan, self.scopes
         )
 
@@ -89,7 +89,7 @@ class SilentError(StopError):
         )
 
 
-def unproven(member: str, reason: Exception, plan: ClusterPlan) -> str:
+def unproven_warning(member: str, reason: Exception, plan: ClusterPlan) -> str:
     """Return the warning that a member changes without proof that Patroni can connect."""
     clients = [each for each in plan.cluster.settings.clients if each.kind == PATRONI]
     check = (

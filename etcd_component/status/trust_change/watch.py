@@ -68,7 +68,7 @@ class TrustChangeWatch:
         self._unchanged: Sequence[str] = ()
 
     @classmethod
-    def of(
+    def from_plan(
         cls, plan: ClusterPlan, members: Members, *, restarts: bool, proven: Collection[str]
     ) -> Self:
         """Return the watch for the change of TLS that this plan makes."""
@@ -93,13 +93,13 @@ class TrustChangeWatch:
             silent = self._await_renewals()
         if not (self._scopes and self._changed):
             return
-        seen = self._look()
+        seen = self._check_handshakes()
         if silent:
             raise SilentError(silent)
         if len(self._unchanged) == 1:
             self._try_changed_members()
         else:
-            self._try_again({each.client for each in _rejections(seen) if self._is_new(each)})
+            self._retest_hosts({each.client for each in _rejections(seen) if self._is_new(each)})
 
     # ---- the scopes
 
@@ -139,7 +139,7 @@ class TrustChangeWatch:
 
     def _read(self, seconds: Mapping[str, float]) -> Collection[str]:
         """Update the watched scopes, and return the prefixes of those that renew in time."""
-        found = self._members.renewals(self._unchanged[-1], seconds)
+        found = self._members.watch_renewals(self._unchanged[-1], seconds)
         self._doubt = found.reading.doubt
         if found.reading.error or found.reading.is_stale:
             raise UnprovenError(self._doubt)
@@ -161,15 +161,15 @@ class TrustChangeWatch:
 
     # ---- the handshakes
 
-    def _look(self) -> dict[str, Handshakes]:
+    def _check_handshakes(self) -> dict[str, Handshakes]:
         """Return the changed members' handshakes. Raises RejectedError for a new failure."""
         seen = self._members.handshakes(self._changed, self._hosts)
         for name, member in seen.items():
-            if failed := [each for each in self._of_this_update(member) if self._is_new(each)]:
-                raise self._rejected(name, failed)
+            if failed := [each for each in self._recent_rejections(member) if self._is_new(each)]:
+                raise self._rejected_error(name, failed)
         return seen
 
-    def _of_this_update(self, member: Handshakes) -> list[Rejection]:
+    def _recent_rejections(self, member: Handshakes) -> list[Rejection]:
         seconds = time.monotonic() - (self._began or 0)
         return [each for each in member.rejected if each.age < seconds]
 
@@ -182,7 +182,7 @@ class TrustChangeWatch:
         is_known = (failed.client, failed.detail) in self._failed_before
         return not is_known and failed.detail not in {REVOKED, NO_CERTIFICATE}
 
-    def _rejected(self, name: str, failed: Sequence[Rejection]) -> RejectedError:
+    def _rejected_error(self, name: str, failed: Sequence[Rejection]) -> RejectedError:
         hosts = {each.client for each in failed}
         scopes = [each for each in self._scopes.values() if hosts & _hosts_of(each)]
         return RejectedError(scopes, name, sorted(hosts), failed[0].detail)
@@ -194,11 +194,11 @@ class TrustChangeWatch:
             raise UnprovenError(f"{name} cannot reset connections: {member.fault}")
         return {*member.returned}
 
-    def _try_again(self, hosts: Collection[str]) -> None:
+    def _retest_hosts(self, hosts: Collection[str]) -> None:
         """Test the hosts that an earlier update saw rejected, because they may be fixed by now."""
         for name in [*self._unchanged] * _ROUNDS if hosts else ():
             self._divert(name, hosts)
-            self._look()
+            self._check_handshakes()
 
     def _try_changed_members(self) -> None:
         """Make Patroni try the changed members.
@@ -207,14 +207,14 @@ class TrustChangeWatch:
         """
         leaders = [each.leading for each in self._scopes.values() if each.leading]
         primaries = {host for each in leaders for host in each.hosts}
-        self._move(self._hosts - primaries)
-        moved = self._move(primaries)
+        self._move_hosts(self._hosts - primaries)
+        moved = self._move_hosts(primaries)
         if unseen := [each.name for each in leaders if moved.isdisjoint(each.hosts)]:
             # Do not stop the update. A connection reveals only its host, so one that returned to
             # the unchanged member may belong to a program other than Patroni.
             raise UnprovenError(f"it is unknown which member Patroni on {unseen[0]} uses")
 
-    def _move(self, hosts: set[str]) -> set[str]:
+    def _move_hosts(self, hosts: set[str]) -> set[str]:
         """Move hosts from the last unchanged member to the others. Return those that arrive."""
         if not hosts:
             return set()
@@ -225,32 +225,32 @@ class TrustChangeWatch:
         for _ in range(_ROUNDS):
             returned = self._divert(last, pending)
             staying = staying & returned
-            seen = self._look()
+            seen = self._check_handshakes()
             arrived = {host for each in seen.values() for host in each.connected} - returned
             # On a busy machine, Patroni may reconnect only after the diversion has ended.
             pending = pending - arrived
             if not pending:
                 break
         if staying:
-            self._explain_return(staying, seen)
+            self._check_returning_hosts(staying, seen)
         return arrived
 
     def _reconnect(self, hosts: set[str]) -> None:
         """Make the hosts reconnect, and give up if even the unchanged member rejects them."""
         seen = self._members.handshakes([*self._changed, *self._unchanged], hosts, RECONNECT)
-        for each in filter(self._is_new, self._of_this_update(seen[self._unchanged[0]])):
+        for each in filter(self._is_new, self._recent_rejections(seen[self._unchanged[0]])):
             raise UnprovenError(f"handshakes with {each.client} fail without this change too")
-        self._look()
+        self._check_handshakes()
 
-    def _explain_return(self, hosts: set[str], seen: Mapping[str, Handshakes]) -> None:
+    def _check_returning_hosts(self, hosts: set[str], seen: Mapping[str, Handshakes]) -> None:
         """Raise RejectedError if changed members may have rejected the returning hosts."""
         for name, member in seen.items():
-            failed = [each for each in self._of_this_update(member) if each.client in hosts]
+            failed = [each for each in self._recent_rejections(member) if each.client in hosts]
             if failed := [each for each in failed if each.detail != NO_CERTIFICATE]:
-                raise self._rejected(name, failed)
+                raise self._rejected_error(name, failed)
         if self._settings.log_level in {"error", "panic", "fatal"}:
             failed = [Rejection(HANDSHAKE, each) for each in hosts]
-            raise self._rejected(self._changed[0], failed)
+            raise self._rejected_error(self._changed[0], failed)
 
 
 def _hosts_of(scope: Scope) -> set[str]:

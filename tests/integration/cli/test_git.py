@@ -27,7 +27,7 @@ def checkout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         "clients": {"etcd": {"pg-main": client_bundle().output}},
         "monitoring": {"etcd": bundle.output(monitored())},
     }
-    monkeypatch.setattr("etcd_component.cli.commands.outputs.of_stack", lambda stack: outputs)
+    monkeypatch.setattr("etcd_component.cli.commands.outputs.read_revealed", lambda stack: outputs)
     git(tmp_path, "init", "-q")
     (tmp_path / "README").write_text("")
     git(tmp_path, "add", "-A")

@@ -80,7 +80,7 @@ def by_this_program(text: str) -> tuple[Hosts, Diagnostics]:
     graph.close()
     hosts = {}
     for host, listing in graph.listing.items():
-        vars_ = graph.vars_of(graph.containing(listing))
+        vars_ = graph.vars_of(graph.direct_groups(listing))
         for node in listing:
             vars_ |= node.hosts[host].vars
         hosts[host] = {name: value.value for name, value in vars_.items()}

@@ -100,12 +100,12 @@ def test_every_login_shell_reads_the_command_lines_of_a_cluster_unchanged(
         read = _read_by(shell, "\n".join(lines), printer)
         for line, arguments in zip(lines, read, strict=True):
             # Quoted again, the arguments give the same command line.
-            again = " ".join(map(command_line.quoted, arguments))
+            again = " ".join(map(command_line.quote, arguments))
             assert again == line.removeprefix("sudo ").replace(" \\\n  ", " "), shell
 
 
 @pytest.mark.parametrize(
-    "text", [command_line.log_in("etcd-node"), command_line.start("etcd-node")]
+    "text", [command_line.login_script("etcd-node"), command_line.start_script("etcd-node")]
 )
 @pytest.mark.parametrize("shell", ["sh", "bash", "dash"])
 def test_an_incomplete_script_runs_no_command(shell: str, text: str) -> None:
@@ -127,7 +127,7 @@ def test_an_incomplete_script_runs_no_command(shell: str, text: str) -> None:
 
 @pytest.mark.parametrize("shell", SHELLS)
 def test_every_login_shell_runs_the_agent_from_standard_input(shell: str) -> None:
-    line, program = command_line.loaded(["help"])
+    line, program = command_line.with_loader(["help"])
     done = subprocess.run([shell, "-c", line], input=program, capture_output=True, check=False)
     assert (done.returncode, done.stderr) == (0, b"")
     assert b"usage: etcd-node COMMAND" in done.stdout
@@ -143,7 +143,7 @@ def test_a_python_that_has_lost_its_openssl_is_passed_over(tmp_path):
 
 
 def test_an_old_python_says_what_to_install() -> None:
-    loader = shlex.split(command_line.loaded([])[0])[-1]
+    loader = shlex.split(command_line.with_loader([])[0])[-1]
     command = [sys.executable, "-c", f"import sys;sys.version_info=(3,6,8);{loader}"]
     done = subprocess.run(command, input="", capture_output=True, text=True, check=False)
     problem = "etcd-node: this machine has Python 3.6, and 3.9 is needed"
@@ -151,7 +151,7 @@ def test_an_old_python_says_what_to_install() -> None:
 
 
 def test_an_incomplete_agent_does_not_run() -> None:
-    line, program = command_line.loaded(["help"])
+    line, program = command_line.with_loader(["help"])
     done = subprocess.run(["sh", "-c", line], input=program[:-1], capture_output=True, check=False)
     assert (done.returncode, done.stdout) == (1, b"etcd-offer-accepted\n")
     assert done.stderr == b"etcd-node: the transfer was incomplete; run the command again\n"

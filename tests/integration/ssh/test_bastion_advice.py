@@ -23,12 +23,12 @@ pytestmark = pytest.mark.root
 
 
 def to_try_a_login(login):
-    return str(failures.of_silent_proxy(login, ""))
+    return str(failures.silent_proxy_failure(login, ""))
 
 
 def to_copy_a_key(login):
     log = f"Permission denied (publickey).\netcd-ssh: no login as root@node port {login.port}"
-    return str(failures.of_login(login, log))
+    return str(failures.diagnose_login(login, log))
 
 
 def to_accept_a_host_key(login):
@@ -36,7 +36,7 @@ def to_accept_a_host_key(login):
     known = trust.files[0].read_text()
     trust.files[0].write_text("")
     with pytest.raises(LoginError) as caught:
-        trust.pinned(replace(login, host_key=None), History())
+        trust.pin(replace(login, host_key=None), History())
     trust.files[0].write_text(known)
     return caught.value.findings[0][1]
 

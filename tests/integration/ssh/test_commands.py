@@ -2,7 +2,7 @@
 
 import pytest
 
-from etcd_component.advice.text import in_argument_terms
+from etcd_component.advice.text import render_for_arguments
 from etcd_component.remote_agent.calls import Agent
 from etcd_component.ssh import Login, client
 from etcd_component.ssh.connections import probe
@@ -36,7 +36,7 @@ def test_a_locked_key_needs_no_program_in_the_temporary_directory(
     server, make_key, passphrase, status
 ):
     login = login_with(server, make_key("locked", passphrase=PHRASE), passphrase)
-    with client.prepared(login) as prepared:
+    with client.open_temporary(login) as prepared:
         files = [*prepared.directory.iterdir()]
         assert {file.stat().st_mode & 0o777 for file in files} == {0o600}
         assert not any(passphrase in file.read_text() for file in files)
@@ -56,13 +56,13 @@ def answer(server, text, status):
 def test_a_cloud_image_that_asks_for_another_user_is_quoted(server, make_key, status):
     answer(server, CLOUD_INIT, status)
     with (
-        client.prepared(login_with(server, make_key("key"))) as prepared,
+        client.open_temporary(login_with(server, make_key("key"))) as prepared,
         pytest.raises(InspectionError) as raised,
     ):
         Agent(prepared).call("facts", seconds=8 if status is None else 60)
     assert CLOUD_INIT.strip(".\n") in str(raised.value)
     assert "set etcd:sshUser to ubuntu" in str(raised.value)
-    assert "set `ssh.user` to ubuntu" in in_argument_terms(str(raised.value))
+    assert "set `ssh.user` to ubuntu" in render_for_arguments(str(raised.value))
 
 
 def test_the_wait_for_a_new_machine_names_the_user_too(server, make_key, tmp_path):
@@ -74,7 +74,7 @@ def test_the_wait_for_a_new_machine_names_the_user_too(server, make_key, tmp_pat
 def test_any_other_forced_command_is_quoted(server, make_key, monkeypatch):
     monkeypatch.setattr(nodes, "SECONDS", 60)
     answer(server, "This account is currently not available.\n", 1)
-    with client.prepared(login_with(server, make_key("key"))) as prepared:
+    with client.open_temporary(login_with(server, make_key("key"))) as prepared:
         assert nodes.inspect("etcd", "/data", prepared) == (
             "ssh ended with status 1 after the output `This account is currently not available.`"
         )

@@ -206,7 +206,7 @@ def test_a_line_with_sudo_runs_as_in_roots_own_login(configure, login):
 def test_a_first_use_learns_both_host_keys(configure, login):
     unpinned = replace(login, host_key=None, first_use=True)
     first = replace(unpinned, bastion=replace(unpinned, host="gate"))
-    with client.prepared(first) as node:
+    with client.open_temporary(first) as node:
         assert client.run_command(node, "true", b"", NEVER)[0] == 0
         learned = node.with_host_keys(first)
     assert learned.host_key == learned.bastion.host_key == login.host_key
@@ -217,7 +217,7 @@ def test_personal_sharing_hides_no_bastion_from_a_first_use(configure, login):
     unpinned = replace(login, host_key=None, first_use=True)
     for host in ("one", "two"):
         first = replace(unpinned, host=host, bastion=replace(unpinned, host="gate"))
-        with client.prepared(first) as node:
+        with client.open_temporary(first) as node:
             assert client.run_command(node, "true", b"", NEVER)[0] == 0
             assert node.with_host_keys(first).bastion.host_key == login.host_key
 
@@ -263,7 +263,7 @@ def test_a_shared_connection_ends_unless_it_is_kept_open(configure, login, monke
     brief = launcher.script().replace("ControlPersist=30", "ControlPersist=6")
     monkeypatch.setattr(launcher, "script", lambda: brief)
     kept = sharing.log_in(login, NEVER, NEVER)
-    with sharing.kept_open(kept):
+    with sharing.keep_open(kept):
         idle = sharing.log_in(replace(login, host="other"), NEVER, NEVER)
         eventually("the idle connection is closed", lambda: not idle.exists(), NEVER, pause=0.01)
         assert kept.exists()
@@ -275,7 +275,7 @@ def test_a_login_is_read_back_from_the_arguments(login):
     whole = replace(
         login, sudo=True, host_key=f"{AUTHORITY}ssh-rsa AAAA", principal="a.example", bastion=gate
     )
-    assert launcher.login_of(launcher.arguments(launcher.interpreter(whole)), sudo=True) == whole
+    assert launcher.parse_login(launcher.arguments(launcher.interpreter(whole)), sudo=True) == whole
     assert launcher.arguments(["/bin/sh", "-c"]) is None
 
 

@@ -49,7 +49,7 @@ def login(request, own):
 
 
 def find_unreachable(login):
-    return destroy.unreachable([Uninstall("etcd-1", "urn", login)])
+    return destroy.find_unreachable([Uninstall("etcd-1", "urn", login)])
 
 
 OBSERVERS = {

@@ -94,7 +94,7 @@ def test_a_proxy_that_hangs_ends_at_the_callers_limit(configure, login, monkeypa
 
 def test_a_relay_without_a_login_is_unreachable(configure, login):
     configure(f"Port {closed_port()}")
-    with client.prepared(login) as node, pytest.raises(Unreachable, match="through its node"):
+    with client.open_temporary(login) as node, pytest.raises(Unreachable, match="through its node"):
         relay.dial(node, "127.0.0.1", 1, 1)
 
 
@@ -169,7 +169,7 @@ def cable(port):
 def test_a_machine_that_dies_under_a_shared_connection_is_silent(
     configure, login, server, monkeypatch
 ):
-    with cable(server.port) as (port, cut), client.prepared(login, dial_seconds=1) as node:
+    with cable(server.port) as (port, cut), client.open_temporary(login, dial_seconds=1) as node:
         configure(f"Port {port}")
         shared = sharing.log_in(login, NEVER, NEVER)
         cut()
@@ -184,14 +184,14 @@ def test_a_machine_that_dies_under_a_shared_connection_is_silent(
 def test_commands_leave_a_dead_shared_connection_and_run_once(
     configure, login, server, folder, tmp_path, monkeypatch, way
 ):
-    answers, runs = sharing._answers, folder / f"runs-{way}"
-    monkeypatch.setattr(sharing, "_answers", lambda path, _: answers(path, 1))
+    answers, runs = sharing._is_responsive, folder / f"runs-{way}"
+    monkeypatch.setattr(sharing, "_is_responsive", lambda path, _: answers(path, 1))
     monkeypatch.setattr(exchange, "_ANSWER_SECONDS", 0)
     login = replace(login, bastion=replace(login, host="one") if way == "bastion" else None)
     (script := tmp_path / "script").write_text(f"echo ran >>{runs}")
 
     def run(stdin):
-        with client.prepared(login) as node:
+        with client.open_temporary(login) as node:
             if stdin:
                 return client.run_command(node, "sh -s", stdin, NEVER)[0]
             process = client.start_command(node, "sh -s")
@@ -214,8 +214,8 @@ def test_commands_leave_a_dead_shared_connection_and_run_once(
 def test_an_update_holds_no_dead_connection_for_its_steps(configure, login, monkeypatch):
     before = step(login, "printenv SSH_CONNECTION").stdout
     sharing.log_in(login, NEVER, NEVER)
-    monkeypatch.setattr(sharing, "_answers", lambda *_: False)
-    asyncio.run(OpenConnections().first_attempt(login))
+    monkeypatch.setattr(sharing, "_is_responsive", lambda *_: False)
+    asyncio.run(OpenConnections().await_first_login(login))
     assert step(login, "printenv SSH_CONNECTION").stdout not in {"", before}
 
 
@@ -243,7 +243,7 @@ def test_a_connection_that_opens_a_session_is_not_dead(configure, login, monkeyp
 
 def test_a_slow_start_is_no_silence(configure, login, monkeypatch):
     monkeypatch.setattr(client, "_START_SECONDS", 0)
-    with client.prepared(login) as node:
+    with client.open_temporary(login) as node:
         first = client.run_command(node, "sh -s", b"echo $SSH_CONNECTION", NEVER)
         sharing.drop_if_dead(login, NEVER)
         assert first == (0, step(login, "printenv SSH_CONNECTION").stdout, "")
@@ -270,8 +270,8 @@ def test_only_our_port_is_forwarded(configure, login, server, tmp_path):
     configure(f"{JUMP}LocalForward 127.0.0.1:{personal} 127.0.0.1:{server.port}")
     wanted = f"127.0.0.1:{ours}:127.0.0.1:{server.port}"
     with (
-        client.prepared(login) as node,
-        forwarding.opened(node, wanted, tmp_path / "log", float("inf")) as process,
+        client.open_temporary(login) as node,
+        forwarding.open_tunnel(node, wanted, tmp_path / "log", float("inf")) as process,
     ):
         with socket.create_connection(("127.0.0.1", ours), NEVER) as through:
             assert through.recv(4) == b"SSH-"
@@ -291,7 +291,7 @@ def test_the_dashboards_explain_a_failed_login(configure, login, configuration, 
     monitor = DeployedMonitor(login, f"http://127.0.0.1:{closed}", "")
     with (
         pytest.raises(ReportedError, match=words.format(closed=closed)),
-        dashboards.forwarded(monitor, free_port(), "own"),
+        dashboards.forward_port(monitor, free_port(), "own"),
     ):
         pass
 

@@ -53,7 +53,7 @@ def test_a_match_exec_that_hangs_fails_a_step(hanging, login, monkeypatch):
     monkeypatch.setattr(launcher, "script", lambda: brief)
     done = step(login, "echo ran")
     assert (done.returncode, done.stdout) == (255, "")
-    assert "`Match exec`" in failures.of_login(login, done.stderr).problem
+    assert "`Match exec`" in failures.diagnose_login(login, done.stderr).problem
 
 
 def test_a_match_exec_that_hangs_fails_the_reading_of_the_configuration(

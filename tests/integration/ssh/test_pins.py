@@ -240,7 +240,7 @@ def test_two_persons_get_equal_logins_for_a_machine_in_the_state(
     colleague = Person(tmp_path / "colleague", folder, server, keys)
     colleague.configure("User ada\nHostName other.invalid\nPort 2200\nIdentityFile ~/.ssh/ada")
     colleague.knows("rsa", host="[other.invalid]:2200")
-    state = History(bastions=(first.bastion,)).pinning(first)
+    state = History(bastions=(first.bastion,)).with_host_key_of(first)
     assert colleague.login(state, **stack) == me.login(state, **stack) == first
     assert colleague.connections == 0
     assert works(first), "nobody has the stack's key file"
@@ -262,7 +262,7 @@ def test_a_first_use_is_learned_through_the_proxy(me, keys, tmp_path):
 
 
 def test_the_offered_key_has_the_wanted_type_and_a_failed_proxy_is_quoted(me, keys):
-    login = me.settings().as_given({"host": "node"})
+    login = me.settings().declared_login({"host": "node"})
     assert probe.offered_key(login) == keys["signed"]
     assert probe.offered_key(login, "ssh-rsa") == keys["rsa"]
     me.configure(proxy="echo the token has expired >&2 && false")
@@ -280,7 +280,7 @@ def test_init_records_the_keys_of_a_jump_and_of_the_machine_behind_it(me, keys, 
     me.configure(
         f"Host node\nHostName 127.0.0.1\nPort {server.port}\nProxyJump gate\nHost gate\nUser root"
     )
-    logins = [me.settings().as_given({"host": "node"})]
+    logins = [me.settings().declared_login({"host": "node"})]
     with pytest.raises(ReportedError, match="add --host-key"):
         trust.establish(me.settings(), logins, ["SHA256:another"])
     trust.establish(me.settings(), logins, [fingerprint(keys["signed"])])
@@ -295,7 +295,9 @@ def test_init_does_not_ask_for_what_is_trusted_otherwise(me, lines, option):
     me.knows(*lines)
     me.configure(option)
     before = me.known.read_text()
-    trust.establish(me.settings(), [me.settings().as_given({"host": "node"})], ["SHA256:another"])
+    trust.establish(
+        me.settings(), [me.settings().declared_login({"host": "node"})], ["SHA256:another"]
+    )
     assert me.known.read_text() == before
 
 

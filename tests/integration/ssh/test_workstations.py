@@ -31,7 +31,7 @@ from etcd_component.model.login import Transport
 from etcd_component.ssh import LoginSettings, client
 for transport in Transport:
     login = LoginSettings(transport=transport).login("localhost")
-    with client.prepared(login, dial_seconds={NEVER}) as node:
+    with client.open_temporary(login, dial_seconds={NEVER}) as node:
         print(*client.run_command(node, "printf ran", b"", {NEVER}))
 """
 APPLE = r"""#!/bin/sh
@@ -100,9 +100,9 @@ def test_apples_keyword_turns_no_check_off(configure, login, folder, wrap_ssh, m
     assert "for node has changed" in step(replace(wrong, bastion=login), "true").stderr
     assert "for bastion has changed" in step(replace(login, bastion=wrong), "true").stderr
     unpinned = replace(login, host_key=None, bastion=login)
-    assert handshake.verified(unpinned)
+    assert handshake.fetch_trusted_key(unpinned)
     (Path.home() / "known").write_text("")
-    assert not handshake.verified(unpinned)
+    assert not handshake.fetch_trusted_key(unpinned)
 
 
 @pytest.mark.parametrize("transport", Transport)
@@ -115,7 +115,7 @@ def test_a_host_key_is_kept_where_ssh_keeps_none(configure, login, transport, no
         settings.login("node")
     if by_init:
         trusted = [key_format.fingerprint(login.host_key)]
-        trust.establish(settings, [settings.as_given({"host": "node"})], trusted)
+        trust.establish(settings, [settings.declared_login({"host": "node"})], trusted)
     else:
         line = re.search(r"run `(.*?)`", unknown.value.findings[0][1])[1]
         line = re.sub(r"^ssh ", f"ssh -F {shlex.quote(str(file))} ", line)
@@ -150,7 +150,7 @@ def test_a_personal_hash_hides_no_fingerprint(configure, login, folder):
     )
     for each in wrong, replace(login, bastion=wrong):
         assert f"--host-key {right}" in nodes.login_failure(each, NEVER)
-    assert handshake.verified(login).fingerprint == right
+    assert handshake.fetch_trusted_key(login).fingerprint == right
 
 
 def test_personal_attempts_lengthen_no_wait(configure, login):

@@ -29,7 +29,7 @@ pytestmark = pytest.mark.usefixtures("patient_logins")
 def test_a_typed_password_is_asked_once_and_is_only_in_memory(site, monkeypatch):
     answers, before = [PASSWORD], dict(os.environ)
     monkeypatch.setattr(getpass, "getpass", lambda _: answers.pop())
-    with askpass.provided(ask=True):
+    with askpass.provide(ask=True):
         assert [step(each).stdout for each in "ab"] == ["input\n"] * 2
         assert PASSWORD not in os.environ.values()
         folder = Path(os.environ["ETCD_SUDO_SOCKET"]).parent
@@ -40,14 +40,14 @@ def test_a_typed_password_is_asked_once_and_is_only_in_memory(site, monkeypatch)
 
 def test_an_empty_answer_is_refused(monkeypatch):
     monkeypatch.setattr(getpass, "getpass", lambda _: "")
-    with pytest.raises(ReportedError, match="ETCD_SUDO_ASKPASS"), askpass.provided(ask=True):
+    with pytest.raises(ReportedError, match="ETCD_SUDO_ASKPASS"), askpass.provide(ask=True):
         pass
 
 
 def test_a_relative_program_is_found_from_the_project_too(site, monkeypatch):
     monkeypatch.chdir(site.folder)
     monkeypatch.setenv(sudo_password.ASKPASS, "./my askpass")
-    with askpass.provided(ask=False):
+    with askpass.provide(ask=False):
         monkeypatch.chdir("/")
         assert step().stdout == "input\n"
 
@@ -58,14 +58,14 @@ def test_servers_share_an_attempt_that_holds_up_no_node(site, monkeypatch):
     (report,) = visit.visit(login("pg-1"), [SimpleNamespace(client="app", mode=LOOK)])
     assert "sudo on pg-1 has refused" in report.error
     assert "sudo on pg-1 has refused" in preflight._server_result(login("pg-2"))[1]
-    assert not switched_logins.compared(login("pg-3"), login("pg-3"), is_server=True).has_worked
+    assert not switched_logins.compare(login("pg-3"), login("pg-3"), is_server=True).has_worked
     site.askpass(RIGHT)
     assert (step().returncode, site.lines("attempts")) == (0, ["pg-1"])
 
 
 def test_a_switch_is_refused_for_a_wrong_password(site):
     site.askpass(WRONG)
-    compared = switched_logins.compared(login(), login())
+    compared = switched_logins.compare(login(), login())
     assert (compared.has_worked, compared.problem) == (True, Code("sudo-password-fails"))
 
 
@@ -77,7 +77,7 @@ def test_a_slow_program_does_not_use_up_the_limit_of_a_command(site):
 def test_a_destroy_skips_no_machine_for_a_wrong_password(site):
     site.askpass(WRONG)
     with pytest.raises(ReportedError, match=r"has refused the password.*No changes were made"):
-        destroy.unreachable([Uninstall(each, each, login(each)) for each in "abc"])
+        destroy.find_unreachable([Uninstall(each, each, login(each)) for each in "abc"])
     assert len(site.lines("attempts")) == 1
 
 
@@ -87,15 +87,15 @@ def test_a_destroy_does_not_skip_all_machines_for_a_forgotten_password(monkeypat
     monkeypatch.setattr(logins, "problem", lambda each: reasons[each.host])
     uninstalls = [Uninstall(each, each, login(each)) for each in reasons]
     with pytest.raises(ReportedError, match=r"with -K.*No changes were made"):
-        destroy.unreachable(uninstalls[:2])
-    assert destroy.unreachable(uninstalls).keys() == {"asks", "dead"}
+        destroy.find_unreachable(uninstalls[:2])
+    assert destroy.find_unreachable(uninstalls).keys() == {"asks", "dead"}
 
 
 def test_a_launcher_of_0_7_is_found_without_an_attempt_and_only_where_sudo_asks(site):
     old = sudo_password.as_recorded(login(), "a former launcher")
     with pytest.raises(ReportedError, match="etcd-cluster relogin"):
-        destroy.unreachable([Uninstall("etcd-1", "", each) for each in (login(), old)])
-    assert not sudoers.is_of_password(logins.problem(replace(old, host="open")))
+        destroy.find_unreachable([Uninstall("etcd-1", "", each) for each in (login(), old)])
+    assert not sudoers.is_password_failure(logins.problem(replace(old, host="open")))
     assert site.lines("asked") == site.lines("attempts") == []
 
 

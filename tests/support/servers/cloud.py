@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from dev.s3_server import ACCESS_KEY, REGION, SECRET_KEY, S3Server
-from etcd_component.shared.backups.stores.s3.signature import S3Credentials, signed
+from etcd_component.shared.backups.stores.s3.signature import S3Credentials, sign_headers
 
 TOKEN = "session/token+of-the-mock"
 ROLES = "/latest/meta-data/iam/security-credentials/"
@@ -121,7 +121,7 @@ def _signed_without_token(request: BaseHTTPRequestHandler) -> dict[str, str]:
     headers = {key: value for key, value in request.headers.items() if key.lower() not in dropped}
     path, _, query = request.path.partition("?")
     target, sha256 = (request.command, path, query), headers["x-amz-content-sha256"]
-    return signed(
+    return sign_headers(
         S3Credentials(ACCESS_KEY, SECRET_KEY), REGION, target, headers, sha256, time.time()
     )
 

@@ -11,9 +11,9 @@ _MESSAGE_FIELDS = {"problem", "fix"}
 """Of errors and findings."""
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 _PASS_ON = {"str", "sorted", "list", "tuple", "filter", "next", "fromkeys"}
-_PASS_ON |= {"join_words", "agreeing", "sentence", "in_both", "hint"}
+_PASS_ON |= {"join_words", "agreeing", "sentence", "change_in_both", "hint"}
 """Functions whose result has the terms of their arguments."""
-_KEEP_COMMANDS = {*_MAKERS, "Manual", "capitalised", "render", "in_argument_terms"}
+_KEEP_COMMANDS = {*_MAKERS, "Manual", "capitalised", "render", "render_for_arguments"}
 _COMMAND_FIELD = re.compile(r"\{(pulumi|etcd-cluster):")
 _OF_A_STACK = re.compile(r"pulumi |etcd-cluster |\.line|commands\.")
 _OUR_ERRORS = re.compile(r"(Reported|Pulumi|Call|Inspection|Ssh|Run)Error|InvalidInventory")
@@ -144,7 +144,7 @@ class CommandFlow(Flow):
                 yield _OWN_TEXT
             case ast.Call(ast.Name("Command"), [line]) if _OF_A_STACK.search(ast.unparse(line)):
                 yield _OWN_TEXT
-            case ast.Call(ast.Name("mention") | ast.Attribute(attr="with_commands")):
+            case ast.Call(ast.Name("mention") | ast.Attribute(attr="mark_commands")):
                 yield _OWN_TEXT
             case ast.Call(ast.Name(name), values, keywords) if name in _KEEP_COMMANDS:
                 for value in (*values, *(each.value for each in keywords)):

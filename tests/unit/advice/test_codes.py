@@ -7,7 +7,7 @@ from collections import Counter
 import pytest
 
 from etcd_component.advice.codes import Coded, code_of
-from etcd_component.advice.text import Text, capitalised, in_argument_terms, join
+from etcd_component.advice.text import Text, capitalise, join, render_for_arguments
 from etcd_component.plan.problem import Problem
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.operations import table
@@ -26,11 +26,11 @@ def declared(monkeypatch):
 
 def test_a_code_is_not_printed_in_either_vocabulary():
     plain = Text(GONE.template, name="etcd-2")
-    assert (str(GONE), in_argument_terms(GONE)) == (plain, in_argument_terms(plain))
+    assert (str(GONE), render_for_arguments(GONE)) == (plain, render_for_arguments(plain))
 
 
 @pytest.mark.parametrize(
-    "message", [GONE, "now " + GONE + ".", join("; ", ["a", GONE]), capitalised(GONE)]
+    "message", [GONE, "now " + GONE + ".", join("; ", ["a", GONE]), capitalise(GONE)]
 )
 def test_a_code_stays_when_words_are_added(message):
     assert code_of(message) == code_of(copy.deepcopy(message)) == "gone"
@@ -77,7 +77,9 @@ def test_the_one_test_of_the_words_needs_them_too():
 
 
 def test_a_refusal_by_the_table_has_the_name_of_its_row_as_its_code():
-    decision = table.in_trouble(Operation.RESTART, {Trouble.DISK_FULL})
+    decision = table.decide_in_trouble(Operation.RESTART, {Trouble.DISK_FULL})
     assert (
-        code_of(decision.named("no")) == code_of(decision.finding("no").problem) == "data-disk-full"
+        code_of(decision.append_rule("no"))
+        == code_of(decision.finding("no").problem)
+        == "data-disk-full"
     )

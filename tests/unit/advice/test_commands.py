@@ -7,7 +7,7 @@ import pytest
 from etcd_component.advice import node_output
 from etcd_component.advice.remedy import UP, Action, Command, Remedy, by_hand, mention, steps
 from etcd_component.advice.terms import Terms
-from etcd_component.advice.text import Text, aside, capitalised, either, in_both, join, render
+from etcd_component.advice.text import Text, aside, capitalise, change_in_both, either, join, render
 from etcd_component.cli import arguments
 from etcd_component.cli.command_table import COMMANDS
 from etcd_component.model.typed_arguments import TypedArguments
@@ -70,8 +70,8 @@ def test_what_only_pulumi_can_do_addresses_the_same_stack(line):
     "passed",
     [
         aside,
-        lambda text: pickle.loads(pickle.dumps(capitalised(text))),
-        lambda text: in_both(str.strip, " " + text),
+        lambda text: pickle.loads(pickle.dumps(capitalise(text))),
+        lambda text: change_in_both(str.strip, " " + text),
         lambda text: either(text, ""),
         lambda text: by_hand(Action.OTHER, text),
         lambda text: str(ValueError(join("", [text]))),
@@ -104,8 +104,8 @@ def test_quoted_words_and_commands_on_nodes_stay():
 def test_the_commands_in_the_output_of_a_node_get_the_stack():
     elsewhere = "In the stack that created it, run `pulumi up`"
     output = f"{{a}}: run `etcd-node status`, then `pulumi up`\n{elsewhere}"
-    assert node_output.with_commands(output) == output
-    assert TYPED.render(node_output.with_commands(output)).split("\n") == [
+    assert node_output.mark_commands(output) == output
+    assert TYPED.render(node_output.mark_commands(output)).split("\n") == [
         "{a}: run `etcd-node status`, then `etcd-cluster up acme/test -K`",
         elsewhere,
     ]

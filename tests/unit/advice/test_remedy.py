@@ -6,7 +6,7 @@ import copy
 import pytest
 
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Edit, Remedy, by_hand, steps
-from etcd_component.advice.text import Text, capitalised, in_argument_terms
+from etcd_component.advice.text import Text, capitalise, render_for_arguments
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.status.results import Finding
 from tests.unit.helpers.source_code import called, faults, sources, walk
@@ -16,29 +16,29 @@ CHOOSE = by_hand(Action.DECIDE, Text("choose its {host}"))
 
 
 def test_an_alternative_adds_words_but_no_steps():
-    both = REPAIR.otherwise(Remedy("or run {defrag}", defrag=DEFRAG))
-    assert in_argument_terms(both) == "set `repair=2`; or run `etcd-cluster defrag`"
+    both = REPAIR.with_alternatives(Remedy("or run {defrag}", defrag=DEFRAG))
+    assert render_for_arguments(both) == "set `repair=2`; or run `etcd-cluster defrag`"
     assert both.steps == REPAIR.steps
 
 
 def test_a_decision_is_a_step_that_no_program_can_follow():
     assert [step.action for step in CHOOSE.steps] == [Action.DECIDE]
     assert CHOOSE.definite_steps == ()
-    assert in_argument_terms(CHOOSE) == "choose its node"
+    assert render_for_arguments(CHOOSE) == "choose its node"
 
 
 def test_copies_and_sentences_keep_the_steps():
     copied = copy.deepcopy(REPAIR.as_partial())
     assert (copied.steps, copied.is_partial) == (REPAIR.steps, True)
-    assert steps("It is down. " + capitalised(REPAIR)) == REPAIR.steps
+    assert steps("It is down. " + capitalise(REPAIR)) == REPAIR.steps
 
 
 @pytest.mark.parametrize(
     ("remedy", "kind"),
     [
         (REPAIR, "repair"),
-        (REPAIR.otherwise(CHOOSE), "repair"),
-        (REPAIR.as_partial().otherwise(CHOOSE), "manual"),
+        (REPAIR.with_alternatives(CHOOSE), "repair"),
+        (REPAIR.as_partial().with_alternatives(CHOOSE), "manual"),
         (Remedy("", rejoin=Edit("etcd_rejoin", 1), up=UP), "rejoin"),
         (Remedy("", quota=Edit("etcd_quota", "1GiB"), up=UP), "manual"),
         (Remedy("", up=UP), "up"),

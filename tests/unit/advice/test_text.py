@@ -6,7 +6,7 @@ import pytest
 
 from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Manual, steps
 from etcd_component.advice.terms import Terms
-from etcd_component.advice.text import Text, either, in_both, join, parameter, render
+from etcd_component.advice.text import Text, change_in_both, either, join, parameter, render
 
 
 @pytest.mark.parametrize(
@@ -38,7 +38,7 @@ from etcd_component.advice.text import Text, either, in_both, join, parameter, r
         (Text("correct {ansible_host}"), "correct ansible_host", "correct `ssh_host`"),
         (Text("{etcd:drift}; drift"), "etcd:drift; drift", "`drift`; drift"),
         (Text('{etcd_version:"{v}"}', v="3.6.1"), 'etcd_version: "3.6.1"', '`version="3.6.1"`'),
-        (in_both(str.upper, Text("its {line}")), "ITS LINE", "ITS NODE"),
+        (change_in_both(str.upper, Text("its {line}")), "ITS LINE", "ITS NODE"),
         (Text("delete its {line}"), "delete its line", "delete its node"),
         (
             Text("set {edit}", edit=Edit("etcd_restore", {"from": "latest", "number": 2})),

@@ -11,7 +11,7 @@ from etcd_component.agent.decide.admission import objection_to_removal
 from etcd_component.etcd_api import quorum
 from etcd_component.etcd_api.members import Member, MemberStatus
 from etcd_component.shared.members import gate
-from etcd_component.shared.members.leaving import leave, remove_lost
+from etcd_component.shared.members.leaving import decide_leave, decide_remove_lost
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.verdict import Proceed
 from tests.unit.agent.fake_etcd import member
@@ -67,12 +67,15 @@ class Cluster:
 
     def may_leave(self, machine: Machine) -> bool:
         own = member(machine.number, learner=machine.learner)
-        return isinstance(leave(ObservedMember.of(own), with_health(self.others(machine))), Proceed)
+        return isinstance(
+            decide_leave(ObservedMember.from_entry(own), with_health(self.others(machine))), Proceed
+        )
 
     def may_be_removed_as_lost(self, machine: Machine) -> bool:
         lost = member(machine.number, learner=machine.learner)
         return isinstance(
-            remove_lost(ObservedMember.of(lost), with_health(self.others(machine))), Proceed
+            decide_remove_lost(ObservedMember.from_entry(lost), with_health(self.others(machine))),
+            Proceed,
         )
 
     def may_rejoin(self, machine: Machine) -> bool:
@@ -87,7 +90,7 @@ class Cluster:
         """The cluster as observed by the member that is about to restart."""
         own = member(machine.number, learner=machine.learner)
         status = MemberStatus(0, 7, machine.number, 3, 40, 40, 20480, (), "")
-        seen = ObservedMember.of(own).with_status(status)
+        seen = ObservedMember.from_entry(own).with_status(status)
         others = with_health(self.others(machine))
         answers = tuple(each.with_status(status) if each.healthy else each for each in others)
         return gate.View(own.name, seen, seen, answers, alarms=())

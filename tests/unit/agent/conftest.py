@@ -34,8 +34,8 @@ def no_scratch_in_run(monkeypatch, tmp_path_factory):
 @pytest.fixture(autouse=True)
 def no_links(monkeypatch):
     """The addresses of fake members must not be dialled. Returns the real functions."""
-    real = SimpleNamespace(links_to=network.links_to, is_rejected=client._is_rejected)
-    monkeypatch.setattr(network, "links_to", lambda *_: ())
+    real = SimpleNamespace(links_to=network.probe_links, is_rejected=client._is_rejected)
+    monkeypatch.setattr(network, "probe_links", lambda *_: ())
     monkeypatch.setattr(client, "_is_rejected", lambda _: False)
     return real
 
@@ -43,8 +43,8 @@ def no_links(monkeypatch):
 @pytest.fixture(autouse=True)
 def no_start_check(monkeypatch):
     """Fake members have neither a process nor whole files. Returns the real way to the process."""
-    real = next_start._serving
-    monkeypatch.setattr(next_start, "_serving", lambda _: 0)
+    real = next_start._ready_pid
+    monkeypatch.setattr(next_start, "_ready_pid", lambda _: 0)
     return real
 
 
@@ -52,7 +52,7 @@ def no_start_check(monkeypatch):
 def doomed(no_start_check, monkeypatch):
     """The member has lost its WAL, if it runs. Returns the look at its data."""
     look = Mock(return_value=[StartObstacle(DATA, "its WAL is gone")])
-    monkeypatch.setattr(next_start, "_serving", no_start_check)
+    monkeypatch.setattr(next_start, "_ready_pid", no_start_check)
     monkeypatch.setattr(data_check, "find_obstacles", look)
     monkeypatch.setattr(installation_check, "find_obstacles", lambda *_: ())
     return look

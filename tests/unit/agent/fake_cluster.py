@@ -161,7 +161,7 @@ class Cluster:
     # ---- the clock
 
     def monotonic(self):
-        if output.being_done() == self.stalls_while:
+        if output.current_activity() == self.stalls_while:
             self.now, self.stalls_while = self.now + VALIDITY, None
         return self.now
 
@@ -339,7 +339,7 @@ def connected(cluster, monkeypatch):
         (Connection, "stream", _snapshot),
         (ssl.SSLContext, "load_verify_locations", lambda *_, **__: None),
         (ssl.SSLContext, "load_cert_chain", lambda *_: None),
-        (Turn, "_keep", lambda _: None),
+        (Turn, "_renew_periodically", lambda _: None),
         (time, "monotonic", cluster.monotonic),
         (time, "sleep", cluster.sleep),
         (systemd, "show", cluster.show),

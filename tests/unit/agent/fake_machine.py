@@ -90,7 +90,7 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
     }.items():
         monkeypatch.setattr(paths, name, path)
     monkeypatch.setattr(final_snapshot, "FINAL_SNAPSHOTS", tmp_path / "backups/final")
-    monkeypatch.setattr(files, "ids", lambda user, group: (-1, -1))
+    monkeypatch.setattr(files, "resolve_ids", lambda user, group: (-1, -1))
     monkeypatch.setattr(systemd, "show", lambda unit: fake.unit)
     monkeypatch.setattr(systemd, "systemctl", fake.systemctl)
     monkeypatch.setattr(dependents, "ask_systemd", lambda unit: fake.dependencies.get(unit, ""))

@@ -22,7 +22,7 @@ from etcd_component.agent.adopt import simple_yaml
 from etcd_component.agent.etcd import accounts, wal
 from etcd_component.shared.backups.manifest import Manifest
 from etcd_component.shared.pki import certificates
-from etcd_component.shared.protocol.sections import join_sections, sections
+from etcd_component.shared.protocol.sections import join_sections, split_sections
 from etcd_component.shared.restore import database_file, protobuf
 from tests.unit.agent.wal_files import STATE, entry, metadata
 from tests.unit.helpers.etcd.databases import PAGE, database, leaf
@@ -91,7 +91,7 @@ def test_a_damaged_wal_is_read_as_far_as_it_is_whole(tmp_path):
         file.write_bytes(content)
         assert wal.cluster_id(tmp_path) >= 0
         assert len(wal.identity_in(tmp_path / "member").split()) in {0, 2}
-        log = wal.log(tmp_path)
+        log = wal.read_outline(tmp_path)
         assert wal.highest_entry(tmp_path) == log.last
         lasts.add(log.last)
     assert lasts >= {0, 1, 2, 3, 4, 5}
@@ -153,7 +153,7 @@ def test_a_damaged_certificate_is_read_or_left_out():
     ends, names = set(), set()
     for content in damaged(der, 2000):
         body = base64.b64encode(content).decode()
-        assert all(int(serial, 16) >= 0 for serial in certificates.revoked(content))
+        assert all(int(serial, 16) >= 0 for serial in certificates.revoked_serials(content))
         certificate = certificates.from_body(body)
         ends.add(certificate and certificate.end)
         names.add(certificate.names if certificate else ())
@@ -169,10 +169,10 @@ def test_a_damaged_certificate_is_read_or_left_out():
 
 def test_sections_return_what_was_joined():
     parts = {"etcd.yml": "name: a\n\n# --- b\n", "empty": "", "ca.crt": "-----BEGIN X-----\n"}
-    assert sections(join_sections(parts)) == parts
+    assert split_sections(join_sections(parts)) == parts
     for text in texts(join_sections(parts), 2000):
-        parsed = sections(f"{text}\n")
-        assert sections(join_sections(parsed)) == parsed
+        parsed = split_sections(f"{text}\n")
+        assert split_sections(join_sections(parsed)) == parsed
 
 
 MANIFEST = Manifest("etcd", 2**63, "etcd-1", 9, 7, 5, 9, "aa", "bb", "3.6.14", 1, ("age1x",))

@@ -8,7 +8,7 @@ import pytest
 from etcd_component.agent.backup import trial
 from etcd_component.agent.commands import COMMANDS
 from etcd_component.agent.member.units import services
-from etcd_component.render.services import due, renderer
+from etcd_component.render.services import list_due, renderer
 from etcd_component.shared.machine import node_services, paths
 from etcd_component.shared.machine.node_services import SERVICES, NodeService
 from etcd_component.status.collect import desired
@@ -36,7 +36,7 @@ def call(service, script="create"):
 @pytest.fixture
 def node(joined, monkeypatch):
     """The fake machine runs no unit, so it cannot try the targets of backups."""
-    monkeypatch.setattr(trial, "faults", lambda *_: ())
+    monkeypatch.setattr(trial, "find_faults", lambda *_: ())
     return joined
 
 
@@ -63,7 +63,7 @@ def test_a_row_has_all_parts(service):
 
 @rows()
 def test_its_step_is_registered_and_goes_with_the_node(service):
-    assert service in due(MODEL, MODEL.instances[0]), "turn it on in `with_all_services`"
+    assert service in list_due(MODEL, MODEL.instances[0]), "turn it on in `with_all_services`"
     step = recorded(MODEL, owner="ours").command(f"etcd-1-{service.name}")
     assert step.deleted_with in {"etcd-1-node", "etcd-1-removal-check"}
     assert call(service, "delete")[0].endswith(" --remove")
@@ -81,9 +81,9 @@ def test_its_step_is_frozen_on_a_lost_machine(service):
 @rows()
 def test_the_agent_installs_and_removes_it(node, service):
     node.run(*call(service))
-    assert services.installed(node.paths) == (service.name,)
+    assert services.list_installed(node.paths) == (service.name,)
     node.run(*call(service, "delete"))
-    assert services.installed(node.paths) == ()
+    assert services.list_installed(node.paths) == ()
     assert not any((paths.UNITS / name).exists() for name in service.unit_names(node.paths))
 
 
@@ -91,7 +91,7 @@ def test_the_agent_installs_and_removes_it(node, service):
 def test_the_uninstall_removes_it(node, service):
     node.run(*call(service))
     node.run("uninstall --owner ours --name etcd-1")
-    assert services.installed(node.paths) == ()
+    assert services.list_installed(node.paths) == ()
     assert not any((paths.UNITS / name).exists() for name in service.unit_names(node.paths))
 
 
@@ -101,7 +101,7 @@ def test_units_of_somebody_else_are_neither_replaced_nor_removed(node, service):
         node.write(paths.UNITS / name, THEIR_UNIT)
     line, stdin = call(service)
     node.refuses(line, "was not created by etcd-node", stdin)
-    assert services.installed(node.paths) == ()
+    assert services.list_installed(node.paths) == ()
     node.paths.last_refusal.unlink()
     node.changes_nothing(*call(service, "delete"))
 

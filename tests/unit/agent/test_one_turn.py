@@ -21,8 +21,9 @@ EXEMPT = {
         monitor. report.exporter. backup.trial. system.units. install.apt. install.dnf.
     """,
     "the member is down, or takes no part in the quorum": """
-        member.process.start. member.process.readiness.start member.process.readiness.break_off
-        member.process.failed_join. member.checks.divergence.look_before_rejoin
+        member.process.start. member.process.readiness.start
+        member.process.readiness.fail_with_diagnosis
+        member.process.failed_join. member.checks.divergence.find_evidence_before_rejoin
         lifecycle.rejoin.set_data_aside lifecycle.add_member.
         lifecycle.remove_member.run lifecycle.leave._stop install.claim_machine._clear_former
         pki.tls.run

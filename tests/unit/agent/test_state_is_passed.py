@@ -15,14 +15,14 @@ ENTRIES = {
 }
 FIRST_READS = {
     "pki.pigsty_paths:install",
-    "preflight.subject:Subject.of",
+    "preflight.subject:Subject.from_options",
     "report.facts:collect",
     "report.metrics:collect",
     "report.status:_describe",
 }
 """The observations with which a command begins."""
 READS_AFTER = {
-    "backup.run:BackupJob.do": "a failed backup, during which an update may have begun",
+    "backup.run:BackupJob.execute": "a failed backup, during which an update may have begun",
     "backup.run:BackupJob._may_prune": "an upload, during which a restore may have begun",
     "defrag.at_start:clean_up": "a restart",
     "defrag.at_start:restart": "the wait for its turn",
@@ -44,7 +44,7 @@ READS_AFTER = {
     "member.installation.client_url:reveal_until_boot": "the wait until it has caught up",
     "member.installation.client_url:update_configuration": "the write of a marker",
     "member.installation.config_file:compose": "the write of a marker that goes into the file",
-    "runtime.own_data:_unlisted": "any step of a restore",
+    "runtime.own_data:_infer_directories": "any step of a restore",
     "member.data.data_directory:prepare": "the write of the membership",
     "member.adopted.former_unit:install_ours": "the gate",
     "member.adopted.former_unit:put_back": "the gate, or a failed start",

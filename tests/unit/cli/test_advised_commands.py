@@ -94,7 +94,7 @@ def test_each_update_that_a_message_advises_becomes_a_valid_command(named_stack)
     advice = [each for each in texts if re.search(r"(?s).pulumi (up|preview)\b", each)]
     assert advice
     for text in (each for each in advice if "the stack that created it" not in each):
-        printed = advised_commands.of_node(text.replace("\\`", "`"))
+        printed = advised_commands.render_node_output(text.replace("\\`", "`"))
         assert not re.search(r"pulumi (up|preview)\b", printed)
         for line in re.findall("`etcd-cluster ((?:up|preview).*?)`", printed):
             assert arguments.parse(shlex.split(line))
@@ -111,7 +111,7 @@ def test_plain_words_and_what_programs_read_stay(capsys):
 def typed(monkeypatch, capsys):
     monkeypatch.setenv("PULUMI_STACK", "prod")
     monkeypatch.setattr("signal.signal", lambda *_: None)
-    monkeypatch.setattr(askpass, "_asked", lambda: b"secret\n")
+    monkeypatch.setattr(askpass, "_ask_password", lambda: b"secret\n")
 
     def run(line):
         monkeypatch.setattr(sys, "argv", ["etcd-cluster", *line.split()])

@@ -15,14 +15,14 @@ from etcd_component.observe.connections import logins, uploads
 from etcd_component.observe.nodes import dependent_units
 from etcd_component.plan.observations import UploadTrial
 from etcd_component.remote_agent.timing_flags import timing_flags
-from etcd_component.render.backup import stores
-from etcd_component.shared.patroni.parser import scopes
+from etcd_component.render.backup import store_arguments
+from etcd_component.shared.patroni.parser import parse_scopes
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.state import last_update
 from etcd_component.state.clusters import clusters, exports
 from etcd_component.state.decoding.stack import from_export
-from etcd_component.state.values import as_secret, revealed
+from etcd_component.state.values import as_secret, reveal
 from tests.support.instructions.dependents import patroni
 from tests.unit.cli.stacks import FOREIGN, run, state_of
 from tests.unit.conftest import PRIVATE_KEY
@@ -67,7 +67,7 @@ def state(recording, monkeypatch):
 
 
 def test_the_state_gives_the_outputs_that_a_program_could_export(recording, state):
-    assert revealed(outputs.of_state(state)) == by_cluster(recording.outputs)
+    assert reveal(outputs.from_state(state)) == by_cluster(recording.outputs)
 
 
 def test_outputs_shows_the_exports_without_the_passphrase(monkeypatch, capsys):
@@ -90,7 +90,7 @@ def test_the_state_gives_instances_and_backups(state):
     found, _ = clusters(from_export(state, resource_types.CLUSTER), exports(state))
     assert found.instances == MODEL.instances
     assert (found.settings.install, found.settings.quota_bytes) == ("package", 1 << 30)
-    assert stores(found.settings.backup) == stores(BACKUP)
+    assert store_arguments(found.settings.backup) == store_arguments(BACKUP)
     assert found.settings.backup.key == BACKUP.key
 
 
@@ -188,7 +188,7 @@ def test_destroy_names_dependent_units_before_it_begins(state, capsys, monkeypat
 
 
 def test_destroy_names_the_live_scopes_in_its_question(state, capsys, monkeypatch):
-    asked, found = [], tuple(scopes(keys("db-1") | keys(prefix="/service/former/")))
+    asked, found = [], tuple(parse_scopes(keys("db-1") | keys(prefix="/service/former/")))
     readings = {"etcd": ScopesReading(found), "other": ScopesReading(error="no answer")}
     monkeypatch.setattr(destroy, "pulumi", lambda *_, question, **__: asked.append(question))
     monkeypatch.setattr(logins, "problem", lambda login: "")
@@ -201,7 +201,7 @@ def test_destroy_names_the_live_scopes_in_its_question(state, capsys, monkeypatc
 def test_a_failed_destroy_names_the_machine_that_went_away(state, capsys, monkeypatch):
     monkeypatch.setattr(destroy, "pulumi", lambda *_, **__: 1)
     monkeypatch.setattr(logins, "problem", lambda login: "")
-    monkeypatch.setattr(logins, "went_away", lambda login, _: login.host.endswith(".11"))
+    monkeypatch.setattr(logins, "has_gone_away", lambda login, _: login.host.endswith(".11"))
     assert run("destroy", "prod", "--yes", "--all", state=state)[0] == 1
     assert re.findall(r"(\S+) went away", capsys.readouterr().err) == ["10.10.10.11"]
 
@@ -217,7 +217,7 @@ def test_destroy_asks_also_without_a_preview(state, capsys, monkeypatch):
 def test_destroy_refuses_a_protected_cluster_and_reads_the_uninstalls_of_0_2(capsys):
     assert run("destroy", "prod", "--yes", "--all", state=STATE) == (1, [])
     assert "etcd is protected" in capsys.readouterr().err
-    assert destroy.by_hand(stack_of(last_update.parse(STATE)), "etcd-2", "a") == (
+    assert destroy.describe_manual_uninstall(stack_of(last_update.parse(STATE)), "etcd-2", "a") == (
         "  etcd-2 on a, data in /data/etcd\n"
         "    etcd-node uninstall --cluster etcd --name etcd-2 --remove-data --remove-software --yes"
     )
@@ -260,7 +260,7 @@ def test_preflight_judges_round_trips_by_the_recorded_timing_and_learners(state)
 
 
 def test_preflight_asks_the_machines_of_the_state(state, monkeypatch, capsys):
-    monkeypatch.setattr(uploads, "trial", lambda _: UploadTrial())
+    monkeypatch.setattr(uploads, "try_upload", lambda _: UploadTrial())
     monkeypatch.setattr("etcd_component.ssh.client.run_once", lambda *_: (255, "", "it is off"))
     assert run("preflight", "prod", state=state)[0] == 1
     (names,) = re.findall("(.*): not checked: it is off", capsys.readouterr().out)

@@ -36,8 +36,8 @@ def update(monkeypatch, capsys):
         stack, reporter = in_run(planned(*edit), is_preview=False), Reporter(None)
         monkeypatch.setattr(pulumi, "info", partial(send, "info"))
         monkeypatch.setattr(pulumi, "warn", partial(send, "warning"))
-        reporter.client_notices(stack)
-        reporter.warn(*demotions.possible(stack))
+        reporter.show_client_notices(stack)
+        reporter.warn(*demotions.warn_of_possible(stack))
         display.summary("The outcome.")
         if is_in_doubt:
             display.summary("Another primary.", Rank.URGENT)
@@ -93,7 +93,7 @@ def test_a_preview_leaves_only_harmless_steps_to_its_update(monkeypatch, follows
     run_under_cli(monkeypatch, update_follows=bool(follows))
     monkeypatch.setattr(pulumi, "info", (said := []).append)
     monkeypatch.setattr(pulumi, "warn", said.append)
-    Reporter(None).client_notices(stack)
+    Reporter(None).show_client_notices(stack)
     assert "the new password at once" in "".join(said)
     assert ("give them the new ones" in "".join(said)) is not bool(follows)
 
@@ -104,8 +104,8 @@ def test_an_update_does_not_begin_with_the_notice_of_its_preview(monkeypatch, ca
         screen = Messages(shown, is_preview=is_preview)
         monkeypatch.setattr(display, "show", screen.add)
         run_under_cli(monkeypatch, update_follows=is_preview)
-        Reporter(None).client_notices(in_run(stack, is_preview=is_preview))
-        closing = screen.closing(has_succeeded=True)
+        Reporter(None).show_client_notices(in_run(stack, is_preview=is_preview))
+        closing = screen.closing_lines(has_succeeded=True)
         assert ("Before the update" in capsys.readouterr().out + closing) is is_preview
     assert "give the new one" in closing
 

@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from etcd_component.cli.commands import up
-from etcd_component.cli.commands.up import MAX_BYTES, length
+from etcd_component.cli.commands.up import MAX_BYTES, config_size
 from etcd_component.cli.main import main
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
@@ -25,7 +25,7 @@ def test_the_length_is_that_of_the_environment_variable_of_the_engine() -> None:
     # Copied from a run of Pulumi 3.274.
     variable = r'PULUMI_CONFIG={"etcd:inventory":"{\"x\":\"\u003cä\u0026\"}","etcd:sshUser":"dba"}'
     values = {"etcd:inventory": '{"x":"<ä&"}', "etcd:sshUser": "dba"}
-    assert length(values) == len(variable.encode()) + 1
+    assert config_size(values) == len(variable.encode()) + 1
 
 
 @pytest.mark.skipif(os.sysconf("SC_PAGE_SIZE") != 4096, reason="the limit is 32 pages")
@@ -45,7 +45,7 @@ def test_linux_accepts_the_maximum_length_and_not_one_byte_more() -> None:
 def test_a_configuration_that_is_too_long_is_refused_with_a_fix(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], extra: int, status: int
 ) -> None:
-    overhead = length({"etcd:inventory": ""})
+    overhead = config_size({"etcd:inventory": ""})
     values = {"etcd:inventory": "x" * (MAX_BYTES - overhead + extra)}
     monkeypatch.setattr(backend, "configuration", lambda stack: values)
     assert main() == status

@@ -168,7 +168,7 @@ def test_a_removal_counts_as_done_only_after_a_success(printed):
 
 
 def test_a_machine_whose_etcd_answers_is_not_called_dead(printed, monkeypatch):
-    monkeypatch.setattr(signs_of_life, "of_machine", lambda _, host: f"{host} answers")
+    monkeypatch.setattr(signs_of_life, "find_for_machine", lambda _, host: f"{host} answers")
     error = "after 10 failed attempts: dial tcp 10.0.0.1:22: connect: connection refused"
     text = printed(said(error, "error", urn=f"{STEP}etcd-1-tls"), is_preview=False, status=1)
     assert "runs (10.0.0.1 answers)" in text
@@ -238,8 +238,8 @@ def engine(monkeypatch):
         engine.calls.append(" ".join(words).replace(" --stack prod", ""))
         return engine.ending
 
-    monkeypatch.setattr(process, "with_events", start)
-    monkeypatch.setattr(process, "in_terminal", lambda words: start(["plain", *words]))
+    monkeypatch.setattr(process, "run_with_events", start)
+    monkeypatch.setattr(process, "run_in_terminal", lambda words: start(["plain", *words]))
     monkeypatch.setattr(run, "_is_interactive", lambda: True)
     monkeypatch.setattr(terminal, "agrees", lambda _: engine.agrees)
     monkeypatch.setattr(backend, "export_state", lambda *_, **__: {"deployment": {}})
@@ -286,7 +286,9 @@ def test_events_are_read_to_the_end_after_our_output_was_closed():
 
 
 def test_a_backup_shows_progress_on_a_terminal_and_its_result_once(cluster, monkeypatch, capsys):
-    monkeypatch.setattr(backups, "_with_backups", lambda *_: [cluster(etcd_backup=True)])
+    monkeypatch.setattr(
+        backups, "_find_clusters_with_backups", lambda *_: [cluster(etcd_backup=True)]
+    )
     answer_calls(monkeypatch, lambda *_: "\n".join(AGENT))
     backups.take("prod", None)
     assert capsys.readouterr() == ("etcd-1: stored\n", "")
@@ -299,9 +301,9 @@ def test_a_backup_shows_progress_on_a_terminal_and_its_result_once(cluster, monk
 
 
 def test_wrapping_keeps_commands_whole():
-    assert terminal.wrapped("then run `pulumi up` now", 18) == "then run\n  `pulumi up` now"
-    assert "\n" not in terminal.wrapped("    etcd-node uninstall --cluster etcd", 18)
-    assert terminal.wrapped("then set {a: 1, b: 2}", 18) == "then set\n  {a: 1, b: 2}"
+    assert terminal.wrap_line("then run `pulumi up` now", 18) == "then run\n  `pulumi up` now"
+    assert "\n" not in terminal.wrap_line("    etcd-node uninstall --cluster etcd", 18)
+    assert terminal.wrap_line("then set {a: 1, b: 2}", 18) == "then set\n  {a: 1, b: 2}"
 
 
 @pytest.mark.parametrize(

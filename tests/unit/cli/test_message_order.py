@@ -24,7 +24,7 @@ def update(capsys):
             for each in found:
                 screen.add(decode(encode(each), Rank.NOTE))
             screen.before_step()
-            closing = screen.closing(has_succeeded=has_succeeded)
+            closing = screen.closing_lines(has_succeeded=has_succeeded)
         texts = capsys.readouterr().out, closing
         return [text.replace("warning: ", "").splitlines() for text in texts]
 

@@ -44,7 +44,7 @@ def test_the_advised_init_repairs_it(change, command, capsys):
     assert run(command, "dev")[0] == 1
     _, *advised = capsys.readouterr().err.split("`")[1].split()
     assert run(*advised)[0] == 0
-    assert virtualenv.has(Path("venv"), "pulumi")
+    assert virtualenv.has_packages(Path("venv"), "pulumi")
 
 
 def test_a_project_of_ones_own_gets_the_commands_and_a_missing_folder_is_left_to_pulumi(capsys):
@@ -60,7 +60,7 @@ def test_the_manual_steps_do_not_depend_on_the_python_on_path(capsys):
     (line,) = (each for each in capsys.readouterr().out.splitlines() if "-m venv" in each)
     first = f"{line.partition('&&')[0]} --without-pip"
     subprocess.run(["/bin/sh", "-c", first], env={"PATH": "/missing"}, check=True)
-    assert virtualenv.has(Path("venv"))
+    assert virtualenv.has_packages(Path("venv"))
 
 
 @pytest.mark.parametrize("name", [".", "shared env"])
@@ -73,7 +73,7 @@ def test_the_advised_commands_keep_the_other_files_in_the_environment(name, caps
     assert run("preview", "prod")[0] == 1
     before_pip = capsys.readouterr().err.split("`")[1].rpartition("&&")[0]
     subprocess.run(["/bin/sh", "-c", f"{before_pip} --without-pip"], check=True)
-    assert virtualenv.has(Path(name))
+    assert virtualenv.has_packages(Path(name))
     assert Path(name, "notes").exists()
 
 

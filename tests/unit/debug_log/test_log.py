@@ -92,7 +92,7 @@ def test_the_flag_only_adds_the_lines_of_the_file_to_standard_error(file, monkey
 
 @pytest.mark.parametrize("name", COMMANDS)
 def test_every_command_has_the_flag_and_no_long_form(name):
-    text = arguments.parser_of(name).format_help()
+    text = arguments.command_parser(name).format_help()
     assert "[-v]" in text
     assert "--v" not in text
 
@@ -127,7 +127,11 @@ def test_an_expected_absence_is_not_logged(root_log, tmp_path):
     with (tmp_path / "new.lock").open("a+") as file:
         assert not sharing._read(file).socket
     ProgressReport(Progress(""), ShownMessages(), is_preview=True).read_event("")
-    assert [*map(stack_file._reading, ("3.7.3", "10.0.0.1", "09"))] == ["3.7.3", "10.0.0.1", 9]
+    assert [*map(stack_file._read_like_pulumi, ("3.7.3", "10.0.0.1", "09"))] == [
+        "3.7.3",
+        "10.0.0.1",
+        9,
+    ]
     assert not variables.agree("of_a_playbook", 1, 2)
     assert root_log.messages == []
 
@@ -172,7 +176,7 @@ def test_the_values_of_pulumis_flags_are_omitted(root_log):
 
 
 def test_an_ssh_command_has_its_name_but_no_input_or_output(root_log):
-    line, _ = command_line.loaded(["status", "--token", SECRET], sudo=True)
+    line, _ = command_line.with_loader(["status", "--token", SECRET], sudo=True)
     client.run_once(Login("node", 22, "admin"), line, SECRET.encode(), 600)
     assert "ssh admin@node (etcd-node status): exit status 7 after" in root_log.text
     assert SECRET not in root_log.text

@@ -99,7 +99,7 @@ def test_the_downloads_precede_the_engine_whose_progress_is_shown(builds, tmp_pa
             assert builds == []
             (tmp_path / "shown").touch()
 
-    monkeypatch.setattr(progress.Progress, "tell", tell)
+    monkeypatch.setattr(progress.Progress, "update", tell)
     put_script(
         tmp_path / "dev/engine/get",
         f"cd {tmp_path}; ls python debian modules || exit; echo '  pulumi: 7 of 9' >&2;"
@@ -154,9 +154,11 @@ def briefly(log, script):
 
 
 def test_an_update_shows_warnings_errors_and_its_end_and_logs_its_steps(tmp_path):
-    steps = [transcript.of_step("etcd-1-binary", line) for line in ("installed", "etcd-1 runs")]
-    steps.append(transcript.of_step("monitor-10.10.10.20-serve", "all targets are scraped"))
-    steps.append(transcript.of_step("etcd-access", "root created"))
+    steps = [
+        transcript.prefix_subject("etcd-1-binary", line) for line in ("installed", "etcd-1 runs")
+    ]
+    steps.append(transcript.prefix_subject("monitor-10.10.10.20-serve", "all targets are scraped"))
+    steps.append(transcript.prefix_subject("etcd-access", "root created"))
     shown = "warning: etcd-2: a slow disk\n\netcd-1 restarted.\n"
     output = "\n".join([*steps, shown])
     script = f"printf %s '{output}'; printf '[30 s] Updating\\nerror: no\\n' >&2; exit 7"

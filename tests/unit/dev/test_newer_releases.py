@@ -7,7 +7,7 @@ import pytest
 from dev import newer_releases
 from etcd_component.model import releases
 
-KNOWN = [f"v{version}" for version in releases.published()]
+KNOWN = [f"v{version}" for version in releases.published_checksums()]
 
 
 @pytest.mark.parametrize(

@@ -23,13 +23,13 @@ from etcd_component.etcd_api.errors import (
     Unreachable,
     WrongPassword,
     etcd_error,
-    may_pass,
+    is_transient,
 )
 from etcd_component.etcd_api.members import (
     Alarm,
     Member,
     Versions,
-    at_peer_url,
+    find_by_peer_url,
     parse_alarms,
     parse_members,
     parse_status,
@@ -99,7 +99,7 @@ def test_complete_messages_of_etcd_have_the_right_type_of_error(
     ],
 )
 def test_only_temporary_errors_are_retried(error: ApiError, passes: bool) -> None:
-    assert may_pass(error) is passes
+    assert is_transient(error) is passes
 
 
 # ---- responses
@@ -148,8 +148,8 @@ def test_members_are_found_by_peer_url_and_by_role() -> None:
         False,
         False,
     )
-    assert at_peer_url([voter, unstarted], ["x", "p2"]) is unstarted
-    assert at_peer_url([voter, unstarted], ["x"]) is None
+    assert find_by_peer_url([voter, unstarted], ["x", "p2"]) is unstarted
+    assert find_by_peer_url([voter, unstarted], ["x"]) is None
     assert voter_urls([voter, unstarted]) == [voter.client_url]
     assert voter_urls([voter, unstarted], ["p1"]) == []
     learner = Member(3, "etcd-3", ("p3",), ("c3",), True)

@@ -28,7 +28,7 @@ def test_no_field_has_a_default():
 def test_a_floor_must_be_a_release_of_the_previous_minor_version(floor):
     record = minors.SUPPORTED["3.7"]._replace(upgrade_floor=floor)
     with pytest.raises(ValueError, match=r"3\.7, set upgrade_floor to the oldest release of 3\.6"):
-        minors.checked(minors.SUPPORTED["3.6"], record)
+        minors.index_by_name(minors.SUPPORTED["3.6"], record)
 
 
 @pytest.mark.parametrize(
@@ -44,14 +44,14 @@ def test_a_floor_must_be_a_release_of_the_previous_minor_version(floor):
 )
 def test_the_other_releases_of_a_record_must_be_its_own(field, value):
     with pytest.raises(ValueError, match=f"set {field} to a release of 3.7"):
-        minors.checked(minors.SUPPORTED["3.7"]._replace(**{field: value}))
+        minors.index_by_name(minors.SUPPORTED["3.7"]._replace(**{field: value}))
 
 
 @pytest.mark.parametrize("version", [NEXT_RELEASE, "3.4.45", "not_decided", ""])
 def test_an_etcd_without_a_record_has_no_known_fault(version):
     assert not versions.defragments_unsafely(version)
     assert not versions.reports_status_to_root_only(version)
-    assert minors.like(versions.minor_of(version)) is minors.NEWEST
+    assert minors.record_or_newest(versions.minor_of(version)) is minors.NEWEST
     assert versions.alarm_names_corrupt_member(version) == (version == NEXT_RELEASE)
 
 

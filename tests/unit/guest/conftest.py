@@ -39,7 +39,7 @@ def server(tmp_path, monkeypatch):
     monkeypatch.setattr(systemd, "journal", lambda *_: "")
     monkeypatch.setattr(
         processes,
-        "running",
+        "find_running",
         lambda _, in_container=False: made.contained if in_container else made.processes,
     )
     return made

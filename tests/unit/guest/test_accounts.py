@@ -28,17 +28,17 @@ def test_no_more_links_are_followed_than_by_the_kernel(tmp_path):
     (tmp_path / "0").write_text("text")
     for number in range(41):
         (tmp_path / str(number + 1)).symlink_to(str(number))
-    assert safe_files.text(tmp_path.resolve() / "40") == "text"
+    assert safe_files.read_text(tmp_path.resolve() / "40") == "text"
     with pytest.raises(OSError, match="Too many levels"):
-        safe_files.text(tmp_path / "41")
+        safe_files.read_text(tmp_path / "41")
 
 
 @pytest.mark.root
 def test_patronis_configuration_and_log_are_read_as_its_user(public_server):
     file, user = public_server.write("file", OWN), accounts.find(OTHER_USER)
-    assert reloading._appended(SimpleNamespace(account=user), file, 0) == OWN
+    assert reloading._read_new_log_lines(SimpleNamespace(account=user), file, 0) == OWN
     file.chmod(0o600)
-    assert reloading._appended(SimpleNamespace(account=user), file, 0) == ""
+    assert reloading._read_new_log_lines(SimpleNamespace(account=user), file, 0) == ""
     with pytest.raises(Refusal, match=f"{OTHER_USER} cannot read {file}"):
         configuration.read(Installation(PATRONI, user, config=file))
 

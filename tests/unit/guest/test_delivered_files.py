@@ -72,7 +72,7 @@ def test_root_follows_a_users_link_only_to_what_that_user_owns(tmp_path, link):
         install(tmp_path / "etcd", "new")
     assert [each.read_text() for each in (tmp_path / "private/etcd").iterdir()] == ["root's"]
     os.chown(tmp_path / "private/etcd/client.key", OTHER_USER, -1)
-    assert safe_files.text(tmp_path / "etcd/client.key") == "root's"
+    assert safe_files.read_text(tmp_path / "etcd/client.key") == "root's"
 
 
 @pytest.mark.root

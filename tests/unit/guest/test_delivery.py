@@ -118,7 +118,7 @@ def test_replaced_members_are_no_proxies_after_a_failed_edit(server, etcd, befor
     before(placement, "choose", lambda: file.write_text(file.read_text() + "tags: {}\n"))
     assert "has changed during the visit" in server.visit(new, config=file).error
     assert connected(server.visit(new, config=file)).settings.endpoints == (etcd.endpoint,)
-    assert file_set.unused(server.etc / "patroni/etcd") == []
+    assert file_set.list_unused(server.etc / "patroni/etcd") == []
 
 
 @pytest.mark.parametrize("use_proxies", [False, True])
@@ -127,7 +127,7 @@ def test_the_former_key_is_deleted_although_the_edit_fails(server, etcd, before,
     file.write_text(file.read_text() + f"  use_proxies: {use_proxies}\n")
     before(file_edit, "write", full_disk)
     assert f"{file} cannot be written" in server.visit(etcd.bundle(), config=file).error
-    assert file_set.unused(server.etc / "patroni/etcd") == []
+    assert file_set.list_unused(server.etc / "patroni/etcd") == []
 
 
 def test_replaced_members_that_a_playbook_lists_as_proxies_are_named(server, etcd, tmp_path):

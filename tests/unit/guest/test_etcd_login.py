@@ -13,7 +13,7 @@ from tests.unit.guest.database_server import OTHER_USER
 @pytest.fixture
 def settings(public_server, etcd):
     public_server.copy(etcd.bundle(), "tls")
-    return access.of_variables((public_server.etc / "tls/etcdctl.env").read_text())
+    return access.from_variables((public_server.etc / "tls/etcdctl.env").read_text())
 
 
 def log_in(settings, kind="patroni", account=None):

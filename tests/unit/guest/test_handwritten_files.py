@@ -150,5 +150,7 @@ def test_the_release_decides_whether_a_lone_variable_counts(server, etcd, releas
 def test_an_environment_file_is_read_as_systemd_does(server):
     text = 'export A=1\nB=a"b"  c \nC=a,\\\nb\nD="x\nE=\\$y"\nF=\'\\$\'\nG=1\n;H=1\n'
     file = server.write("env", text)
-    unit = systemd.parsed(f"Id=a\nEnvironmentFiles={file} (ignore_errors=no)\nUnsetEnvironment=G")
+    unit = systemd.parse_unit(
+        f"Id=a\nEnvironmentFiles={file} (ignore_errors=no)\nUnsetEnvironment=G"
+    )
     assert unit.environment == {"B": 'a"b"  c', "C": "a,b", "D": "x\nE=$y", "F": "\\$"}

@@ -72,7 +72,7 @@ def test_an_idle_unit_is_no_patroni_and_no_second_vip_manager(server, etcd):
 
 def test_a_file_that_only_patronis_own_mounts_have_is_named(server, etcd, monkeypatch):
     inside = server.write("container/a.yml", OWN)
-    monkeypatch.setattr(mounts, "seen_by", lambda *_: inside)
+    monkeypatch.setattr(mounts, "path_seen_by", lambda *_: inside)
     server.install("a.yml")
     server.start()
     assert "runs with its own mounts" in seen(server, etcd.bundle()).problem

@@ -95,7 +95,10 @@ def test_files_that_patronis_own_code_rejects_are_not_reloaded(reload, server):
 
 @pytest.mark.parametrize(
     ("module", "step", "words"),
-    [(reloading, "_is_rejected", "was not reloaded"), (systemd, "journal", "has not finished")],
+    [
+        (reloading, "_is_config_rejected", "was not reloaded"),
+        (systemd, "journal", "has not finished"),
+    ],
 )
 @needs_proc
 def test_a_patroni_that_ends_meanwhile_is_not_reloaded(reload, monkeypatch, module, step, words):
@@ -112,7 +115,7 @@ def test_a_file_that_has_changed_since_its_trial_is_not_reloaded(reload, server,
     def playbook(*_):
         server.write("config.yml", (server.etc / "config.yml").read_text() + "tags: {}\n")
 
-    monkeypatch.setattr(reloading, "_is_rejected", playbook)
+    monkeypatch.setattr(reloading, "_is_config_rejected", playbook)
     assert "its files have changed meanwhile" in reload()
 
 
@@ -125,12 +128,12 @@ def test_a_log_that_is_a_pipe_is_not_opened(tmp_path, monkeypatch):
     os.mkfifo(log := tmp_path / "patroni.log")
     with monkeypatch.context() as patch:
         patch.setattr(type(log), "open", lambda *_: pytest.fail("that waits for a writer"))
-        assert reloading._appended(SimpleNamespace(account=accounts.own()), log, 0) == ""
+        assert reloading._read_new_log_lines(SimpleNamespace(account=accounts.own()), log, 0) == ""
 
 
 def test_a_stopped_unit_has_its_variables_and_arguments(server):
     file = server.write("env.conf", "# comment\nFILE='/etc/p.yml'\nB = file\r\n")
-    unit = systemd.parsed(
+    unit = systemd.parse_unit(
         'Id=patroni@15-main.service\nMainPID=0\nUser=postgres\nEnvironment="A=a b" B=unit\n'
         f"EnvironmentFiles={file.parent}/*.conf (ignore_errors=yes)\n"
         "ExecStart={ path=/usr/bin/patroni ; argv[]=/usr/bin/patroni ${FILE} ; pid=0 }"

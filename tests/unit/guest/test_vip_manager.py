@@ -101,7 +101,7 @@ def test_no_key_is_added_beside_a_variable_with_its_former_name(server, etcd, bu
 def test_upstreams_sample_stays_until_the_named_lines_are_gone(server, etcd, monkeypatch, key):
     file, bundle = installed(server, SAMPLE), etcd.bundle("vip", "vip-manager", key)
     with monkeypatch.context() as patch:
-        patch.delattr(identity, "other_dcs")  # It would connect to the sample's addresses.
+        patch.delattr(identity, "other_dcs_problem")  # It would connect to the sample's addresses.
         (program,) = server.visit(bundle).programs
     assert file.read_text() == SAMPLE
     file.write_text(without_named_lines(SAMPLE, program.problem))
@@ -115,10 +115,12 @@ def test_debians_unit_gets_a_drop_in(server, etcd, bundle, is_set_up):
     flags = "--ip=${VIP_IP} --trigger-key=${VIP_KEY} --dcs-endpoints=${VIP_ENDPOINT}"
     shown = f"Id={UNIT}\nEnvironment={values}\nUser={server.request(bundle).owner}\n"
     shown += f"ExecStart=argv[]=/usr/bin/vip-manager {flags} --etcd-password=secret-1\n"
-    server.units = [systemd.parsed(shown)]
+    server.units = [systemd.parse_unit(shown)]
     (program,) = server.visit(bundle).programs
     assert (program.is_foreign, "--ip=192.0.2.1" in program.problem) == (not is_set_up, is_set_up)
-    server.units = [systemd.parsed(shown + drop_in(program.problem).replace("t=/", "t=argv[]=/"))]
+    server.units = [
+        systemd.parse_unit(shown + drop_in(program.problem).replace("t=/", "t=argv[]=/"))
+    ]
     (program,) = server.visit(bundle).programs
     assert "`netmask`, `interface` to" in program.problem
     with (server.etc / program.config).open("a") as file:
@@ -128,7 +130,9 @@ def test_debians_unit_gets_a_drop_in(server, etcd, bundle, is_set_up):
 
 def test_an_unused_unit_beside_a_connected_one_is_not_reported(server, bundle):
     installed(server, "")
-    server.units.append(systemd.parsed("Id=vip-manager@a.service\nExecStart=argv[]=vip-manager"))
+    server.units.append(
+        systemd.parse_unit("Id=vip-manager@a.service\nExecStart=argv[]=vip-manager")
+    )
     connected(server.visit(bundle))
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from etcd_component.guest.files.yaml_edit import edited
+from etcd_component.guest.files.yaml_edit import set_values
 from etcd_component.shared.io.output import Refusal
 
 KEY, HOSTS, NO_URL = {"key": "new"}, {"hosts": ["a", "b"]}, {"url": None}
@@ -58,7 +58,7 @@ KEY, HOSTS, NO_URL = {"key": "new"}, {"hosts": ["a", "b"]}, {"url": None}
     ],
 )
 def test_the_rest_of_the_text_stays(before, values, after, newline):
-    text = edited(before.replace("\n", newline), ["etcd3"], values, "file")
+    text = set_values(before.replace("\n", newline), ["etcd3"], values, "file")
     assert text == after.replace("\n", newline)
 
 
@@ -89,5 +89,5 @@ def nested_aliases(form):
 )
 def test_what_cannot_be_proved_is_refused_without_a_quote(text, cause):
     with pytest.raises(Refusal, match=cause) as refused:
-        edited(text, ["etcd3"], KEY | NO_URL, "file")
+        set_values(text, ["etcd3"], KEY | NO_URL, "file")
     assert "hidden" not in str(refused.value)

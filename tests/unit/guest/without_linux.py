@@ -46,5 +46,5 @@ def install(monkeypatch):
     monkeypatch.setattr(safe_files, "opened", open_by_name)
     monkeypatch.setattr(safe_files, "_attribute", lambda *_: b"")
     monkeypatch.setattr(file_set, "_write", write_by_name)
-    monkeypatch.setattr(identity, "requested", request_from_disk)
+    monkeypatch.setattr(identity, "requested_settings", request_from_disk)
     monkeypatch.setattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC, raising=False)

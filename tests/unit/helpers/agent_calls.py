@@ -17,7 +17,7 @@ def answer_calls(monkeypatch, agent):
             printed = agent(called.node, words, seconds, stdin)
         except RefusedError as refusal:
             return 1, "", str(refusal)
-        proof = "" if command_line.proves(printed) else f"\nok [etcd-node {words[0]} done]"
+        proof = "" if command_line.has_proof(printed) else f"\nok [etcd-node {words[0]} done]"
         return 0, printed + proof, ""
 
     monkeypatch.setattr(calls, "_send", send)

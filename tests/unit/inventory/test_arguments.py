@@ -20,7 +20,7 @@ from etcd_component import (
     inventory,
 )
 from etcd_component.advice.terms import Terms, argument_name
-from etcd_component.advice.text import in_argument_terms, render
+from etcd_component.advice.text import render, render_for_arguments
 from etcd_component.inventory.arguments import table
 from etcd_component.inventory.arguments.loading import load_arguments, load_monitor
 from etcd_component.inventory.arguments.tree import UNKNOWN
@@ -296,10 +296,10 @@ def test_the_review_refuses_another_root_password_but_not_an_unknown_one(load):
 
     def refusals(**values):
         (model,) = load(previous, **values).clusters
-        return [*root_password.unknown_password(plan_of(previous, model))]
+        return [*root_password.refuse_unknown_password(plan_of(previous, model))]
 
     (error,) = refusals(root_password="new")
-    assert "raise `root_password_generation` to 2" in in_argument_terms(error.remedy)
+    assert "raise `root_password_generation` to 2" in render_for_arguments(error.remedy)
     assert not refusals(root_password="new", root_password_generation=2)
     assert not refusals(root_password=UNKNOWN)
     assert not refusals(root_password="old", root_password_generation=2)

@@ -194,7 +194,7 @@ def test_an_unknown_host_key_only_warns_and_its_server_is_never_dialled(read, ch
     assert f"ssh-keyscan -t ed25519,ecdsa -p 22 {A}" in warning
     with pytest.raises(InspectionError, match="the host key of"):
         client.run_once(logins(clusters)[A], "true", b"", 1)
-    with client.prepared(logins(clusters)[B]) as known:
+    with client.open_temporary(logins(clusters)[B]) as known:
         assert len((known.directory / "node.known").read_text().splitlines()) == 2
 
 

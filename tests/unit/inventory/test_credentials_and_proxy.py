@@ -7,7 +7,7 @@ import pytest
 from etcd_component.inventory.running import from_running
 from etcd_component.model.backup import METADATA_URL
 from etcd_component.model.errors import InvalidInventory
-from etcd_component.render.backup import settings, stores
+from etcd_component.render.backup import settings, store_arguments
 from tests.unit.inventory.samples import ALL_OFF, PROXY, S3, backup, load, process
 
 KEYS = {"access_key": "a", "secret_key": "hunter2"}
@@ -15,7 +15,7 @@ KEYS = {"access_key": "a", "secret_key": "hunter2"}
 
 def on_nodes(vars_):
     (cluster,) = load(vars_).clusters
-    return stores(cluster.settings.backup, cluster.settings)["far"]
+    return store_arguments(cluster.settings.backup, cluster.settings)["far"]
 
 
 def test_keys_give_nodes_the_same_settings_whether_they_are_named_or_not():

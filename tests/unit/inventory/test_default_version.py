@@ -15,7 +15,9 @@ from tests.unit.conftest import PRIVATE_KEY
 from tests.unit.helpers.program import recording
 from tests.unit.helpers.state.exported import export, stack_of, state_after
 
-NEWER = releases.with_sums(releases.published(), f"{'c' * 64}  etcd-v3.6.90-linux-amd64.tar.gz")
+NEWER = releases.with_sums(
+    releases.published_checksums(), f"{'c' * 64}  etcd-v3.6.90-linux-amd64.tar.gz"
+)
 
 
 def inventory(size=2, **variables):
@@ -59,7 +61,7 @@ def test_inventory_overrides_it(loaded):
     assert loaded(after("3.6.13"), etcd_version="3.6.90")[0].settings.version == "3.6.90"
 
 
-@pytest.mark.parametrize("version", ["3.6.50", *releases.second_hand()])
+@pytest.mark.parametrize("version", ["3.6.50", *releases.second_hand_sources()])
 def test_checksum_that_is_no_longer_listed_comes_from_the_state(loaded, version):
     model, _ = loaded(after(version))
     assert model.settings.archive_sha256 == {"amd64": "a" * 64, "arm64": "b" * 64}

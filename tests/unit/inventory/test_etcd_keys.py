@@ -140,7 +140,7 @@ def test_the_parameter_the_option_and_both_render_the_same_file(promote, row, mi
 
 @each_promotion
 def test_an_adoption_keeps_what_it_kept_before(promote, row, minor):
-    running = flags.of_file(
+    running = flags.from_file(
         yaml.safe_load(rendered(minor, etcd_options=example_as_option(row, minor)))
     )
     before = rendered(minor, **running_settings.parameters(running, minor))

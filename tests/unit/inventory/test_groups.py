@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from etcd_component.inventory.reading.host_ranges import expanded
+from etcd_component.inventory.reading.host_ranges import expand
 from etcd_component.model.errors import ConfigurationError
 from tests.unit.conftest import Read
 
@@ -196,4 +196,4 @@ def test_variables_of_a_range_apply_to_each_host(read: Read) -> None:
     ],
 )
 def test_an_invalid_range_stays_unchanged(key: Any) -> None:
-    assert expanded(key) == [key]
+    assert expand(key) == [key]

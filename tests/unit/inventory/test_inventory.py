@@ -71,7 +71,7 @@ def test_defaults_are_those_of_pigsty(cluster: MakeCluster) -> None:
         f"https://github.com/etcd-io/etcd/releases/download/v{settings.version}"
         f"/etcd-v{settings.version}-linux-amd64.tar.gz"
     )
-    assert settings.archive_sha256 == releases.published()[settings.version]
+    assert settings.archive_sha256 == releases.published_checksums()[settings.version]
 
 
 def test_a_group_without_etcd_seq_is_not_a_cluster(read: Read) -> None:

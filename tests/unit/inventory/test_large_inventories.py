@@ -69,8 +69,8 @@ def groups(count):
     ids=["groups", "name", "hosts", "instances"],
 )
 def test_a_limit_itself_is_allowed(limit, tree):
-    assert limits.exceeded(tree(limit)) is None
-    assert f"limit of {limit}" in limits.exceeded(tree(limit + 1))[0]
+    assert limits.find_violation(tree(limit)) is None
+    assert f"limit of {limit}" in limits.find_violation(tree(limit + 1))[0]
 
 
 def test_an_inventory_in_the_stack_has_the_limit_of_nesting():

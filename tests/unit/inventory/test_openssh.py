@@ -248,4 +248,4 @@ def test_a_password_gets_the_way_to_do_without(name, advice):
 )
 def test_so_does_a_server_that_offers_only_passwords(port, user, command):
     log = "ops@db: Permission denied (password,keyboard-interactive).\n"
-    assert f"`ssh-copy-id {command}`" in failures.of_login(Login("db", port, user), log)
+    assert f"`ssh-copy-id {command}`" in failures.diagnose_login(Login("db", port, user), log)

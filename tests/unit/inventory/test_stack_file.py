@@ -10,7 +10,12 @@ import pytest
 import yaml
 
 from etcd_component import inventory
-from etcd_component.inventory.stack_file import as_written, empty_secrets, settings, warnings
+from etcd_component.inventory.stack_file import (
+    as_written,
+    empty_secret_warnings,
+    settings,
+    warnings,
+)
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.resources.components import program
 
@@ -220,7 +225,7 @@ def test_a_stack_file_in_utf_16_is_read(tmp_path):
 )
 def test_a_secret_that_was_set_to_an_empty_text_gets_a_warning(tmp_path, written, value, count):
     (tmp_path / "Pulumi.prod.yaml").write_text(f"config:\n  etcd:etcd_root_password: {written}\n")
-    assert len(empty_secrets({"etcd_root_password": value}.get, "prod", tmp_path)) == count
+    assert len(empty_secret_warnings({"etcd_root_password": value}.get, "prod", tmp_path)) == count
 
 
 @pytest.mark.parametrize("other_file", [None, "other.yaml"])

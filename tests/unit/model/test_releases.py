@@ -11,12 +11,12 @@ from tests.unit.helpers.model.unsupported import NEXT_RELEASE
 
 @pytest.mark.parametrize("text", ["3.6.14", "v3.6.14"])
 def test_a_release_can_begin_with_v(text: str) -> None:
-    assert releases.supported(text) == "3.6.14"
+    assert releases.require_supported(text) == "3.6.14"
 
 
 @pytest.mark.parametrize("text", ["3.5.26", "3.5.33", "3.6.0", "3.6.999", "3.7.0"])
 def test_releases_of_supported_minor_versions_are_accepted(text: str) -> None:
-    assert releases.supported(text) == text
+    assert releases.require_supported(text) == text
 
 
 @pytest.mark.parametrize(
@@ -38,14 +38,14 @@ def test_releases_of_supported_minor_versions_are_accepted(text: str) -> None:
 )
 def test_an_unsupported_release_is_refused_with_the_reason(text: str, problem: str) -> None:
     with pytest.raises(InvalidValue) as refusal:
-        releases.supported(text)
+        releases.require_supported(text)
     assert problem in refusal.value.problem
     assert "write a release such as" in refusal.value.fix
 
 
 def test_the_suggested_release_has_the_same_minor_version() -> None:
     with pytest.raises(InvalidValue) as refusal:
-        releases.supported("3.5.4")
+        releases.require_supported("3.5.4")
     assert releases.newest("3.5") in refusal.value.fix  # type: ignore[operator]
 
 
@@ -61,7 +61,7 @@ def test_the_suggested_release_has_the_same_minor_version() -> None:
     ],
 )
 def test_a_vulnerable_release_gets_a_warning(version: str, warned: bool) -> None:
-    assert bool(releases.advice(version)) is warned
+    assert bool(releases.vulnerability_warning(version)) is warned
 
 
 @pytest.mark.parametrize(
@@ -77,14 +77,16 @@ def test_a_vulnerable_release_gets_a_warning(version: str, warned: bool) -> None
     ],
 )
 def test_the_advice_to_upgrade_names_what_else_matters(version, breaks_patroni, corrupts) -> None:
-    advice = releases.advice(version)
+    advice = releases.vulnerability_warning(version)
     assert ("first update any Patroni" in advice, "corrupt" in advice) == (breaks_patroni, corrupts)
 
 
 def test_a_file_replaces_all_checksums_of_a_release_that_are_at_second_hand() -> None:
-    for version in releases.second_hand():
+    for version in releases.second_hand_sources():
         line = f"{'c' * 64}  etcd-v{version}-linux-amd64.tar.gz"
-        assert releases.with_sums(releases.published(), line)[version] == {"amd64": "c" * 64}
+        assert releases.with_sums(releases.published_checksums(), line)[version] == {
+            "amd64": "c" * 64
+        }
 
 
 def test_releases_are_compared_as_numbers() -> None:
@@ -93,8 +95,8 @@ def test_releases_are_compared_as_numbers() -> None:
 
 
 def test_all_published_checksums_are_of_supported_releases() -> None:
-    for version, sums in releases.published().items():
-        assert releases.supported(version) == version
+    for version, sums in releases.published_checksums().items():
+        assert releases.require_supported(version) == version
         assert set(sums) == set(releases.ARCHITECTURES)
         assert all(len(digest) == 64 and int(digest, 16) for digest in sums.values())
 
@@ -186,13 +188,13 @@ def test_options_are_renamed_for_the_minor_version(
 def test_feature_gates_are_merged_and_duplicates_refused() -> None:
     gates = {"feature-gates": "LeaseCheckpoint=true"}
     switch = options.read("experimental-stop-grpc-service-on-defrag", True, "3.6")
-    assert options.merged(gates, switch) == {
+    assert options.merge(gates, switch) == {
         "feature-gates": "LeaseCheckpoint=true,StopGRPCServiceOnDefrag=true"
     }
     with pytest.raises(InvalidValue, match="the feature gate LeaseCheckpoint is set twice"):
-        options.merged(gates, options.read("experimental-enable-lease-checkpoint", False, "3.6"))
+        options.merge(gates, options.read("experimental-enable-lease-checkpoint", False, "3.6"))
     with pytest.raises(InvalidValue, match="it is the same option as corrupt-check-time"):
-        options.merged(
+        options.merge(
             options.read("corrupt-check-time", "1h", "3.7"),
             options.read("experimental-corrupt-check-time", "2h", "3.7"),
         )

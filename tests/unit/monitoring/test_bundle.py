@@ -153,7 +153,9 @@ def stack(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
             for monitored_cluster in clusters
         }
         outputs = json.loads(json.dumps({"monitoring": by_cluster, **others}))
-        monkeypatch.setattr("etcd_component.cli.commands.outputs.of_stack", lambda name: outputs)
+        monkeypatch.setattr(
+            "etcd_component.cli.commands.outputs.read_revealed", lambda name: outputs
+        )
 
     return offer
 

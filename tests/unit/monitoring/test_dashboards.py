@@ -227,7 +227,7 @@ def test_no_named_state_is_green_at_0():
     named = [panel for panel in panels() if panel.kind is not PanelKind.TABLE]
     named = [panel for panel in named if any(query.value_names for query in panel.queries)]
     assert named
-    assert [panel.title for panel in named if panel.colours.of(0) is Colour.OK] == []
+    assert [panel.title for panel in named if panel.colours.for_value(0) is Colour.OK] == []
 
 
 def test_graphs_of_grafana_have_neutral_colours_and_whole_counts() -> None:

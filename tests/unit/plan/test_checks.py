@@ -7,7 +7,7 @@ import pytest
 
 from etcd_component import InvalidInventory, Review
 from etcd_component.advice.remedy import Edit, Remedy, steps
-from etcd_component.advice.text import in_argument_terms
+from etcd_component.advice.text import render_for_arguments
 from etcd_component.inventory import Configuration
 from etcd_component.plan.checks import (
     BEFORE_CORRECTION,
@@ -15,7 +15,7 @@ from etcd_component.plan.checks import (
     OF_MACHINES,
     PREFLIGHT,
     CheckStage,
-    checked,
+    run_stages,
 )
 from etcd_component.plan.observations import Observations
 from etcd_component.plan.problem import Problem
@@ -24,9 +24,9 @@ from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster
 from tests.unit.helpers.source_code import called, sources, walk
 
-PROBLEM, LIST = f"{Problem.__module__}.Problem", f"{checked.__module__}.CHECKS"
+PROBLEM, LIST = f"{Problem.__module__}.Problem", f"{run_stages.__module__}.CHECKS"
 NOT_LISTED = {
-    "root_password.unchanged": "compares generated passwords, which only a resource's output has",
+    "root_password.unchanged_warning": "compares generated passwords, which only an output has",
     "reachability_problems.refuse_removal": "needs the servers' probes after the joins",
     "reachability_problems.warn_before_removal": "needs the servers' probes after the joins",
     "reachability_problems.warn_of_new_voters": "needs the servers' probes after the joins",
@@ -36,7 +36,7 @@ MAY_RAISE = {
     "preflight._review": "shows the refusals of the list",
     "cluster.EtcdCluster": "validates its arguments against those of the program's other clusters",
     "machines._ask": "cannot observe without OpenSSH's client",
-    "adoption._first": "cannot complete the cluster from its running members",
+    "adoption._inspect_new": "cannot complete the cluster from its running members",
     "adoption._refuse": "cannot complete the cluster from its running members",
     "restore_source.locate": "cannot complete the restore without its backup",
 }
@@ -121,7 +121,7 @@ def test_a_refusal_ends_the_stages_and_a_warning_does_not(monkeypatch):
     monkeypatch.setitem(CHECKS, CheckStage.PRECONDITION, [lambda _: [WARNING]])
     monkeypatch.setitem(CHECKS, CheckStage.EDIT, [lambda _: [REFUSAL]])
     monkeypatch.setitem(CHECKS, CheckStage.PREDICTION, [lambda _: pytest.fail("it ran")])
-    plan = checked(stack_plan_of(None, cluster(1)), *PREFLIGHT)
+    plan = run_stages(stack_plan_of(None, cluster(1)), *PREFLIGHT)
     assert (plan.refusals, plan.warnings) == ((REFUSAL,), (WARNING,))
 
 
@@ -134,7 +134,7 @@ def test_every_check_is_listed():
     "code",
     [
         "def _any(plan): yield Problem('', '')",
-        "def _any(plan): return [Problem.at('', found)]",
+        "def _any(plan): return [Problem.from_finding('', found)]",
         "def _any(plan) -> Iterator[Problem]: yield from other(plan)",
         "class _any:\n def __call__(self, plan): yield Problem('', '')",
         "_any = lambda plan: [Problem('', '')]",
@@ -280,4 +280,4 @@ def test_an_entry_refuses_with_its_remedy_as_the_fix(monkeypatch, is_preview):
     (error,) = raised.value.errors
     assert (error.fix, steps(error.fix)) == ("set etcd_lost: true", (LOST,))
     assert str(error) == str(REFUSAL) == "etcd-1: it is gone; set etcd_lost: true"
-    assert in_argument_terms(str(REFUSAL)).endswith("set `lost=True`")
+    assert render_for_arguments(str(REFUSAL)).endswith("set `lost=True`")

@@ -5,11 +5,11 @@ from dataclasses import replace
 import pytest
 
 from etcd_component import InvalidInventory, ssh
-from etcd_component.advice.text import in_argument_terms
+from etcd_component.advice.text import render_for_arguments
 from etcd_component.model import releases
 from etcd_component.observe.connections import refused_logins
 from etcd_component.observe.nodes import machines
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.plan.observations import SilentPort
 from etcd_component.ssh import client
 from etcd_component.ssh.connections.probe import Answer
@@ -45,7 +45,7 @@ def without_answers(monkeypatch):
 
     def warnings(plan):
         tried = refused_logins.observe(plan, plan.configuration.nodes)
-        return checked(tried, CheckStage.MACHINES, CheckStage.LOGINS).warnings
+        return run_stages(tried, CheckStage.MACHINES, CheckStage.LOGINS).warnings
 
     return warnings
 
@@ -55,7 +55,7 @@ def advice(read, context):
     def warnings(previous=NEW, *, is_preview=True, **variables):
         (model,), _ = read(inventory(**variables), context=replace(context, previous=previous))
         plan = in_run(stack_plan_of(previous, model), is_preview=is_preview)
-        return checked(plan, CheckStage.ADVICE).warnings
+        return run_stages(plan, CheckStage.ADVICE).warnings
 
     return warnings
 
@@ -70,7 +70,7 @@ def test_a_missing_key_and_unknown_host_keys_are_two_errors(read, context, tmp_p
     assert "the host key of 10.10.10.10 port 22" in of_host_keys
     for error in (of_key, of_host_keys):
         assert error.endswith("(likewise for 10.10.10.11 and 10.10.10.12)")
-        assert "etcd:ssh" not in in_argument_terms(error)
+        assert "etcd:ssh" not in render_for_arguments(error)
 
 
 def test_new_nodes_without_an_answer_get_one_warning(without_answers):
@@ -96,7 +96,7 @@ def test_nodes_that_may_still_boot_get_one_warning(without_answers, read, contex
     plan = preview_of(NEW, model)
     answers = {
         each: Answer(each.node.login, problem=quoted(no_route(each.node.login), each.node.address))
-        for each in machines.to_ask(plan)
+        for each in machines.list_to_ask(plan)
     }
     (warning,) = without_answers(having_seen(plan, machines=answers))
     assert str(warning).startswith("etcd-1, etcd-2 and etcd-3 are not ready yet (")

@@ -56,7 +56,7 @@ def each_operation(test):
 
 def preview(previous, model):
     plan = stack_plan_of(previous, model, now=NOW)
-    leaving = [*removals.leaving(stack_of(previous), plan.clusters)]
+    leaving = [*removals.describe_leaving(stack_of(previous), plan.clusters)]
     return summarize(plan, leaving).text
 
 
@@ -109,8 +109,8 @@ def test_the_reverted_edit_goes_on_unless_it_would_lose_something(start, operati
 def test_a_member_moves_in_half_an_upgrade_only_once_another_has_the_version():
     model, points, _ = update("created", Operation.UPGRADE)
     moved = EDITS[Operation.MOVE](model)
-    assert [*conflicts.must_wait(plan_of(points["after etcd-3-config"], moved))] != []
-    assert [*conflicts.must_wait(plan_of(points["after etcd-1-rollout"], moved))] == []
+    assert [*conflicts.refuse_conflicts(plan_of(points["after etcd-3-config"], moved))] != []
+    assert [*conflicts.refuse_conflicts(plan_of(points["after etcd-1-rollout"], moved))] == []
 
 
 def test_the_preview_says_that_a_reverted_restore_is_given_up():
@@ -131,12 +131,12 @@ def test_each_other_edit_goes_on_or_waits_with_advice_that_works(start, operatio
     waiting = set()
     for asked, edit in (EDITS | RECOVERIES).items():
         for point, state in points.items():
-            for problem in conflicts.must_wait(plan_of(state, edited(model, edit))):
+            for problem in conflicts.refuse_conflicts(plan_of(state, edited(model, edit))):
                 waiting.add(asked)
                 assert steps(problem.remedy), (point, asked)
             assert preview(state, edited(model, edit))
         # The advice: the same update again, which goes on, and then this edit.
-        assert [*conflicts.must_wait(plan_of(finished, edited(model, edit)))] == [], asked
+        assert [*conflicts.refuse_conflicts(plan_of(finished, edited(model, edit)))] == [], asked
     assert waiting == REFUSED.get(operation, set())
 
 

@@ -46,7 +46,7 @@ def bindings(name, function):
 
 
 def without_code(trees):
-    """Return the places of such problems. `Problem.at` has the code of the finding."""
+    """Return the places of such problems. `Problem.from_finding` has the code of the finding."""
     declared = declared_as_coded(trees.values())
     return [
         f"{path}:{node.lineno}"

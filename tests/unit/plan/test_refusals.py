@@ -10,7 +10,7 @@ import pytest
 from etcd_component.model import Cluster
 from etcd_component.plan import conflicts
 from etcd_component.plan.checks import CheckStage
-from etcd_component.plan.members.learners import no_room_to_join
+from etcd_component.plan.members.learners import refuse_join_over_limit
 from etcd_component.plan.problem import Problem
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state import last_update
@@ -78,7 +78,7 @@ def test_an_instance_cannot_join_during_a_change_of_version() -> None:
     (refusals,) = refusals_of(before, with_instance(cluster(2, version="3.7.1"), 2, learner=True))
     assert refusals == Code("version-change-unsupported", desired="3.7.1")
     assert refusals == Code("version-change-with-learner")
-    (found,) = conflicts.must_wait(plan_of(after("3.6.14", 1), cluster(2, version="3.7.1")))
+    (found,) = conflicts.refuse_conflicts(plan_of(after("3.6.14", 1), cluster(2, version="3.7.1")))
     assert found == Code("operation-denied", names="etcd-2", operation=Operation.GROW)
     assert found.text == "etcd-2 cannot join while the same update begins the upgrade"
     assert refusals_of(after("3.6.14", 1), cluster(2, version="3.6.16")) == []
@@ -168,7 +168,7 @@ def test_a_new_member_is_refused_until_the_learner_is_promoted(
         return dataclasses.replace(model, instances=instances)
 
     before = state_after(recorded(model_of((1, 2), learner=True)))
-    errors = [*no_room_to_join(plan_of(before, model_of(numbers, learner=not promoted)))]
+    errors = [*refuse_join_over_limit(plan_of(before, model_of(numbers, learner=not promoted)))]
     assert errors == [Code("too-many-learners", joining="etcd-3", learners="etcd-2")] * refused
 
 
@@ -180,11 +180,11 @@ def test_a_half_done_join_lets_no_further_member_into_a_change_of_version(change
     before = recorded(cluster(2, version="3.6.14"))
     joining = record_of(state_after(before, without=lambda each: each.name in unjoined))
     assert joining.under_way == {Operation.GROW}
-    assert not [*conflicts.must_wait(plan_of(joining, cluster(3, version="3.6.14")))]
-    (found,) = conflicts.must_wait(plan_of(joining, cluster(3, version=version)))
+    assert not [*conflicts.refuse_conflicts(plan_of(joining, cluster(3, version="3.6.14")))]
+    (found,) = conflicts.refuse_conflicts(plan_of(joining, cluster(3, version=version)))
     assert found == Code("version-during-join")
 
     both = dataclasses.replace(joining, under_way=joining.under_way | {change})
-    (found,) = conflicts.must_wait(plan_of(both, cluster(3, version=version)))
+    (found,) = conflicts.refuse_conflicts(plan_of(both, cluster(3, version=version)))
     assert found.text == f"etcd-3 cannot join while the {change.noun} has not finished"
-    assert not [*conflicts.must_wait(plan_of(both, cluster(2, version=version)))]
+    assert not [*conflicts.refuse_conflicts(plan_of(both, cluster(2, version=version)))]

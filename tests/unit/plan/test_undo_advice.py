@@ -3,7 +3,7 @@
 import pytest
 
 from etcd_component.advice.remedy import UP, Action, steps
-from etcd_component.advice.text import in_argument_terms
+from etcd_component.advice.text import render_for_arguments
 from etcd_component.plan import conflicts
 from etcd_component.shared.operations.operations import Operation
 from tests.unit.helpers.model.models import grow, host, setting
@@ -16,7 +16,7 @@ KEEP_LOST = "keep etcd_lost: true on etcd-1"
 
 
 def advice(state, model):
-    return [str(each.remedy) for each in conflicts.must_wait(plan_of(state, model))]
+    return [str(each.remedy) for each in conflicts.refuse_conflicts(plan_of(state, model))]
 
 
 @pytest.mark.parametrize("change", [Operation.UPGRADE, Operation.DOWNGRADE])
@@ -29,7 +29,7 @@ def test_only_the_line_of_a_replacement_waits_for_a_change_of_the_version(change
         "undo only the edit that adds etcd-5 (delete its line; keep etcd_lost: true on etcd-3), run"
         f" `pulumi up`, and then repeat it [rule: join-during-{change.value}]"
     )
-    assert "(delete its node; keep `lost=True` on etcd-3" in in_argument_terms(refusal.remedy)
+    assert "(delete its node; keep `lost=True` on etcd-3" in render_for_arguments(refusal.remedy)
     undo, then = steps(refusal.remedy)
     assert (undo.action, then) == (Action.UNDO_EDIT, UP)
     assert not refused(state, lost)

@@ -9,7 +9,7 @@ from etcd_component import EtcdCluster, EtcdClusterArgs, InvalidInventory, NodeA
 from etcd_component.cli.commands import destroy
 from etcd_component.observe.existing_etcd import adoption as inspecting
 from etcd_component.plan.adoption.adopted_cluster import from_inspection
-from etcd_component.preview.removals import leaving
+from etcd_component.preview.removals import describe_leaving
 from etcd_component.shared.adoption.found import Access, Installed
 from etcd_component.shared.backups.backup_names import stack_of
 from etcd_component.shared.operations.operations import Operation
@@ -19,7 +19,7 @@ from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired
 from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.output import formats
-from etcd_component.status.output.update_summary import done
+from etcd_component.status.output.update_summary import build
 from etcd_component.status.results import Observation
 from etcd_component.testing import EtcdMocks
 from tests.unit.helpers.plan.plans import plan_of
@@ -263,7 +263,7 @@ def test_summary_says_who_was_taken_over(site):
         f"etcd-{seq}-member": 'result v1: {"member": "running"}\nruns [etcd-node join done]'
         for seq in (1, 2, 3)
     }
-    assert done(plan_of(NEW, site.review()), outputs) == (
+    assert build(plan_of(NEW, site.review()), outputs) == (
         "Done in cluster etcd: etcd-1, etcd-2 and etcd-3 were taken over."
     )
 
@@ -310,20 +310,22 @@ def test_the_id_may_be_corrected_until_a_node_is_claimed(site):
 
 def test_a_destroy_keeps_the_data_until_it_has_finished(site):
     site.up(without=AFTER_FIRST_MEMBER)
-    (sentence,) = leaving(stack_record(site.previous))
+    (sentence,) = describe_leaving(stack_record(site.previous))
     assert "are handed back, and keep running with their data" in sentence
-    assert "hand-back" in destroy.by_hand(stack_record(site.previous), "etcd-2", address(2))
+    assert "hand-back" in destroy.describe_manual_uninstall(
+        stack_record(site.previous), "etcd-2", address(2)
+    )
     # From here on, any node may have been told, whatever the state has recorded.
     site.up(without=LAST_STEPS[:3])
-    assert "is deleted" in next(leaving(stack_record(site.previous)))
+    assert "is deleted" in next(describe_leaving(stack_record(site.previous)))
 
 
 def test_a_destroy_does_not_threaten_the_data_of_members_that_were_handed_back(site):
     site.up()
     assert "members that were handed back keep running" in next(
-        leaving(stack_record(site.previous))
+        describe_leaving(stack_record(site.previous))
     )
-    gone, removed = leaving(
+    gone, removed = describe_leaving(
         stack_record(site.previous), (), {"etcd-1": True, "etcd-2": True, "etcd-3": False}
     )
     assert gone.endswith("from the state only; they keep running with their data")

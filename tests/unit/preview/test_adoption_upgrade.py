@@ -27,7 +27,7 @@ def test_an_upgrade_must_be_named_and_the_proposed_one_is_accepted(site, version
     site.nodes = {host: (found,) for host, found in members.items()}
     upgrade = f"upgrades etcd from {min(versions)} to {proposed}"
     assert describe(members).vars["etcd_version"] == proposed
-    assert upgrade in running_release.note(members.values())
+    assert upgrade in running_release.upgrade_note(members.values())
     for wrong in (None, "3.6.13", "3.7.3"):
         refusal = site.refusal(etcd_version=wrong)
         assert refusal.count("set etcd_version") == 1

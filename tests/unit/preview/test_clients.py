@@ -6,8 +6,8 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.advice import clients as table
-from etcd_component.advice.text import in_argument_terms
-from etcd_component.cli.terminal import wrapped
+from etcd_component.advice.text import render_for_arguments
+from etcd_component.cli.terminal import wrap_line
 from etcd_component.model import Backup, Client, Permission, Restore, Role, User
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.rbac import NO_KEYS
@@ -168,10 +168,12 @@ def test_every_row_is_in_the_table_and_has_an_edit():
 
 def test_a_terminal_wraps_the_steps_but_not_the_command():
     (notice,) = found(used(), with_all(used(), client_port=2389))
-    lines = [part for line in notice.text.splitlines() for part in wrapped(line, 120).splitlines()]
+    lines = [
+        part for line in notice.text.splitlines() for part in wrap_line(line, 120).splitlines()
+    ]
     assert max(map(len, lines)) <= 120 < max(map(len, notice.text.splitlines()))
     assert "etcd-cluster client" in lines[-1]
-    assert wrapped(lines[-1], 20) == lines[-1]
+    assert wrap_line(lines[-1], 20) == lines[-1]
 
 
 def test_an_update_repeats_the_steps_before_it_only_for_patronis_sake():
@@ -208,8 +210,8 @@ def test_the_edit_that_ends_open_watches_is_named_in_both_vocabularies(is_previe
     text = found(*edit, is_preview=is_preview)[-1].text
     assert "until the members restart" in text
     assert text.endswith("That edit is etcd_snapshot_count: 501.")
-    assert "snapshot_count=501" in in_argument_terms(text)
-    assert "etcd_snapshot_count" not in in_argument_terms(text)
+    assert "snapshot_count=501" in render_for_arguments(text)
+    assert "etcd_snapshot_count" not in render_for_arguments(text)
 
 
 @pytest.mark.parametrize(

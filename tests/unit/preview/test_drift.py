@@ -420,7 +420,7 @@ def test_a_peer_whose_probe_was_late_is_tried_last(outcomes, way, node_answers, 
     for member, outcome in zip((first, third), outcomes, strict=True):
         node_answers[member.name] = partial(with_link_to_second, member, outcome)
     observer = drift.DriftObserver([cluster(3)], from_export({"deployment": state}))
-    assert observer._way_to("etcd-2", desired.read(state, "test")[0]) == way
+    assert observer._find_relay_node("etcd-2", desired.read(state, "test")[0]) == way
     observer.clean_up()
 
 

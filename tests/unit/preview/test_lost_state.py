@@ -3,7 +3,7 @@
 import pytest
 
 from etcd_component.model import Cluster, Instance, Login, Node, Settings
-from etcd_component.preview.changes.adoption import former_stack
+from etcd_component.preview.changes.adoption import describe_takeover
 from etcd_component.shared.adoption.found import ACCEPTED, Access, Found, Installed
 
 OURS = Installed("etcd", "etcd-1", "a")
@@ -13,7 +13,9 @@ def lines(size, access, installed=OURS):
     node = Node("10.0.0.1", Login("10.0.0.1", 22, "root", False, None, None, True, None))
     instances = (Instance("etcd", seq, node, False, "/d", 1, 2) for seq in range(1, size + 1))
     cluster = Cluster("etcd", tuple(instances), Settings("3.6.16", ""))
-    return list(former_stack(cluster, {"etcd-1": Found(1, access=access, installed=installed)}))
+    return list(
+        describe_takeover(cluster, {"etcd-1": Found(1, access=access, installed=installed)})
+    )
 
 
 @pytest.mark.parametrize(

@@ -11,11 +11,11 @@ from etcd_component.advice.remedy import Edit, steps
 from etcd_component.model import Backup, InvalidInventory, Restore
 from etcd_component.observe.restore.restore_progress import with_progress
 from etcd_component.observe.restore.restore_source import locate
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.preview.already_done import remark
 from etcd_component.preview.changes.summary import summarize
 from etcd_component.resources.engine.run import EngineRun
-from etcd_component.resources.review.reporter import Reporter, _up_to_date
+from etcd_component.resources.review.reporter import Reporter, _find_restarted_members
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
 from etcd_component.status.analysis import analyze
@@ -58,7 +58,9 @@ def restoring(monkeypatch, tmp_path):
         model = cluster(3, backup=Backup(), restore=wanted)
         model, behind = with_progress(plan_of(older(), model), tmp_path)
         plan = having_seen(stack_plan_of(older(), model), not_restored=behind)
-        Reporter(EngineRun()).problems(checked(plan, CheckStage.OBSERVED), CheckStage.OBSERVED)
+        Reporter(EngineRun()).show_problems(
+            run_stages(plan, CheckStage.OBSERVED), CheckStage.OBSERVED
+        )
         return model
 
     return ask
@@ -157,5 +159,5 @@ def test_a_resumed_upgrade_names_only_the_members_that_are_left(observation, upg
     previous = points["after etcd-3-config"]
     observer = SimpleNamespace(reports=lambda: [analyze(observation)])
     plan = stack_plan_of(previous, model)
-    text = summarize(plan, up_to_date=_up_to_date(plan, observer)).text
+    text = summarize(plan, up_to_date=_find_restarted_members(plan, observer)).text
     assert text.startswith(f"Cluster etcd: {expected}")

@@ -11,8 +11,8 @@ import pytest
 
 from etcd_component.cli.main import main
 from etcd_component.model import Cluster, resource_types
-from etcd_component.plan.members.removals import unsafe
-from etcd_component.preview.removals import leaving, safeguards
+from etcd_component.plan.members.removals import refuse_unsafe
+from etcd_component.preview.removals import announce_safeguards, describe_leaving
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.records.stack import StackRecord
 from tests.unit.cli import stacks
@@ -44,9 +44,9 @@ class Removals(NamedTuple):
 
 def removals(previous: LastUpdate, clusters: list[Cluster]) -> Removals:
     return Removals(
-        tuple(unsafe(stack_plan_of(previous, *clusters))),
-        tuple(leaving(stack_of(previous), stack_plan_of(previous, *clusters).clusters)),
-        tuple(safeguards(stack_of(previous), clusters)),
+        tuple(refuse_unsafe(stack_plan_of(previous, *clusters))),
+        tuple(describe_leaving(stack_of(previous), stack_plan_of(previous, *clusters).clusters)),
+        tuple(announce_safeguards(stack_of(previous), clusters)),
     )
 
 
@@ -104,21 +104,21 @@ def test_a_deleted_group_is_reported_as_a_destroyed_cluster(three: LastUpdate) -
             " a final snapshot stays in /var/backups/etcd/final on each node"
         ),
     )
-    assert tuple(leaving(stack_of(three))) == (
+    assert tuple(describe_leaving(stack_of(three))) == (
         (
             "cluster etcd is destroyed: etcd-1 (10.10.10.10), etcd-2 (10.10.10.11) and etcd-3"
             " (10.10.10.12) stop; their data in /data/etcd is deleted (etcd_rm_data);"
             " a final snapshot stays in /var/backups/etcd/final on each node"
         ),
     )
-    assert tuple(leaving(StackRecord())) == ()
+    assert tuple(describe_leaving(StackRecord())) == ()
 
 
 def test_different_data_directories_are_reported_with_their_nodes() -> None:
     model = etcd({1: 10, 2: 11})
     first, second = model.instances
     elsewhere = dataclasses.replace(first, data_dir="/srv/etcd")
-    (result,) = leaving(
+    (result,) = describe_leaving(
         stack_of(after_update_to(dataclasses.replace(model, instances=(elsewhere, second))))
     )
     assert "their data in /srv/etcd on 10.10.10.10 and /data/etcd on 10.10.10.11 is del" in result

@@ -3,9 +3,9 @@
 import pytest
 
 from etcd_component.model import Monitor, User, resource_types
-from etcd_component.plan.engine.retain_option import still_in_effect
+from etcd_component.plan.engine.retain_option import warn_if_still_in_effect
 from etcd_component.preview.changes import monitor
-from etcd_component.preview.removals import leaving
+from etcd_component.preview.removals import describe_leaving
 from etcd_component.state import reading
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.steps import REMOTE_COMMAND
@@ -37,7 +37,7 @@ def having(recording):
 @pytest.mark.parametrize("prefix", ["etcd", "etcd-3", "etcd-3-"])
 def test_a_retained_member_stays_a_voter_and_is_not_lost(having, prefix):
     previous = having(prefix)
-    (text,) = leaving(previous, [plan_of(previous, cluster(2))])
+    (text,) = describe_leaving(previous, [plan_of(previous, cluster(2))])
     assert "it STAYS IN cluster etcd, and keeps running with its data" in text
     assert "then has 3 voters and needs 2" in text
     assert "run `pulumi up` without retain_on_delete" in text
@@ -46,13 +46,13 @@ def test_a_retained_member_stays_a_voter_and_is_not_lost(having, prefix):
 
 def test_a_member_leaves_with_its_data_if_only_the_uninstall_is_retained(having):
     previous = having("etcd-3-node")
-    (text,) = leaving(previous, [plan_of(previous, cluster(2))])
+    (text,) = describe_leaving(previous, [plan_of(previous, cluster(2))])
     assert "leaves cluster etcd; its data in /data/etcd is kept" in text
     assert "deleted" not in text
 
 
 def test_a_retained_cluster_is_not_called_destroyed(having):
-    (text,) = leaving(having("etcd"))
+    (text,) = describe_leaving(having("etcd"))
     assert "they keep running with their data, and no final snapshot is taken" in text
     assert "destroyed" not in text
 
@@ -64,18 +64,24 @@ def test_a_retained_monitor_is_not_called_lost(having):
 
 def test_an_uninstall_that_depends_on_another_resource_says_so(having):
     previous = having("", deletedWith="urn:pulumi:test::etcd::cloud:Vm::vm")
-    for (text,) in (leaving(previous), monitor.changes(monitor_plan_of(previous, None))):
+    for (text,) in (describe_leaving(previous), monitor.changes(monitor_plan_of(previous, None))):
         assert "if Pulumi deletes vm too, as a destroy does, nothing is uninstalled" in text
 
 
 def test_a_retained_user_stays_in_effect(having, recording):
     names = {name for _, name in recording.resources if not name.startswith("etcd-3")}
-    assert not [*still_in_effect(in_run(stack_plan_of(having("etcd"), cluster(2)), commands=names))]
+    assert not [
+        *warn_if_still_in_effect(in_run(stack_plan_of(having("etcd"), cluster(2)), commands=names))
+    ]
     names.remove("etcd-user-bob")
-    (warning,) = still_in_effect(in_run(stack_plan_of(having("etcd"), cluster(2)), commands=names))
+    (warning,) = warn_if_still_in_effect(
+        in_run(stack_plan_of(having("etcd"), cluster(2)), commands=names)
+    )
     assert str(warning).startswith("cluster etcd: etcd-user-bob is removed from the state only")
     assert not [
-        *still_in_effect(in_run(stack_plan_of(having("monitor"), cluster(2)), commands=names))
+        *warn_if_still_in_effect(
+            in_run(stack_plan_of(having("monitor"), cluster(2)), commands=names)
+        )
     ]
 
 

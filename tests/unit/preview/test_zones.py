@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.model.errors import InvalidInventory
-from etcd_component.plan.settings.zones import weak_layout
+from etcd_component.plan.settings.zones import warn_of_weak_layout
 from etcd_component.preview.changes.summary import summarize
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.helpers.model.zoned import zoned
@@ -17,7 +17,7 @@ from tests.unit.helpers.state.exported import state_after
 
 def warnings(model, before=None, others=()):
     previous = state_after(recorded(before)) if before else LastUpdate()
-    return [*map(str, weak_layout(in_run(stack_plan_of(previous, model), declared=others)))]
+    return [*map(str, warn_of_weak_layout(in_run(stack_plan_of(previous, model), declared=others)))]
 
 
 @pytest.mark.parametrize("parameter", ["etcd_zone", "etcd_leader_zone"])

@@ -66,7 +66,7 @@ def test_line_endings_of_the_checkout_do_not_matter(tmp_path: Path) -> None:
         (tmp_path / name / "agent").mkdir(parents=True)
         (tmp_path / name / "agent/one.py").write_bytes(end.join([b"one = 1", b"two = 2", b""]))
     (tmp_path / "unix/agent/.#one.py").symlink_to("somebody@somewhere.1234")
-    assert agent_file.packed(tmp_path / "unix") == agent_file.packed(tmp_path / "windows")
+    assert agent_file.pack(tmp_path / "unix") == agent_file.pack(tmp_path / "windows")
 
 
 def test_the_agent_is_written_to_a_directory_that_git_ignores(

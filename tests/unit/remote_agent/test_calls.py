@@ -36,7 +36,7 @@ from tests.unit.helpers.program.recording import cluster, recorded
 
 CLUSTER = cluster(2, backup=Backup())
 FIRST, SECOND = CLUSTER.instances
-LOGIN, AGENT = FIRST.node.login, Agent.of(FIRST, "ours")
+LOGIN, AGENT = FIRST.node.login, Agent.from_instance(FIRST, "ours")
 PLAN = SimpleNamespace(cluster=CLUSTER, previous=SimpleNamespace(owner="ours"), joining=())
 ACCESS, MEMBERS = HeldAccess(PLAN, "ours", ""), Members(CLUSTER, "ours", "")
 RESTORE = Restore(1, backup="latest")
@@ -49,7 +49,7 @@ def ssh(monkeypatch):
     """Each login runs a forced command that succeeds."""
     session = Mock(return_value=client.SshSession(0, "Welcome\n", ""))
     monkeypatch.setattr(client, "prepare", lambda login, at, **_: client.SshClient(at, login))
-    monkeypatch.setattr(client, "session", session)
+    monkeypatch.setattr(client, "run_session", session)
     return session
 
 
@@ -96,7 +96,7 @@ def test_an_answer_has_the_document_apart_from_the_messages(ssh):
     assert ssh.call_args.args[1].endswith(" endpoint --cluster etcd --name etcd-1 --owner ours")
     assert (answer.document, answer.output) == ({"serving": 5}, "Welcome" + PROOF)
     with pytest.raises(CallError, match="unexpected output"):
-        answer.decoded(Endpoint)
+        answer.decode(Endpoint)
 
 
 @pytest.mark.parametrize("error", [InspectionError("no luck"), OSError(8, "no luck")])
@@ -107,7 +107,7 @@ def test_a_failure_on_this_machine_is_the_same_kind_of_error(ssh, error):
 
 def test_the_reports_of_a_guest_count_although_the_connection_then_breaks(ssh):
     ssh.return_value = client.SshSession(255, json.dumps({"reports": [1]}), "")
-    assert calls.guest(LOGIN).document == {"reports": [1]}
+    assert calls.run_guest(LOGIN).document == {"reports": [1]}
 
 
 @pytest.mark.parametrize(
@@ -131,18 +131,20 @@ def test_a_visit_is_cut_short_only_if_the_guest_may_have_started(ssh, ending, is
 
 RAISING = {
     "backup-verify": lambda: backups._verify_on_a_voter(CLUSTER, [], Mock()),
-    "backups": lambda: backups._files_through_a_voter(CLUSTER, {}),
-    "leader's zone": lambda: leader_zone._place(CLUSTER, ["etcd-1", "etcd-2"], "ours", ""),
+    "backups": lambda: backups._list_files_through_voter(CLUSTER, {}),
+    "leader's zone": lambda: leader_zone._transfer_leader(
+        CLUSTER, ["etcd-1", "etcd-2"], "ours", ""
+    ),
     "outdated logins": lambda: ACCESS.outdated({"pg": "new"}),
     "interim users": lambda: ACCESS.admit_interim({"pg": "new"}),
     "new passwords": lambda: ACCESS.set_passwords({"pg": "new"}),
     "release": lambda: ACCESS.release(Hold((), (), ("1",)), {}),
-    "renewals": lambda: MEMBERS.renewals("etcd-2", {}),
+    "renewals": lambda: MEMBERS.watch_renewals("etcd-2", {}),
     "handshakes": lambda: MEMBERS.handshakes(["etcd-2"], ()),
 }
 REPORTING = {
     "backup": lambda: backups._take(CLUSTER),
-    "init": lambda: archive._failure(CLUSTER, FIRST),
+    "init": lambda: archive._download_problem(CLUSTER, FIRST),
     "preflight of a server": lambda: preflight._server_problem(LOGIN),
     "hold": lambda: hold._place(LOGIN, "etcd-node hold", Hold()),
     "restore-read": lambda: restore_readings.transfer([SECOND], FIRST, "ours", 1)[0],
@@ -153,10 +155,10 @@ REPORTING = {
 }
 ADVISING = {
     "endpoint": lambda: known_members.ask_members(PLAN, {"etcd-1": FIRST.node}),
-    "members": lambda: unreachable._members("ours", [FIRST]),
-    "restore-scopes": lambda: restore_scopes._ask(CLUSTER, RESTORE, FIRST, None),
-    "stored-scopes": lambda: stored_scopes._ask("etcd", (LOGIN, "/data")),
-    "uploads": lambda: uploads.trial(uploads.Upload(LOGIN, 1)) != UploadTrial(),
+    "members": lambda: unreachable._query_members("ours", [FIRST]),
+    "restore-scopes": lambda: restore_scopes._read_scopes(CLUSTER, RESTORE, FIRST, None),
+    "stored-scopes": lambda: stored_scopes._read_from_node("etcd", (LOGIN, "/data")),
+    "uploads": lambda: uploads.try_upload(uploads.Upload(LOGIN, 1)) != UploadTrial(),
 }
 
 

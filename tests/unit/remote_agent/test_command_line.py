@@ -14,7 +14,7 @@ from tests.unit.helpers.program.recording import Recording, cluster, record, rec
 def test_unprintable_characters_are_refused() -> None:
     for word in ("a\nb", "a\x00", "\x1b[0m", "a\r"):
         with pytest.raises(ValueError, match="unprintable"):
-            command_line.quoted(word)
+            command_line.quote(word)
 
 
 # ---- standard input
@@ -26,7 +26,7 @@ def test_first_commands_run_the_script_on_standard_input() -> None:
     assert inputs["create"].startswith("sudo -n sh -s -- claim ")
     assert inputs["update"].startswith("sudo -n sh -s -- claim ")
     assert inputs["delete"].startswith("sudo -n sh -s -- uninstall ")
-    assert inputs["stdin"] == command_line.start("etcd-node")
+    assert inputs["stdin"] == command_line.start_script("etcd-node")
 
 
 # ---- proof that the agent ran
@@ -39,22 +39,22 @@ def test_first_commands_run_the_script_on_standard_input() -> None:
         "\n",
         "This account is currently not available.\n",
         "sudo -n sh -s -- claim --cluster etcd\n",
-        command_line.start("etcd-node"),
+        command_line.start_script("etcd-node"),
         "it ran [etcd-node rollout done] and then something else\n",
-        command_line.log_in("etcd-node"),
-        command_line.if_present("etcd-1"),
-        command_line.if_claimed(),
+        command_line.login_script("etcd-node"),
+        command_line.if_present_script("etcd-1"),
+        command_line.if_claimed_script(),
         "[etcd-node rollout done]",
     ],
 )
 def test_output_without_the_last_line_of_the_agent_is_no_proof(stdout: str) -> None:
-    assert not command_line.proves(stdout)
+    assert not command_line.has_proof(stdout)
 
 
 def test_the_last_line_of_the_agent_is_proof() -> None:
-    assert command_line.proves("etcd-1: fit\netcd-1: fit [etcd-node claim done]\n")
-    assert command_line.proves("etcd-3 is removed [etcd-node remove-member done]")
-    assert command_line.proves("all 3 targets are scraped [etcd-monitor serve done]")
+    assert command_line.has_proof("etcd-1: fit\netcd-1: fit [etcd-node claim done]\n")
+    assert command_line.has_proof("etcd-3 is removed [etcd-node remove-member done]")
+    assert command_line.has_proof("all 3 targets are scraped [etcd-monitor serve done]")
 
 
 def test_a_run_without_proof_fails_and_stops_the_update() -> None:

@@ -37,7 +37,7 @@ def with_text(stdout, text):
 def test_a_step_keeps_its_proof_and_a_result_of_several_lines(text):
     result = Result(revoked=tuple(map(str, range(1000))), restarted=True)
     for stdout in with_text(f"ok\n{result.encode()}{PROOF}", text):
-        assert (command_line.proves(stdout), results.decode(stdout)) == (True, result)
+        assert (command_line.has_proof(stdout), results.decode(stdout)) == (True, result)
         shown = results.messages(stdout) + transcript.for_people(stdout.splitlines())
         assert "result v" not in "".join(shown)
 
@@ -64,7 +64,7 @@ def test_every_call_keeps_its_answer(monkeypatch, text):
 def test_a_state_with_such_text_has_the_same_record_and_repeats_no_step():
     clean, noisy = (export(recorded(cluster(1))) for _ in range(2))
     for resource in noisy["deployment"]["resources"]:
-        if command_line.proves(stdout := str(resource.get("outputs", {}).get("stdout"))):
+        if command_line.has_proof(stdout := str(resource.get("outputs", {}).get("stdout"))):
             resource["outputs"]["stdout"] = with_text(f"{stdout}\n", WARNING)[-1]
     assert clean != noisy
     states = [last_update.parse(each) for each in (clean, noisy)]
@@ -82,7 +82,7 @@ def test_short_scripts_keep_their_answers(monkeypatch, tmp_path):
         program.chmod(0o700)
     with_start_file(monkeypatch, f"PATH={tmp_path}:$PATH; trap 'echo 0' EXIT")
     monkeypatch.setattr(client, "prepare", lambda *_: NODE)
-    assert int(time.time()) <= clocks._time_on(NODE.login) <= time.time()
+    assert int(time.time()) <= clocks._read_time(NODE.login) <= time.time()
     assert kind_of(nodes.login_failure(NODE.login, NEVER)) is Kind.SUDO
     assert client.run_command(NODE, "sudo -n echo own", b"", NEVER)[1].startswith("own\n")
 

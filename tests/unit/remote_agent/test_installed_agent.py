@@ -37,7 +37,7 @@ AGENT = packed(ECHO)
 
 
 def install(path, agent):
-    path.write_bytes(install_program.installed(agent, sys.executable))
+    path.write_bytes(install_program.build_content(agent, sys.executable))
     path.chmod(0o755)
 
 
@@ -122,7 +122,7 @@ def test_a_large_file_arrives_whole_in_each_call(node):
 @pytest.mark.usefixtures("node")
 @pytest.mark.parametrize(("stdin", "status"), [(b"", 1), (b"\n", 7)])
 def test_only_the_checked_bytes_run_and_only_after_input(stdin, status):
-    argv = ["sh", "-c", command_line.loaded(["7"])[0]]
+    argv = ["sh", "-c", command_line.with_loader(["7"])[0]]
     with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         assert process.stdout.readline() == b"etcd-offer-declined\n"
         install(paths.PROGRAM, packed("print('other')"))

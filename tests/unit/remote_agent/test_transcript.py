@@ -67,4 +67,4 @@ def test_progress_is_dropped_with_its_details(capsys, monkeypatch):
     [("a-1: b", ""), ("a-2 was removed", ""), ("a-3 is down", "a-2: "), ("disk-1: full", "a-2: ")],
 )
 def test_a_line_has_one_origin(line, origin):
-    assert transcript.of_step("a-2-lost", line) == origin + line
+    assert transcript.prefix_subject("a-2-lost", line) == origin + line

@@ -30,7 +30,7 @@ def test_a_crl_may_be_empty() -> None:
         serialization.PrivateFormat.TraditionalOpenSSL,
         serialization.NoEncryption(),
     ).decode()
-    assert not list(x509.load_der_x509_crl(crl.signed(pem_of(authority), private, ())))
+    assert not list(x509.load_der_x509_crl(crl.sign(pem_of(authority), private, ())))
 
 
 @pytest.mark.parametrize("kind", KEYS)
@@ -44,9 +44,9 @@ def test_the_same_ca_and_serials_give_the_same_bytes(kind: str, tmp_path: Path) 
         serialization.NoEncryption(),
     ).decode()
 
-    listed = crl.signed(pem_of(authority), private, SERIALS)
-    assert crl.signed(pem_of(authority), private, reversed(SERIALS * 2)) == listed
-    assert crl.signed(pem_of(authority), private, SERIALS[1:]) != listed
+    listed = crl.sign(pem_of(authority), private, SERIALS)
+    assert crl.sign(pem_of(authority), private, reversed(SERIALS * 2)) == listed
+    assert crl.sign(pem_of(authority), private, SERIALS[1:]) != listed
 
     parsed = x509.load_der_x509_crl(listed)
     assert {entry.serial_number for entry in parsed} == set(SERIALS)

@@ -10,7 +10,7 @@ from etcd_component.model import Client, Monitor, Permission
 from etcd_component.monitoring import units
 from etcd_component.render.client_files import ClientBundle, config_files
 from etcd_component.render.configuration import etcd_config
-from etcd_component.shared.protocol.sections import join_sections, sections
+from etcd_component.shared.protocol.sections import join_sections, split_sections
 from tests.unit.helpers.program.recording import cluster, node
 
 ODD = ["no", "010", "1e3", "2024-01-02", "null", "a: b #c", "'\"\\", "$(id) `id` ${A}", "é !*&%i"]
@@ -25,7 +25,7 @@ def test_a_name_that_go_would_read_as_another_type_is_quoted(name):
 @pytest.mark.parametrize("text", [*ODD, "a\n--- unit\nb", "a\n\n---\nname: b"])
 def test_an_option_stays_one_value_of_the_configuration(text):
     model = cluster(options={"cors": text})
-    received = sections(join_sections({"etcd.yml": etcd_config(model, model.instances[0])}))
+    received = split_sections(join_sections({"etcd.yml": etcd_config(model, model.instances[0])}))
     assert yaml.safe_load(received.pop("etcd.yml"))["cors"] == text
     assert not received
 
@@ -52,5 +52,5 @@ def test_a_password_and_a_prefix_reach_clients_unchanged(text):
     ],
 )
 def test_a_url_is_one_word_for_systemd(path, word):
-    unit = units.alerts(Monitor(node("10.10.10.20"), alertmanagers=(f"http://h/{path}",)))
+    unit = units.alerts_unit(Monitor(node("10.10.10.20"), alertmanagers=(f"http://h/{path}",)))
     assert f"  {word}\nExecReload=" in unit

@@ -5,7 +5,7 @@ import pytest
 from etcd_component.advice.text import Text
 from etcd_component.model.login import Login, Transport
 from etcd_component.ssh.diagnosis.command_failures import failure_reason
-from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merged, quoted
+from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures, quoted
 from etcd_component.ssh.settings import route
 
 LIKEWISE = [("a, b", " (likewise on 10.0.0.2)")]
@@ -23,7 +23,7 @@ APART = [("a", ""), ("b", "")]
     ],
 )
 def test_quotations_are_merged_in_the_words_of_the_first(first, second, expected):
-    found = merged(
+    found = merge_failures(
         [
             MachineFailure("a", "10.0.0.1", quoted(first, "10.0.0.1")),
             MachineFailure("b", "10.0.0.2", quoted(second, "10.0.0.2")),
@@ -35,7 +35,9 @@ def test_quotations_are_merged_in_the_words_of_the_first(first, second, expected
 
 def groups(message_for):
     hosts = {"a": "10.0.0.1", "b": "10.0.0.2"}
-    found = merged(MachineFailure(name, host, message_for(host)) for name, host in hosts.items())
+    found = merge_failures(
+        MachineFailure(name, host, message_for(host)) for name, host in hosts.items()
+    )
     return [(each.place, each.likewise) for each in found]
 
 
@@ -76,7 +78,7 @@ def test_all_machines_may_quote_the_first():
     ],
 )
 def test_each_failed_login_has_its_machine_as_a_value(transport, status, log, monkeypatch):
-    monkeypatch.setattr(route, "effective", lambda login: login)
+    monkeypatch.setattr(route, "effective_login", lambda login: login)
     if status == 255 and transport is Transport.OPENSSH:
         log += "\netcd-ssh: no login as admin@HOST port 22"
 

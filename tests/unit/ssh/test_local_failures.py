@@ -52,7 +52,7 @@ def test_too_many_open_files_are_no_failure_of_a_database_server(monkeypatch):
     monkeypatch.setattr("shutil.which", lambda name: name)
     monkeypatch.setattr(subprocess, "Popen", failing(errno.EMFILE))
     with pytest.raises(ReportedError, match="ulimit -n") as raised:
-        calls.guest(LOGIN)
+        calls.run_guest(LOGIN)
     assert not isinstance(raised.value, calls.CallError)
 
 
@@ -105,7 +105,7 @@ def test_a_destroy_skips_no_machine_because_ssh_is_missing(monkeypatch):
     monkeypatch.setenv("PATH", "")
     login = Login("127.0.0.1", 1, "root", transport=Transport.OPENSSH)
     with pytest.raises(ReportedError, match="Fix: install OpenSSH"):
-        destroy.unreachable([Uninstall("etcd-1", "urn", login)])
+        destroy.find_unreachable([Uninstall("etcd-1", "urn", login)])
 
 
 def test_a_preview_blames_no_node_if_the_disk_fills_during_its_check(monkeypatch):
@@ -125,14 +125,14 @@ def test_too_many_open_files_make_no_member_unreachable(monkeypatch, call):
     with pytest.raises(ReportedError, match="ulimit -n"):
         members.query_member("https://127.0.0.1:1", None)
     with pytest.raises(ReportedError, match="ulimit -n"):
-        scopes._attempt(None, ["x"], "https://127.0.0.1:1", None, Path())
+        scopes._open_session(None, ["x"], "https://127.0.0.1:1", None, Path())
 
 
 def test_too_many_open_files_hide_no_sign_of_life(monkeypatch):
     monkeypatch.setattr(socket, "create_connection", failing(errno.EMFILE))
     monkeypatch.setattr(socket, "socketpair", failing(errno.EMFILE))
     with pytest.raises(ReportedError, match="ulimit -n"):
-        signs_of_life._accepts("127.0.0.1", 1)
+        signs_of_life._accepts_connection("127.0.0.1", 1)
     with pytest.raises(ReportedError, match="ulimit -n"):
         relay.dial(None, "127.0.0.1", 1, 1)
 

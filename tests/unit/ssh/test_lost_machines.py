@@ -20,7 +20,7 @@ from tests.unit.helpers.program.recording import cluster, record
 
 def test_the_output_of_start_files_is_not_that_of_the_command(monkeypatch):
     with_start_file(monkeypatch, "printf Ahoy")
-    assert client.session(NODE, "echo {}", b"", 60) == client.SshSession(0, "{}\n", "", "Ahoy")
+    assert client.run_session(NODE, "echo {}", b"", 60) == client.SshSession(0, "{}\n", "", "Ahoy")
 
 
 @pytest.mark.parametrize(("before", "is_lost"), [("", True), ("exit 255", False)])
@@ -60,13 +60,15 @@ def test_errors_of_the_plugin(error, event):
 )
 def test_a_machine_has_gone_away_if_it_is_silent_or_has_booted(monkeypatch, answer, is_gone):
     monkeypatch.setattr(client, "run_once", lambda *_: answer)
-    assert logins.went_away(NODE.login, time.monotonic() - 100) is is_gone
+    assert logins.has_gone_away(NODE.login, time.monotonic() - 100) is is_gone
 
 
 def test_every_step_has_the_hook_that_explains_it(monkeypatch):
     asked = []
     monkeypatch.setattr(
-        lost_connections, "explained", lambda *step: asked.append(step) or pulumi.ResourceOptions()
+        lost_connections,
+        "explain_on_error",
+        lambda *step: asked.append(step) or pulumi.ResourceOptions(),
     )
     record(cluster(1))
     assert {("etcd-1-agent", "10.10.10.10", 22), ("etcd-1-member", "10.10.10.10", 22)} <= set(asked)
@@ -116,9 +118,9 @@ def test_a_timeout_after_the_login_names_what_was_slow(monkeypatch, line, starts
     late = subprocess.TimeoutExpired("ssh", 9, f"{client._STARTED}\n".encode() * starts)
     process = Mock(**{"communicate.side_effect": late})
     monkeypatch.setattr(client.SshClient, "start", lambda *_, **__: process)
-    monkeypatch.setattr(client, "end", Mock())
+    monkeypatch.setattr(client, "abort", Mock())
     with pytest.raises(StalledError) as raised:
-        client.session(NODE, line, b"", 9)
+        client.run_session(NODE, line, b"", 9)
     (reason,) = raised.value.args
     assert reason.problem == Code(code)
     assert ("name servers" in reason) is line.startswith("sudo")

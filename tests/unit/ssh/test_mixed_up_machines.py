@@ -21,7 +21,7 @@ def test_only_a_key_of_no_other_machine_may_be_accepted(offered, owner):
         f"The fingerprint for the ED25519 key sent by the remote host is\n{fingerprint(offered)}."
         "\nHost key verification failed."
     )
-    failed = failures.of_login(LOGIN, log)
+    failed = failures.diagnose_login(LOGIN, log)
     assert failed.answered_by == owner
     assert ("--host-key" in failed) is not bool(owner)
 

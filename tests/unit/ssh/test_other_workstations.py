@@ -33,7 +33,7 @@ def test_a_mangled_login_is_refused(user):
 @pytest.mark.parametrize("user", [r"CORP\jdoe", r"corp\tom", "jdoe@corp.example", "CORP+jdoe"])
 def test_a_login_of_a_domain_reaches_ssh(user):
     assert KEYS["sshBastion"](f"{user}@gate:2222").user == user
-    with client.prepared(Login("node", 22, KEYS["sshUser"](user))) as node:
+    with client.open_temporary(Login("node", 22, KEYS["sshUser"](user))) as node:
         printed, _ = node.start("", "-G", stdout=subprocess.PIPE).communicate()
     assert f"user {user}" in printed.decode().splitlines()
 
@@ -69,7 +69,7 @@ def test_hardware_keys_need_openssh(tmp_path):
 
 def test_a_server_with_only_an_rsa_host_key_needs_openssh():
     log = "Unable to negotiate: no matching host key type found. Their offer: rsa-sha2-512\n"
-    assert "set etcd:sshTransport: openssh" in failures.of_login(Login("n", 22, "root"), log)
+    assert "set etcd:sshTransport: openssh" in failures.diagnose_login(Login("n", 22, "root"), log)
 
 
 def test_the_scan_quotes_its_file_and_the_login_of_the_bastion():
@@ -81,5 +81,5 @@ def test_the_scan_quotes_its_file_and_the_login_of_the_bastion():
 
 def test_an_ssh_that_has_ended_is_reaped_although_it_cannot_be_killed(monkeypatch):
     monkeypatch.setattr(os, "killpg", Mock(side_effect=PermissionError))
-    client.end(process := subprocess.Popen(["true"]))
+    client.abort(process := subprocess.Popen(["true"]))
     assert process.returncode == 0

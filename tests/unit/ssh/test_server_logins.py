@@ -9,7 +9,7 @@ import pytest
 from etcd_component.model import Delivery, Login, Node, resource_types, stored_servers
 from etcd_component.ssh.connections import probe, server_logins
 from etcd_component.state import editing
-from etcd_component.state.values import as_secret, revealed
+from etcd_component.state.values import as_secret, reveal
 
 PINNED = Login("db", 22, "root", private_key="second", host_key="pinned", first_use=True)
 NEW = replace(
@@ -23,7 +23,7 @@ def settled(monkeypatch, tmp_path):
         monkeypatch.setattr(probe, "attempt", attempt := mock.Mock(side_effect=answers))
         monkeypatch.setattr(server_logins, "PAUSE_AFTER_DENIAL", 0)
         server, stop = Node("db", login), threading.Event()
-        found = server_logins.settled(server, known, tmp_path, stop, may_boot=may_boot)
+        found = server_logins.resolve_keys(server, known, tmp_path, stop, may_boot=may_boot)
         assert attempt.call_count == len(answers)
         return found
 
@@ -31,7 +31,7 @@ def settled(monkeypatch, tmp_path):
 
 
 def stored(server):
-    return stored_servers.encoded({"pg": Delivery((server,))})
+    return stored_servers.encode({"pg": Delivery((server,))})
 
 
 def test_a_known_login_needs_no_connection_and_only_its_key_is_stored(settled):
@@ -43,7 +43,7 @@ def test_a_known_login_needs_no_connection_and_only_its_key_is_stored(settled):
 
 def test_a_server_that_is_down_is_neither_trusted_nor_stored_with_a_key(settled):
     server = settled(NEW, probe.Answer(NEW, problem="timed out"), known=[replace(PINNED, host="b")])
-    (kept,) = stored_servers.decoded(stored(server))["pg"].servers
+    (kept,) = stored_servers.decode(stored(server))["pg"].servers
     assert "timed out" in kept.login.obstacle[0]
     assert kept.login.private_key is None
 
@@ -64,5 +64,5 @@ def test_a_host_key_is_replaced_in_the_record():
     deployment = {"resources": [{"type": resource_types.SERVERS, "urn": "", "outputs": outputs}]}
     assert not editing.replace_host_keys(deployment, {("other", 22): "new"})
     assert editing.replace_host_keys(deployment, {("db", 22): "new"})
-    (server,) = stored_servers.decoded(revealed(outputs["deliveries"]))["pg"].servers
+    (server,) = stored_servers.decode(reveal(outputs["deliveries"]))["pg"].servers
     assert server.login == replace(login, host_key="new")

@@ -16,7 +16,7 @@ from etcd_component.model.login import Login, SudoAttempt, Transport
 from etcd_component.observe.connections import logins, outdated_logins
 from etcd_component.observe.nodes import unreachable
 from etcd_component.observe.restore import restore_source
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.plan.observations import HostingMachine
 from etcd_component.ssh import launcher
 from etcd_component.ssh.connections.probe import Answer
@@ -93,7 +93,7 @@ def test_a_locked_account_is_no_matter_of_sudoers(given):
 def test_a_restore_names_the_password_and_no_other_backup():
     answers = [SimpleNamespace(failure=each) for each in ("", REFUSED)]
     with pytest.raises(InvalidValue, match="sudo on node has refused"):
-        restore_source._copies(None, MODEL, None, answers)
+        restore_source._find_copies(None, MODEL, None, answers)
 
 
 def test_a_new_project_gets_the_transport_that_takes_a_password(given):
@@ -109,7 +109,7 @@ def test_one_refusal_is_one_error_of_a_preview(is_given):
         for e in MODEL.instances
     }
     plan = having_seen(plan, refused_logins=dict.fromkeys(asking, REFUSED) if is_given else asking)
-    (problem,) = checked(plan, CheckStage.LOGINS).refusals
+    (problem,) = run_stages(plan, CheckStage.LOGINS).refusals
     assert (problem, problem.place) == (Code("ssh-login-fails"), "etcd-1, etcd-2")
 
 
@@ -121,8 +121,10 @@ def test_a_refused_password_is_neither_a_boot_nor_a_replaced_machine(is_new):
         ): Answer(LOGIN, problem=REFUSED.problem, remedy=REFUSED.remedy)
         for each in MODEL.instances
     }
-    assert not any(machine.delay(answer) for machine, answer in answers.items())
-    plan = checked(having_seen(stack_plan_of(None, MODEL), machines=answers), CheckStage.MACHINES)
+    assert not any(machine.reason_to_wait(answer) for machine, answer in answers.items())
+    plan = run_stages(
+        having_seen(stack_plan_of(None, MODEL), machines=answers), CheckStage.MACHINES
+    )
     (problem,) = *plan.refusals, *plan.warnings
     assert (problem, problem.is_warning) == (Code("machines-without-sudo"), not is_new)
 
@@ -141,12 +143,12 @@ def test_deletions_with_the_launcher_of_0_7_need_one_relogin(monkeypatch):
         plan = stack_plan_of(last_update.parse(state), MODEL)
         kept = steps_of(state).keys() - deleted
         plan = in_run(plan, commands=kept, has_sudo_password=has_password)
-        plan = having_seen(plan, outdated_logins=outdated_logins.of_deletions(plan))
-        plan = checked(plan, CheckStage.DELETIONS)
+        plan = having_seen(plan, outdated_logins=outdated_logins.find_for_deletions(plan))
+        plan = run_stages(plan, CheckStage.DELETIONS)
         return [*plan.refusals], [*plan.warnings]
 
     def attempts():
-        return {each.login.sudo_attempt for each in editing.uninstalls(state["deployment"])}
+        return {each.login.sudo_attempt for each in editing.list_uninstalls(state["deployment"])}
 
     monkeypatch.setattr(logins, "problem", problem)
     state = json.loads(json.dumps(updated(MODEL)).replace(json.dumps(launcher.script()), '"0.7"'))

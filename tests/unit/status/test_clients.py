@@ -99,7 +99,7 @@ def test_the_abbreviations_of_the_older_flag_keep_their_meaning():
 
     assert {parsed("--fail-on-postgres"[:end]) for end in range(3, 19)} == {(True, False)}
     assert (parsed(), parsed("--fail-on-c")) == ((False, False), (False, True))
-    assert "--fail," not in arguments.parser_of("status").format_help()
+    assert "--fail," not in arguments.command_parser("status").format_help()
 
 
 def test_a_rejected_patroni_counts_without_hosts(seen):

@@ -126,7 +126,7 @@ def test_an_interrupted_step_may_have_finished():
 )
 def test_only_a_refusal_stops_a_deletion(monkeypatch, name, stops):
     monkeypatch.setattr(logins, "problem", lambda _: reason(name))
-    assert kind_of(logins.outdated(LOGIN, [], [])) is (Kind.DENIED if stops else None)
+    assert kind_of(logins.explain_outdated(LOGIN, [], [])) is (Kind.DENIED if stops else None)
 
 
 @pytest.mark.parametrize(
@@ -161,9 +161,9 @@ def test_the_status_names_the_persons_port(well, configure):
 )
 def test_a_destroy_names_a_silent_machine_that_runs(configure, monkeypatch, capsys, name, is_named):
     configure("Port 2222")
-    monkeypatch.setattr(signs_of_life, "of_machine", lambda *_: "it answers")
+    monkeypatch.setattr(signs_of_life, "find_for_machine", lambda *_: "it answers")
     uninstall = Uninstall(urn="urn", owner="etcd-1", login=LOGIN)
-    destroy._say_what_runs(None, [uninstall], {"etcd-1": ("node", reason(name))})
+    destroy._report_running_machines(None, [uninstall], {"etcd-1": ("node", reason(name))})
     said = " ".join("".join(capsys.readouterr()).split())
     assert ("node runs (it answers)" in said, "any port 2222`" in said) == (is_named, is_named)
 

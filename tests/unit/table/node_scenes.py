@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from etcd_component.agent.decide.claiming import MachineUse, holding
+from etcd_component.agent.decide.claiming import MachineUse, decide_use
 from etcd_component.agent.defrag import at_start, usage
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.install import configure
@@ -51,7 +51,9 @@ def stop_at_the_gate(cell, _):
     )
     verdict = gate.decide(view, Op.DEFRAG if cell.asked is Op.DEFRAG else Op.RESTART)
     return (
-        verdict.decision.named(verdict.reason) if isinstance(verdict, gate.LacksVoter) else verdict
+        verdict.decision.append_rule(verdict.reason)
+        if isinstance(verdict, gate.LacksVoter)
+        else verdict
     )
 
 
@@ -68,7 +70,7 @@ def claim_with_a_slow_clock(*_):
 
 @ON_NODES.of([Trouble.LOST_STATE], Op.CLAIM)
 def claim_the_machine_of_another_stack(*_):
-    return holding(HERE, "etcd-1", OTHER, MachineUse.TAKES_PART)
+    return decide_use(HERE, "etcd-1", OTHER, MachineUse.TAKES_PART)
 
 
 @ON_NODES.of([Trouble.LOST_STATE, Trouble.NOSPACE_HISTORY], Op.ADOPTION)

@@ -31,7 +31,7 @@ from etcd_component.state.last_update import parse
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import nodes
 from etcd_component.status.results import ClusterView, Finding
-from etcd_component.status.triage.situation import admitted
+from etcd_component.status.triage.situation import replace_refused_advice
 from tests.unit.cli.fake_nodes import fake
 from tests.unit.cli.stacks import run, state_of
 from tests.unit.helpers.agent_calls import RefusedError
@@ -77,18 +77,20 @@ def make_both_edits(cell, _):
         and edit
         and other in EDITS
     ):
-        yield from conflicts.must_wait(plan_of(healthy(), edit(EDITS[other](operations.CREATED))))
+        yield from conflicts.refuse_conflicts(
+            plan_of(healthy(), edit(EDITS[other](operations.CREATED)))
+        )
     elif (start, other) in operations.BEGUN and (edit or cell.asked is Op.REVERT):
         begun, points, _ = operations.update(start, other)
         for each in points.values():
-            yield from conflicts.must_wait(
+            yield from conflicts.refuse_conflicts(
                 plan_of(each, edit(begun) if edit else operations.CREATED)
             )
 
 
 @SCENES.of([Op.PASSWORD_ROTATION], Op.REMOVE_ACCESS, stage=OperationStage.SAME_UPDATE)
 def remove_a_user_and_change_the_password(*_):
-    return conflicts.must_wait(
+    return conflicts.refuse_conflicts(
         plan_of(state_after(recorded(WITH_USER)), cluster(3, root_password_generation=2))
     )
 
@@ -103,7 +105,7 @@ def end_logins_and_add_a_ca(*_):
 @SCENES.of([Op.DESTROY], Op.REMOVE_ACCESS, *EDITS)
 def edit_after_half_a_destroy(cell, _):
     edit = EDITS.get(cell.asked, setting(users=()))
-    return conflicts.must_wait(
+    return conflicts.refuse_conflicts(
         plan_of(destroying.stopped_before(created(WITH_USER), "etcd-3-guard"), edit(WITH_USER))
     )
 
@@ -127,7 +129,9 @@ def edit_with_an_expired_ca(cell, _):
 def remove_in_the_first_update(cell, fixture):
     edit = {Op.SHRINK: shrink, Op.REMOVE_ACCESS: setting(users=())}.get(cell.asked)
     clusters = [edit(fixture("model"))] if edit else []
-    return from_0_1.early_removal(stack_plan_of(fixture("previous"), *clusters, monitor=MONITOR))
+    return from_0_1.refuse_early_removal(
+        stack_plan_of(fixture("previous"), *clusters, monitor=MONITOR)
+    )
 
 
 @SCENES.of([Op.HAND_BACK], *EDITS, stage=OperationStage.IRREVERSIBLE)
@@ -186,7 +190,9 @@ def test_the_status_withholds_advice_that_would_fail(cell):
         Remedy("{step}", step=ADVISED.get(cell.asked, UP)),
     )
     situation = Situation(under_way, seen - under_way, under_way)
-    (finding,) = admitted(ClusterView(None, (), situation=situation, findings=(advice,)))
+    (finding,) = replace_refused_advice(
+        ClusterView(None, (), situation=situation, findings=(advice,))
+    )
     assert f"by the rule {cell.row.name}, that cannot be fixed" in finding.message
 
 

@@ -64,10 +64,10 @@ def copy(source: Path, path: Path) -> None:
         return
     # The former user may own the directory, and replace the file with a link at any time.
     with os.fdopen(os.open(source, os.O_RDONLY | os.O_NOFOLLOW), "rb") as stream:
-        write_like(path, stream.read(), os.fstat(stream.fileno()))
+        write_with_owner(path, stream.read(), os.fstat(stream.fileno()))
 
 
-def write_like(path: Path, content: bytes, model: os.stat_result) -> None:
+def write_with_owner(path: Path, content: bytes, model: os.stat_result) -> None:
     """Replace a file, giving it the owner and mode in `model`. Raises OSError."""
     with files.replacing_among_others(path) as new:
         with open(new, "wb", closefd=False) as stream:
@@ -106,14 +106,14 @@ def note_etc_owner(owners: dict[str, list[int]]) -> None:
     files.atomic_write(FORMER_ETC_OWNER, json.dumps(noted))
 
 
-def noted_etc_owner() -> dict[str, list[int]]:
+def read_etc_owner() -> dict[str, list[int]]:
     """Return the owner that `note_etc_owner` saved; empty if none was saved."""
     return dict(json.loads(files.read_text(FORMER_ETC_OWNER) or "{}"))
 
 
 def reopen_etc() -> None:
     """Give /etc/etcd back to its noted owner, if there is one. Raises OSError."""
-    restore_owner(noted_etc_owner(), CONFIGURATIONS)
+    restore_owner(read_etc_owner(), CONFIGURATIONS)
     files.remove(FORMER_ETC_OWNER)
 
 

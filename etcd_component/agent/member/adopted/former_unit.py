@@ -21,7 +21,7 @@ from etcd_component.agent.etcd import wal
 from etcd_component.agent.member.adopted import former_files
 from etcd_component.agent.member.data import data_directory
 from etcd_component.agent.member.installation import config_file
-from etcd_component.agent.member.installation.drift import note_as_put
+from etcd_component.agent.member.installation.drift import record_checksums
 from etcd_component.agent.member.process import shutdown
 from etcd_component.agent.member.units import boot_drop_in, unit_pin
 from etcd_component.agent.runtime import markers, node_state
@@ -44,7 +44,7 @@ def runs_ours(paths: Paths) -> bool:
 
     The program alone is enough, because under the relay etcd reads a copy of the configuration.
     """
-    pid = systemd.known(paths.unit).main_pid
+    pid = systemd.show_or_refuse(paths.unit).main_pid
     words = files.read_text(Path(f"/proc/{pid}/cmdline")).split("\0")
     is_our_program = words[0] == str(paths.current / "bin" / "etcd")
     return is_our_program or f"--config-file={paths.configuration}" in words
@@ -59,7 +59,7 @@ def install_ours(instance: Instance, record: NodeAdoption) -> None:
     """Install our unit for the next start. The former etcd keeps running. Raises Refusal."""
     paths = instance.paths
     doing(f"installing {paths.unit}")
-    markers.note_adoption(paths, record.at(SWITCHING))
+    markers.note_adoption(paths, record.with_stage(SWITCHING))
     state = node_state.read(paths)
     config_file.write_joined(instance, state)
     config_file.compose(paths)
@@ -67,7 +67,7 @@ def install_ours(instance: Instance, record: NodeAdoption) -> None:
     unit_pin.write(paths, record.unit)
     files.atomic_write(paths.unit_file, files.read_text(paths.staged_unit))
     boot_drop_in.write(paths)
-    note_as_put(paths, "config", (paths.settings, paths.unit_file))
+    record_checksums(paths, "config", (paths.settings, paths.unit_file))
     systemd.require("daemon-reload")
     systemd.enable(paths.unit)
 
@@ -99,7 +99,7 @@ def put_back(instance: Instance, record: NodeAdoption) -> None:
     paths = instance.paths
     require_data(instance, node_state.read(paths))
     doing(f"putting the member back under {record.unit}")
-    markers.note_adoption(paths, record.at(RETURNING))
+    markers.note_adoption(paths, record.with_stage(RETURNING))
     is_former = runs_former(paths, record)
     if record.unit != paths.unit or not (is_former or _is_one_restart(paths, record)):
         _stop(paths.unit, instance)
@@ -115,12 +115,12 @@ def put_back(instance: Instance, record: NodeAdoption) -> None:
     markers.forget_start(paths)
     files.remove(paths.etc / "as-put.config")
     config_file.compose(paths)
-    markers.note_adoption(paths, record.at(CLAIMED))
+    markers.note_adoption(paths, record.with_stage(CLAIMED))
 
 
 def require_data(instance: Instance, state: NodeState) -> None:
     """Raise Refusal if the former unit would start without the member's data."""
-    if missing := mounts.missing_for_data(instance.data):
+    if missing := mounts.find_missing_for_data(instance.data):
         refuse(str(missing))
     if not instance.holds_member or state.has_left:
         refuse(
@@ -174,6 +174,6 @@ def _is_one_restart(paths: Paths, record: NodeAdoption) -> bool:
 
 
 def _stop(unit: str, instance: Instance) -> None:
-    if systemd.known(unit).main_pid:
+    if systemd.show_or_refuse(unit).main_pid:
         shutdown.begin("stop", unit, instance.data)
     systemd.stop(unit)

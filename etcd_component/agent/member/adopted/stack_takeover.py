@@ -14,8 +14,8 @@ from etcd_component.agent.runtime import claim_file, markers, own_data, restore_
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse, say
-from etcd_component.shared.restore.kept_data import replaced_by_restore
-from etcd_component.shared.values.parsing import captured
+from etcd_component.shared.restore.kept_data import restore_number_of
+from etcd_component.shared.values.parsing import first_group
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 def require_not_superseded(paths: Paths, state: NodeState, owner: str) -> None:
     """Raise Refusal if another stack has adopted the member from the stack `owner`."""
     is_former = owner in state.superseded
-    if is_former and claim_file.held(paths).owner != owner:
+    if is_former and claim_file.read_holder(paths).owner != owner:
         refuse(
             codes.Coded(
                 "stack-superseded",
@@ -44,7 +44,7 @@ def take_over(
 
     The counters become those of the inventory, so the adoption itself causes no rejoin or repair.
     """
-    former = claim_file.held(paths).owner
+    former = claim_file.read_holder(paths).owner
     if former != claim.owner:
         # If an earlier takeover never finished, keep its record: `give_back` must return the member
         # to the original stack.
@@ -71,11 +71,14 @@ def give_back(paths: Paths, state: NodeState) -> None:
         refuse(f"{paths.former_stack} is damaged, so the member stays with this stack")
     # Mark the data before the claim is put back, because a repeated run skips a member that the
     # former stack has claimed.
-    if owner := captured(r"^owner=(.*)$", state.former_stack.get(paths.claim.name, "")):
+    if owner := first_group(r"^owner=(.*)$", state.former_stack.get(paths.claim.name, "")):
         _mark_data(paths, state, owner=owner)
     markers.put_back_files_of_stack(paths, state.former_stack)
     markers.end_takeover(paths)
-    say(f"{claim_file.held(paths).name}: keeps running, and is given back to its former stack")
+    say(
+        f"{claim_file.read_holder(paths).name}: keeps running, and is given back to its"
+        " former stack"
+    )
 
 
 def _mark_data(paths: Paths, state: NodeState, **fields: str) -> None:
@@ -95,7 +98,7 @@ def finish(paths: Paths, state: NodeState) -> None:
     instance = Instance.load(paths)
     restore_progress.discard_scratch(instance)
     for path in own_data.directories(paths, instance.real):
-        if number := replaced_by_restore(path.name):
+        if number := restore_number_of(path.name):
             name = path.name.replace(restore_progress.label(number), restore_progress.label(0))
             own_data.record(paths, instance.real, path.with_name(name))
             files.move(path, path.with_name(name))

@@ -18,7 +18,7 @@ from etcd_component.etcd_api.versions import minor_of
 from etcd_component.shared.io import files
 from etcd_component.shared.members.next_start import DATA, DATABASE, StartObstacle
 from etcd_component.shared.restore import database_file
-from etcd_component.shared.values.parsing import as_number, captured
+from etcd_component.shared.values.parsing import as_number, first_group
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -51,14 +51,14 @@ def find_obstacles(member: Path, pid: int, version: str) -> Iterator[StartObstac
             return
     held = [*_open_files(pid)]
     problem = _log_fault(member / "wal", [each for each in held if ".wal" in each.name])
-    if not problem and minors.like(minor_of(version)).starts_from_snap_file:
+    if not problem and minors.record_or_newest(minor_of(version)).starts_from_snap_file:
         problem = _snapshot_fault(member)
     if problem:
         yield StartObstacle(DATA, problem)
-    yield from _of_database(member / "snap" / "db", held)
+    yield from _database_obstacles(member / "snap" / "db", held)
 
 
-def lost_database(data: Path, pid: int) -> Path | None:
+def find_lost_database(data: Path, pid: int) -> Path | None:
     """Return the /proc link to etcd's open database if the file `db` was deleted or replaced."""
     held = [each for each in _open_files(pid) if each.is_database]
     if any(each.is_at(data / "member/snap/db") for each in held):
@@ -74,7 +74,9 @@ def _open_files(pid: int) -> Iterator[_OpenFile]:
         # The descriptor may be closed meanwhile.
         with contextlib.suppress(OSError):
             if target.is_absolute():
-                position = captured(r"^pos:\s*(\d+)", (process / "fdinfo" / link.name).read_text())
+                position = first_group(
+                    r"^pos:\s*(\d+)", (process / "fdinfo" / link.name).read_text()
+                )
                 yield _OpenFile(target.name, link.stat(), as_number(position), link)
 
 
@@ -103,12 +105,12 @@ def _snapshot_fault(member: Path) -> str:
     """
     snapshots = wal.numbered_files(member / "snap", "snap")
     newest = max((index for index, path in snapshots if files.has_content(path)), default=0)
-    if wal.has_all_after(member, newest):
+    if wal.can_replay_from(member, newest):
         return ""
     return f"the newest .snap file in {member / 'snap'} is missing"
 
 
-def _of_database(path: Path, held: Sequence[_OpenFile]) -> Iterator[StartObstacle]:
+def _database_obstacles(path: Path, held: Sequence[_OpenFile]) -> Iterator[StartObstacle]:
     # No database is open at the end of a defragmentation, and two are open after a snapshot from
     # the leader.
     databases = [each for each in held if each.is_database]

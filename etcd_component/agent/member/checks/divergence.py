@@ -32,14 +32,14 @@ _HASHED_BYTES = 256 << 20
 """The largest database that is compared while it serves: a checksum reads all of it."""
 
 
-def log_if_failing(instance: Instance, state: NodeState, unit: UnitState) -> wal.Log:
+def read_log_if_failing(instance: Instance, state: NodeState, unit: UnitState) -> wal.Log:
     """Return the Raft log if the member is down or has just crashed, or else an empty log."""
     age = time.time() - state.started_at
     has_crashed = unit.restarts > 0 and age < _RECENT
-    return wal.log(instance.data) if has_crashed or not unit.is_active else wal.Log()
+    return wal.read_outline(instance.data) if has_crashed or not unit.is_active else wal.Log()
 
 
-def look_before_rejoin(instance: Instance) -> str:
+def find_evidence_before_rejoin(instance: Instance) -> str:
     """Return the evidence of `find_evidence`, and stop a member that fails to become ready.
 
     A member that is ahead of the cluster can crash any leader. Raises Refusal.
@@ -60,7 +60,7 @@ def look_before_rejoin(instance: Instance) -> str:
     systemd.stop(instance.paths.unit)
     for _ in attempts(_RECOVERY):
         peers = record.peers(instance)
-        if all(_of_quorum(client, peer, cluster_id, None).committed for peer in peers):
+        if all(_read_quorum_history(client, peer, cluster_id, None).committed for peer in peers):
             break
     return found or find_evidence(instance, unit)
 
@@ -68,21 +68,21 @@ def look_before_rejoin(instance: Instance) -> str:
 def find_evidence(instance: Instance, unit: UnitState, log: wal.Log | None = None) -> str:
     """Return evidence that the member holds writes which the others lost, or ""."""
     if unit.is_active:
-        return _against_majority(instance)
+        return _compare_with_majority(instance)
     cluster_id = wal.cluster_id(instance.data)
     if not cluster_id:
         return ""
     client = EtcdClient(instance.paths.pki, _SECONDS)
-    log = log or wal.log(instance.data)
+    log = log or wal.read_outline(instance.data)
     own = replace(client.history(instance.peer_url), committed=log.committed)
 
     def compare(peer: Peer) -> str:
-        return evidence(own, _of_quorum(client, peer, cluster_id, own.revision))
+        return evidence(own, _read_quorum_history(client, peer, cluster_id, own.revision))
 
     return next(filter(None, for_each(compare, record.peers(instance))), "")
 
 
-def _against_majority(instance: Instance) -> str:
+def _compare_with_majority(instance: Instance) -> str:
     """Return evidence that a ready member's data differs from that of a quorum, or "".
 
     Raft treats entries with the same term and index as equal, so a diverged member can be ready.
@@ -122,7 +122,7 @@ def _difference(instance: Instance, url: str, cluster_id: int) -> str:
     return evidence(replace(own, revision=common), replace(theirs, revision=common))
 
 
-def _of_quorum(
+def _read_quorum_history(
     client: EtcdClient, peer: Peer, cluster_id: int, revision: int | None
 ) -> DataHistory:
     """Return the peer's history; empty unless the peer is part of a quorum of this cluster."""

@@ -21,7 +21,7 @@ from etcd_component.shared.io import files
 from etcd_component.shared.machine.service import SERVICE_USER
 from etcd_component.shared.members.next_start import INSTALLATION, MACHINE, StartObstacle
 from etcd_component.shared.pki import certificates
-from etcd_component.shared.values.parsing import captured, value_in
+from etcd_component.shared.values.parsing import first_group, value_in
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -44,14 +44,14 @@ def find_obstacles(instance: Instance, pid: int, program: Path) -> Iterator[Star
         yield StartObstacle(
             INSTALLATION, f"the certificates and the key in {paths.pki} cannot be used"
         )
-    yield from _of_addresses(settings)
+    yield from _address_obstacles(settings)
     try:
         user = _user(pid)
     except KeyError:
         yield StartObstacle(INSTALLATION, f"the user or the group {SERVICE_USER} is missing")
         return
-    yield from _of_reading(instance, user, program, keys)
-    yield from _of_writing(instance.real, user)
+    yield from _read_obstacles(instance, user, program, keys)
+    yield from _write_obstacles(instance.real, user)
 
 
 def _is_whole(path: Path) -> bool:
@@ -64,18 +64,18 @@ def _user(pid: int) -> UnixUser:
 
     The supplementary groups are read from the process, because a lookup may wait for LDAP.
     """
-    groups = captured(r"^Groups:(.*)", files.read_text(host.PROC / str(pid) / "status")).split()
+    groups = first_group(r"^Groups:(.*)", files.read_text(host.PROC / str(pid) / "status")).split()
     uid, gid = pwd.getpwnam(SERVICE_USER).pw_uid, grp.getgrnam(SERVICE_USER).gr_gid
     return UnixUser(uid, gid, tuple(map(int, groups)))
 
 
-def _of_addresses(settings: str) -> Iterator[StartObstacle]:
+def _address_obstacles(settings: str) -> Iterator[StartObstacle]:
     """Yield an obstacle for each listen address that the machine lacks.
 
     A running etcd keeps its socket after the address is removed, but could not bind it again.
     """
     urls = ",".join(value_in(settings, f"listen-{side}-urls") for side in ("peer", "client"))
-    addresses = {tcp.plain(urlsplit(url).hostname or "") for url in urls.split(",")}
+    addresses = {tcp.normalize_address(urlsplit(url).hostname or "") for url in urls.split(",")}
     for address in filter(_is_gone, sorted(addresses - {""})):
         cure = f"give an interface the address {address} again"
         yield StartObstacle(MACHINE, f"its machine lacks the listen address {address}", cure)
@@ -90,24 +90,26 @@ def _is_gone(address: str) -> bool:
     return False
 
 
-def _of_reading(
+def _read_obstacles(
     instance: Instance, user: UnixUser, program: Path, keys: Sequence[Path]
 ) -> Iterator[StartObstacle]:
     configuration = instance.paths.configuration
     targets = (program, instance.paths.current.parent, configuration, instance.data, *keys)
-    ways = {Path(step) for target in targets for step in host.way_to(target)}
+    ways = {Path(step) for target in targets for step in host.iter_visited_paths(target)}
     directories = (path for path in sorted(ways - {instance.real}) if path.is_dir())
     for path in (*(each for each in directories if not each.is_symlink()), program):
         if permissions.denies(path, user, os.X_OK):
-            yield _denied("use", path, f"chmod a+x {quote(str(path))}")
+            yield _permission_obstacle("use", path, f"chmod a+x {quote(str(path))}")
     if permissions.denies(configuration, user, os.R_OK):
-        yield _denied("read", configuration, f"chmod a+r {quote(str(configuration))}")
+        yield _permission_obstacle("read", configuration, f"chmod a+r {quote(str(configuration))}")
     if closed := [path for path in keys if permissions.denies(path, user, os.R_OK)]:
         names = " ".join(quote(str(path)) for path in closed)
-        yield _denied("read", closed[0], f"chown {_OWNER} {names} && chmod u+r {names}")
+        yield _permission_obstacle(
+            "read", closed[0], f"chown {_OWNER} {names} && chmod u+r {names}"
+        )
 
 
-def _of_writing(data: Path, user: UnixUser) -> Iterator[StartObstacle]:
+def _write_obstacles(data: Path, user: UnixUser) -> Iterator[StartObstacle]:
     member = data / "member"
     log, snap = member / "wal", member / "snap"
     needs = {
@@ -121,13 +123,13 @@ def _of_writing(data: Path, user: UnixUser) -> Iterator[StartObstacle]:
         if data in closed:
             trees.append(quote(str(data)))
         lines = (f"chown {_OWNER} {tree} && chmod u+rwX {tree}" for tree in trees)
-        yield _denied("write", closed[0], " && ".join(lines))
+        yield _permission_obstacle("write", closed[0], " && ".join(lines))
     if locked := [path for path in needs if permissions.is_immutable(path)]:
         names = " ".join(quote(str(path)) for path in locked)
-        yield _denied("write", locked[0], f"chattr -ia {names}")
+        yield _permission_obstacle("write", locked[0], f"chattr -ia {names}")
 
 
-def _denied(verb: str, path: Path, command: str) -> StartObstacle:
+def _permission_obstacle(verb: str, path: Path, command: str) -> StartObstacle:
     return StartObstacle(
         MACHINE, f"the user {SERVICE_USER} may not {verb} {path}", f"run `{command}`"
     )

@@ -29,7 +29,7 @@ _PAUSES = (0, 0.2, 0.4)
 def find_obstacles(instance: Instance, version: str = "") -> list[StartObstacle]:
     """Return what would keep a running member from starting with `version`, or the linked one."""
     paths = instance.paths
-    pid = _serving(paths.unit)
+    pid = _ready_pid(paths.unit)
     if not pid:
         return []
     program = (VERSIONS / version if version else paths.current) / "bin" / "etcd"
@@ -39,7 +39,7 @@ def find_obstacles(instance: Instance, version: str = "") -> list[StartObstacle]
     ]
 
 
-def for_report(instance: Instance, state: NodeState) -> tuple[StartObstacle, ...]:
+def find_obstacles_for_status(instance: Instance, state: NodeState) -> tuple[StartObstacle, ...]:
     """Return the obstacles for `status`.
 
     Skip the check until an adoption has switched units: the unit may still be another tool's.
@@ -47,17 +47,19 @@ def for_report(instance: Instance, state: NodeState) -> tuple[StartObstacle, ...
     return () if state.awaits_switch else tuple(find_obstacles(instance))
 
 
-def in_data(instance: Instance, unit: str = "", version: str = "") -> list[StartObstacle]:
+def find_data_obstacles(
+    instance: Instance, unit: str = "", version: str = ""
+) -> list[StartObstacle]:
     """Return only the obstacles in the data. `unit` runs the member, if that is not our unit."""
     unit = unit or instance.paths.unit
-    pid = _serving(unit)
+    pid = _ready_pid(unit)
     return _persistent_obstacles(instance, unit, pid, version) if pid else []
 
 
-def lost_database(unit: str, data: Path) -> Path | None:
+def find_lost_database(unit: str, data: Path) -> Path | None:
     """Return the /proc link to a database that only the unit's process still has, or None."""
-    pid = _serving(unit)
-    return data_check.lost_database(data.resolve(), pid) if pid else None
+    pid = _ready_pid(unit)
+    return data_check.find_lost_database(data.resolve(), pid) if pid else None
 
 
 def _persistent_obstacles(
@@ -74,10 +76,10 @@ def _persistent_obstacles(
             found = [each for each in seen if found is None or each in found]
             if not found:
                 break
-    return found if found and _serving(unit) == pid else []
+    return found if found and _ready_pid(unit) == pid else []
 
 
-def _serving(unit: str) -> int:
+def _ready_pid(unit: str) -> int:
     """Return the PID of the unit's process if it is ready, or else 0."""
     state = systemd.show(unit)
     return state.main_pid if state.is_active else 0

@@ -25,7 +25,7 @@ def require(
     peers.append(Peer(instance.name, instance.peer_url))
 
     def look() -> str:
-        found = network.links_to(instance.paths, peers)
+        found = network.probe_links(instance.paths, peers)
         return objection(instance.name, found, voters, is_recovery=is_recovery)
 
     if look() and (reason := look()):

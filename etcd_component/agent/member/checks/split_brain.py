@@ -35,7 +35,7 @@ _PAUSE = 0.5
 def stored_members(data: Path) -> tuple[Member, ...]:
     """Return the member list in a data directory; empty if it cannot be read."""
     try:
-        values = database_file.values(data / "member/snap/db", b"members")
+        values = database_file.read_values(data / "member/snap/db", b"members")
         return parse_members([json.loads(value) for value in values])
     except (database_file.Damaged, OSError, ValueError, ApiError):
         return ()
@@ -91,7 +91,7 @@ def _compare_once(instance: Instance, declared: str) -> SplitCheck:
         # A member that was alone at its last update has no record of its peers, so add the machines
         # that connect to it.
         former = [Peer(each.name, each.peer_url) for each in record.left_behind(instance, state)]
-        known += callers.unknown(own.url, [*known, *former, *state.left_behind])
+        known += callers.find_unknown(own.url, [*known, *former, *state.left_behind])
     answers = check.Poll(EtcdClient(instance.paths.pki), _SECONDS).ask(known)
     accounts = [
         Account(peer.name, peer.url, answers[peer].cluster_id, answers[peer].members)
@@ -109,19 +109,21 @@ def _compare_once(instance: Instance, declared: str) -> SplitCheck:
     # data.
     replaced = state.replaced.cluster_id if state.replaced else None
     relevant = (
-        _named(each)
+        _resolve_name(each)
         for each in accounts
-        if each.peer_url in ours or instance.own_among(each.members)
+        if each.peer_url in ours or instance.find_own_entry(each.members)
         if each.cluster_id != replaced
     )
     # A member may also answer at a former address, so keep one account for each name.
     compared = [*{each.name: each for each in relevant}.values()]
-    heard = {own.name, *(_named(each).name for each in accounts)}
+    heard = {own.name, *(_resolve_name(each).name for each in accounts)}
     silent = {peer.name for peer in by_url.values() if peer not in answers} - heard
-    return SplitCheck(sides.find(compared), tuple(sorted(silent & _members(instance, compared))))
+    return SplitCheck(
+        sides.find(compared), tuple(sorted(silent & _names_with_data(instance, compared)))
+    )
 
 
-def _members(instance: Instance, accounts: Iterable[Account]) -> set[str]:
+def _names_with_data(instance: Instance, accounts: Iterable[Account]) -> set[str]:
     """Return the names of the members that may have data.
 
     Members that were removed, or have not joined yet, are excluded.
@@ -133,7 +135,7 @@ def _members(instance: Instance, accounts: Iterable[Account]) -> set[str]:
     return listed
 
 
-def _named(account: Account) -> Account:
+def _resolve_name(account: Account) -> Account:
     """Return the account with the member's name, if the peer was known only by its address."""
     entry = account.entry_in(account.members)
     is_address = account.peer_url.startswith(f"https://{account.name}:")
@@ -154,7 +156,7 @@ def require_one_running(
 ) -> tuple[Side, ...]:
     """Return all sides, or raise Refusal if several run. The refusal begins with `denial`."""
     found = find_sides(instance, declared, warns=warns)
-    if len(sides.running(found)) > 1:
+    if len(sides.select_running(found)) > 1:
         refuse_until_chosen(denial, found)
     return found
 
@@ -168,14 +170,14 @@ def require_safe_start(instance: Instance, declared: str) -> None:
 
 def objection_to_join(instance: Instance, declared: str) -> str:
     """Return why this instance cannot join a split cluster; empty if at most one side runs."""
-    found = sides.running(find_sides(instance, declared))
+    found = sides.select_running(find_sides(instance, declared))
     if not found[1:]:
         return ""
     return codes.Coded(
         "join-of-split-cluster",
         "{name} cannot join: {split}. {choose}",
         name=instance.name,
-        split=sides.in_a_clause(found),
+        split=sides.describe_split(found),
         choose=CHOOSE,
     )
 
@@ -192,7 +194,7 @@ def objection_to_backup(name: str, found: Sequence[Side]) -> str:
     return codes.Coded(
         "backup-of-smaller-side",
         "{split}. A smaller side takes no backups. {choose}",
-        split=sides.in_a_clause(found),
+        split=sides.describe_split(found),
         choose=CHOOSE,
     )
 
@@ -205,10 +207,10 @@ def check_backup(instance: Instance) -> None:
     for other in (side.running[0] for side in found if instance.name not in side.names):
         warn(
             f"{instance.name}: the cluster is split, so this backup lacks the writes of the side of"
-            f" {other}. To save those, run `{next_start.save_snapshot(other).line}` on its node"
+            f" {other}. To save those, run `{next_start.snapshot_command(other).line}` on its node"
         )
 
 
 def refuse_until_chosen(denial: str, found: Iterable[Side]) -> NoReturn:
     """Raise a Refusal that begins with `denial` and asks the user to choose a side."""
-    refuse(denial + ": " + sides.in_a_clause(found) + ". " + CHOOSE)
+    refuse(denial + ": " + sides.describe_split(found) + ". " + CHOOSE)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.claiming import another_directory
+from etcd_component.agent.decide.claiming import advise_another_directory
 from etcd_component.agent.member.data import data_owner
 from etcd_component.agent.runtime import claim_file, node_state, own_data
 from etcd_component.agent.runtime.instance import Instance
@@ -40,10 +40,10 @@ LOST_AND_FOUND = "lost+found"
 _NOT_DATA = (LOST_AND_FOUND, OWNER_FILE)
 _KEPT = tuple(f"member.{label}-" for label in KEPT_LABELS)
 _OF_A_MEMBER = ("member", f"{OWNER_FILE}.new", *_NOT_DATA)
-_ELSEWHERE = another_directory()
+_ELSEWHERE = advise_another_directory()
 
 
-def system_directory(path: Path, real: Path, choose: Remedy = _ELSEWHERE) -> MachineFinding | None:
+def find_path_problem(path: Path, real: Path, choose: Remedy = _ELSEWHERE) -> MachineFinding | None:
     """Return a finding if the path is a system directory or has a broken link, or else None.
 
     `real` is the path with links resolved. Checks, creation and removal use that path; the links
@@ -96,7 +96,7 @@ def state(data: Path) -> str:
     return "part" if next(files.walk(data / "member"), None) else "none"
 
 
-def kept_copy(data: Path, label: str) -> Path:
+def new_copy_path(data: Path, label: str) -> Path:
     """Return an unused path for a copy of the member's data: `member.LABEL-TIME`, in UTC."""
     copy = data / f"member.{label}-{time.strftime('%Y%m%d-%H%M%S', time.gmtime())}"
     return copy.with_name(f"{copy.name}-{os.getpid()}") if os.path.lexists(copy) else copy
@@ -133,7 +133,7 @@ def set_aside(data: Path, paths: Paths, label: str, copy: Path | None = None) ->
     require_movable(data)
     # A running etcd would keep writing to the renamed directory.
     systemd.stop(paths.unit)
-    copy = copy or kept_copy(data, label)
+    copy = copy or new_copy_path(data, label)
     own_data.record(paths, data, copy)
     files.move(data / "member", copy)
     return copy
@@ -153,7 +153,7 @@ def make(real: Path, made_parent: Path, user: str) -> None:
     directory = os.open(real, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
     try:
         os.fchmod(directory, files.PRIVATE)
-        os.fchown(directory, *files.ids(user, user))
+        os.fchown(directory, *files.resolve_ids(user, user))
     finally:
         os.close(directory)
     files.synchronize(real)
@@ -170,16 +170,16 @@ def prepare(instance: Instance) -> None:
             " `pulumi up` again"
         )
     make(real, paths.made_parent, SERVICE_USER)
-    files.chown_tree(real / "member", *files.ids(SERVICE_USER, SERVICE_USER))
+    files.chown_tree(real / "member", *files.resolve_ids(SERVICE_USER, SERVICE_USER))
     found = node_state.read(paths)
     # Data without a membership file is identified only by the owner file that was found with it.
     if found.has_membership and not found.has_left:
         data_owner.write(instance)
 
 
-def reason_to_stay(data: Path, real: Path) -> str:
+def objection_to_removal(data: Path, real: Path) -> str:
     """Return a sentence on why the data cannot be deleted; empty if it can."""
-    leads_to, below = os.path.realpath(data), host.mounts_below(real)
+    leads_to, below = os.path.realpath(data), host.first_mount_below(real)
     if leads_to != str(real):
         return f"{data} resolves to {leads_to}, but its data was in {real}: nothing was deleted."
     if below:
@@ -204,7 +204,9 @@ def remove(real: Path, made_parent: Path, spared: Sequence[str] = ()) -> str:
     files.synchronize(real)
     kept |= {file.parent for name in spared for file in _backups_at(real / name)}
     others = [
-        name for name in spared if real / name not in kept and not backup_names.split(name)[0]
+        name
+        for name in spared
+        if real / name not in kept and not backup_names.split_file_name(name)[0]
     ]
     if kept or others:
         parts = [f"backups in {', '.join(sorted(map(str, kept)))}"] if kept else []
@@ -222,7 +224,7 @@ def remove(real: Path, made_parent: Path, spared: Sequence[str] = ()) -> str:
 
 def _backups_at(path: Path) -> list[Path]:
     found = [path] if path.is_symlink() else [path, *files.walk(path)]
-    return [each for each in found if backup_names.split(each.name)[0]]
+    return [each for each in found if backup_names.split_file_name(each.name)[0]]
 
 
 def _empty(directory: int, device: int, path: Path, spared: Sequence[str] = ()) -> set[Path]:
@@ -235,7 +237,7 @@ def _empty(directory: int, device: int, path: Path, spared: Sequence[str] = ()) 
         listed = [entry for entry in entries if entry.name not in spared]
     for entry in listed:
         if not entry.is_dir(follow_symlinks=False):
-            if backup_names.split(entry.name)[0]:
+            if backup_names.split_file_name(entry.name)[0]:
                 kept.add(path)
             else:
                 os.unlink(entry.name, dir_fd=directory)

@@ -33,7 +33,7 @@ def write(instance: Instance, **more: str) -> None:
     Do nothing if there is no claim, or the data disk is not mounted.
     """
     claimed = claim_file.read(instance.paths)
-    if claimed is None or mounts.missing(instance.data):
+    if claimed is None or mounts.find_missing(instance.data):
         return
     desired = {"cluster": instance.cluster, "name": claimed.name, "owner": claimed.owner, **more}
     desired["format"] = formats.CURRENT
@@ -65,5 +65,5 @@ def is_own(instance: Instance, options: NodeOptions) -> bool:
 
     Return False if the file says that the instance has left.
     """
-    owner = options.owner or claim_file.held(instance.paths).owner
+    owner = options.owner or claim_file.read_holder(instance.paths).owner
     return names_instance(read(instance.real), instance.cluster, instance.name, owner)

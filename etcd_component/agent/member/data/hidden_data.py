@@ -23,11 +23,11 @@ def find(data: Path) -> Iterator[HiddenData]:
     points = sorted({mount.point for mount in host.mounts()} - {"/"})
     for name in host.names_of(data / "member"):
         for point in points:
-            if host.is_below(name, point) and (found := _under(Path(point), Path(name))):
+            if host.is_below(name, point) and (found := _find_under_mount(Path(point), Path(name))):
                 yield found
 
 
-def _under(point: Path, member: Path) -> HiddenData | None:
+def _find_under_mount(point: Path, member: Path) -> HiddenData | None:
     descriptor = _open_without_mounts(point.parent)
     if descriptor < 0:
         return None
@@ -37,7 +37,7 @@ def _under(point: Path, member: Path) -> HiddenData | None:
         identity = wal.identity_in(hidden)
         if not identity or (member.exists() and hidden.samefile(member)):
             return None
-        written = int(max(map(files.modified, files.walk(hidden)), default=0))
+        written = int(max(map(files.mtime_of, files.walk(hidden)), default=0))
         return HiddenData(str(member), str(point), written, identity == wal.identity_in(member))
     finally:
         os.close(descriptor)

@@ -81,12 +81,12 @@ def disarm(session: Session, look: Callable[[], Sequence[ObservedMember]]) -> st
     if not alarms:
         return ""
     members = look()
-    if reason := defrag.keeps_alarm(members):
+    if reason := defrag.describe_full_members(members):
         return reason
     # Each member that ran out of space has its own alarm, even if it is down or was removed since.
     for alarm in alarms:
         body = {"action": "DEACTIVATE", "memberID": str(alarm.member_id), "alarm": NOSPACE}
-        session.settle("maintenance/alarm", body)
+        session.call_with_retries("maintenance/alarm", body)
     for member in (each for each in members if not each.takes_part):
         warn(f"{member.name} is down, and raises NOSPACE again if it returns with a full database")
     note_event(NOSPACE_ENDED)

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 _PEER_NAMES = re.compile(r"^  allowed-hostname:\n(?:  - .*\n)+", re.MULTILINE)
 
 
-def composition(paths: Paths, state: NodeState, membership: str = "") -> str:
+def render(paths: Paths, state: NodeState, membership: str = "") -> str:
     """Return the content of etcd's configuration file, composed of the instance's files.
 
     `membership`, if given, is used instead of the membership file.
@@ -64,7 +64,7 @@ def compose(paths: Paths, membership: str = "") -> None:
                 ),
             )
         )
-    files.atomic_write(paths.configuration, composition(paths, node_state.read(paths), membership))
+    files.atomic_write(paths.configuration, render(paths, node_state.read(paths), membership))
 
 
 def compose_if_configured(paths: Paths) -> None:
@@ -81,9 +81,7 @@ def is_composed(paths: Paths, state: NodeState) -> bool:
 
     The file differs during a version change, and after an edit by hand.
     """
-    return files.read_text(paths.configuration).rstrip("\n") == composition(paths, state).rstrip(
-        "\n"
-    )
+    return files.read_text(paths.configuration).rstrip("\n") == render(paths, state).rstrip("\n")
 
 
 def is_final(paths: Paths, state: NodeState) -> bool:
@@ -93,8 +91,8 @@ def is_final(paths: Paths, state: NodeState) -> bool:
 
 def would_be_final(text: str, paths: Paths, state: NodeState) -> bool:
     """Return `is_final` for a configuration that is not written yet."""
-    composed = composition(paths, state)
-    final = composition(paths, replace(state, accepts_any_peer_name=False, hides_client_url=False))
+    composed = render(paths, state)
+    final = render(paths, replace(state, accepts_any_peer_name=False, hides_client_url=False))
     return text.rstrip("\n") == composed.rstrip("\n") and composed == final
 
 
@@ -106,7 +104,7 @@ def require_peer_names(paths: Paths, state: NodeState) -> None:
     if not state.accepts_any_peer_name:
         return
     if is_composed(paths, state):
-        final = composition(paths, replace(state, accepts_any_peer_name=False))
+        final = render(paths, replace(state, accepts_any_peer_name=False))
         files.atomic_write(paths.configuration, final)
     # Change the marker last. If the run were interrupted with the marker changed and the file not,
     # the next run would take the file for an edit by hand.

@@ -13,13 +13,13 @@ if TYPE_CHECKING:
     from etcd_component.shared.machine.paths import Paths
 
 
-def note_as_put(paths: Paths, which: str, put: Iterable[Path]) -> None:
+def record_checksums(paths: Paths, which: str, put: Iterable[Path]) -> None:
     """Save the checksums of files that a step (`tls`, `config` ...) has installed."""
     lines = "".join(f"{files.sha256_of(path)}  {path}\n" for path in put)
     files.atomic_write(paths.etc / f"as-put.{which}", lines)
 
 
-def note_again(paths: Paths, which: str, put: Path) -> None:
+def update_checksum(paths: Paths, which: str, put: Path) -> None:
     """Save a new checksum for one file of a step, so that drift in its other files still shows."""
     note, ending = paths.etc / f"as-put.{which}", f"  {put}\n"
     lines = files.read_text(note).splitlines(keepends=True)
@@ -27,22 +27,22 @@ def note_again(paths: Paths, which: str, put: Path) -> None:
     files.atomic_write(note, "".join(new))
 
 
-def all_notes(paths: Paths) -> list[Path]:
+def list_checksum_files(paths: Paths) -> list[Path]:
     """Return the files in which steps may have saved checksums."""
     return [paths.etc / f"as-put.{step}" for step in ("config", "pigsty", "tls")]
 
 
 def changed_files(paths: Paths) -> list[str]:
     """Return the files that were changed or deleted since they were installed."""
-    return [path for note in all_notes(paths) for path in _changed(note)]
+    return [path for note in list_checksum_files(paths) for path in _find_mismatches(note)]
 
 
-def is_as_put(paths: Paths, *steps: str) -> bool:
+def is_unchanged(paths: Paths, *steps: str) -> bool:
     """Return whether the files of these steps are unchanged; False if a step has no checksums."""
     notes = [paths.etc / f"as-put.{step}" for step in steps]
-    return all(files.has_content(note) for note in notes) and not any(map(_changed, notes))
+    return all(files.has_content(note) for note in notes) and not any(map(_find_mismatches, notes))
 
 
-def _changed(note: Path) -> list[str]:
+def _find_mismatches(note: Path) -> list[str]:
     lines = (line.partition("  ") for line in files.read_text(note).splitlines())
     return [path for checksum, _, path in lines if files.sha256_of(Path(path)) != checksum]

@@ -33,7 +33,7 @@ def new_pki_directory(paths: Paths) -> Path:
 
 def pki_directories(paths: Paths) -> list[Path]:
     """Return the directory of the current certificates, and any that killed runs left behind."""
-    found, linked = files.matching(paths.etc, "pki-[0-9a-f]{16}"), files.link_target(paths.pki)
+    found, linked = files.list_matching(paths.etc, "pki-[0-9a-f]{16}"), files.link_target(paths.pki)
     # Up to release 0.5 the names were as short as a user's own `pki-backup`, so such a directory
     # counts as ours only if the link leads to it.
     return [*found, paths.etc / linked] if re.fullmatch(r"pki-(\w{6}|\w{8})", linked) else found
@@ -42,14 +42,16 @@ def pki_directories(paths: Paths) -> list[Path]:
 def snapshots(paths: Paths, suffix: str = "") -> list[Path]:
     """Return the snapshots taken before upgrades and adoptions; with `.part`, incomplete ones."""
     name = rf"before-(adoption|{_VERSION}-from-{_VERSION})\.db"
-    return files.matching(paths.snapshots, name + re.escape(suffix))
+    return files.list_matching(paths.snapshots, name + re.escape(suffix))
 
 
 def remove_configuration(paths: Paths) -> None:
     """Remove etcd-node's files from a cluster's directory in /etc, except the claim."""
     for path in (*pki_directories(paths), paths.pki):
         files.remove_tree(path)
-    files.remove(*paths.member_files, *drift.all_notes(paths), paths.made_parent, paths.staged_unit)
+    files.remove(
+        *paths.member_files, *drift.list_checksum_files(paths), paths.made_parent, paths.staged_unit
+    )
     files.remove(paths.own_data)
 
 
@@ -62,8 +64,8 @@ def remove_uploads(name: str, address: str) -> None:
     # Root may have no access to a home on NFS, which must not stop the removal.
     with contextlib.suppress(OSError, KeyError, ValueError):
         home = Path(pwd.getpwuid(int(os.environ.get("SUDO_UID") or 0)).pw_dir)
-        files.remove(*files.matching(home, rf"etcd-{_VERSION}-{label}{counters}\.tar\.gz"))
-        files.remove(*files.matching(home / ".etcd-node", rf"{label}-restore-\d+\.db"))
+        files.remove(*files.list_matching(home, rf"etcd-{_VERSION}-{label}{counters}\.tar\.gz"))
+        files.remove(*files.list_matching(home / ".etcd-node", rf"{label}-restore-\d+\.db"))
 
 
 def remove_claim(paths: Paths) -> None:
@@ -82,7 +84,7 @@ def remove_snapshots(paths: Paths) -> None:
 def remove_programs() -> None:
     """Remove all installed and linked versions of etcd."""
     files.discard_temporary(VERSIONS, ".new-")
-    for path in files.matching(VERSIONS, f"{_VERSION}|package|preinstalled"):
+    for path in files.list_matching(VERSIONS, f"{_VERSION}|package|preinstalled"):
         if path.is_symlink():
             files.remove(path)
         else:
@@ -91,7 +93,7 @@ def remove_programs() -> None:
     files.remove_if_empty(VERSIONS, SOFTWARE)
 
 
-def kept_files(directories: Iterable[Path]) -> str:
+def describe_kept_files(directories: Iterable[Path]) -> str:
     """Return a sentence about the files that remain in these directories; empty without any."""
     names = [str(path) for directory in directories for path in sorted(files.walk(directory))]
     if not names:

@@ -10,7 +10,7 @@ from etcd_component.agent.system.process import run
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine.paths import VERSIONS
-from etcd_component.shared.values.parsing import captured
+from etcd_component.shared.values.parsing import first_group
 
 if TYPE_CHECKING:
     from etcd_component.shared.machine.paths import Paths
@@ -25,7 +25,7 @@ def reported_version(program: Path) -> str:
     if not is_program(program):
         return ""
     done = run(str(program), "--version", seconds=_ANSWER_SECONDS)
-    return captured(r"^etcd Version: (.*)$", done.out).strip()
+    return first_group(r"^etcd Version: (.*)$", done.out).strip()
 
 
 def is_program(path: Path) -> bool:

@@ -53,7 +53,7 @@ def objection(
             runs = FORMING in kinds
         elif set(kinds) == {UNREACHABLE}:
             away.append(peer)
-    return joining.may_be_a_member(formed, away, len(began_with), runs=runs)
+    return joining.describe_possible_membership(formed, away, len(began_with), runs=runs)
 
 
 def _members(peer: Peer, clients: Sequence[EtcdClient]) -> set[Peer]:

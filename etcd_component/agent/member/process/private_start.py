@@ -78,7 +78,7 @@ class PrivateMember:
 
 
 @contextlib.contextmanager
-def serving(instance: Instance, seconds: float) -> Iterator[PrivateMember]:
+def serve(instance: Instance, seconds: float) -> Iterator[PrivateMember]:
     """Run the member privately for the block, and then start its own unit again.
 
     The private run lasts at most `seconds`. A leader transfers its leadership by itself when it
@@ -104,7 +104,7 @@ def serving(instance: Instance, seconds: float) -> Iterator[PrivateMember]:
     )
     # systemd gives the directory to etcd's user.
     with files.scratch_directory(directory):
-        settings = configuration(files.read_text(paths.configuration), url, directory / "key")
+        settings = adapt_configuration(files.read_text(paths.configuration), url, directory / "key")
         files.atomic_write(directory / "etcd.yaml", settings, 0o600)
         files.atomic_write(directory / "key", key, 0o600)
         try:
@@ -121,7 +121,7 @@ def serving(instance: Instance, seconds: float) -> Iterator[PrivateMember]:
             files.remove(file)
 
 
-def configuration(text: str, url: str, key: Path) -> str:
+def adapt_configuration(text: str, url: str, key: Path) -> str:
     """Return the configuration `text` with `url` as its client listener, and `key` for tokens."""
     others = re.sub(r"(?m)^(listen-client-urls|auth-token):.*\n", "", text)
     return f"listen-client-urls: {url}\nauth-token: jwt,priv-key={key},sign-method=HS256\n{others}"

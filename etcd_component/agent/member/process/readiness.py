@@ -83,12 +83,10 @@ def await_member(
 
     reason = _why_not_ready(instance, client, seconds, _FAILURES, check)
     if reason:
-        break_off(run, instance, client, reason)
+        fail_with_diagnosis(run, instance, client, reason)
 
 
-def takes_part_within(
-    instance: Instance, client: EtcdClient, seconds: float, unit: str = ""
-) -> str:
+def wait_and_explain(instance: Instance, client: EtcdClient, seconds: float, unit: str = "") -> str:
     """Wait up to `seconds` for a started member. Return why it is not ready, or "" if it is.
 
     `unit` is the unit that runs the member, if that is not ours.
@@ -173,7 +171,9 @@ def _say_who_is_missing(instance: Instance, client: EtcdClient, named: str) -> N
         say("\n".join(missing))
 
 
-def break_off(run: Run[PeerOptions], instance: Instance, client: EtcdClient, reason: str) -> None:
+def fail_with_diagnosis(
+    run: Run[PeerOptions], instance: Instance, client: EtcdClient, reason: str
+) -> None:
     """Raise Refusal with what keeps the member from becoming ready, and the fix."""
     unit = instance.paths.unit
     last_crash = crash.observe(instance, systemd.show(unit))
@@ -241,7 +241,7 @@ def start(instance: Instance) -> None:
     ready alone.
     """
     unit = instance.paths.unit
-    state = systemd.known(unit)
+    state = systemd.show_or_refuse(unit)
     if not state.enabled:
         systemd.require("enable", "-q", unit)
     # A unit that is waiting for its next restart is started now.
@@ -259,18 +259,18 @@ def start_member(
     """Start the member, wait until it is ready, and record its state. Raises Refusal."""
     start(instance)
     state = node_state.read(instance.paths)
-    await_member(run, as_it_runs(instance, state, client), client, seconds, watch)
+    await_member(run, with_running_client_url(instance, state, client), client, seconds, watch)
     record_joined(instance, client)
 
 
-def as_it_runs(instance: Instance, state: NodeState, client: EtcdClient) -> Instance:
+def with_running_client_url(instance: Instance, state: NodeState, client: EtcdClient) -> Instance:
     """Return the instance with the client URL that its running process uses.
 
     A changed client URL in the configuration only applies after the rollout.
     """
     if not systemd.is_active(instance.paths.unit) or is_up_to_date(instance.paths, state):
         return instance
-    own = instance.own_among(client.members_or_none(instance.peer_url) or ())
+    own = instance.find_own_entry(client.members_or_none(instance.peer_url) or ())
     return replace(instance, client_url=own.client_url) if own and own.client_url else instance
 
 

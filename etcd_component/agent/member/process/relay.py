@@ -26,7 +26,7 @@ from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.paths import PROGRAM, Paths
 from etcd_component.shared.members import moving
 from etcd_component.shared.members.peer import Peer
-from etcd_component.shared.values.parsing import captured, value_in
+from etcd_component.shared.values.parsing import first_group, value_in
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -74,7 +74,7 @@ def run(run: Run) -> None:
     if not os.fork():
         serve(listener, lambda authority: _destination(paths, authority))
     text = files.read_text(paths.configuration)
-    descriptor = unnamed_file(configuration(text, paths.cluster))
+    descriptor = open_anonymous_file(adapt_configuration(text, paths.cluster))
     # The gRPC gateway dials the member's own client port, which must bypass the proxy.
     own = (urlsplit(url).netloc for url in value_in(text, "listen-client-urls").split(","))
     proxy = {
@@ -86,7 +86,7 @@ def run(run: Run) -> None:
     os.execve(program, argv, {**os.environ, **proxy})  # noqa: S606
 
 
-def unnamed_file(text: str) -> int:
+def open_anonymous_file(text: str) -> int:
     """Return an inheritable descriptor of an anonymous file with this text."""
     if hasattr(os, "memfd_create"):
         descriptor = os.memfd_create("etcd.yaml")
@@ -99,7 +99,7 @@ def unnamed_file(text: str) -> int:
     return descriptor
 
 
-def configuration(text: str, cluster: str) -> str:
+def adapt_configuration(text: str, cluster: str) -> str:
     """Return the configuration with which etcd expects the cluster's name in peer certificates.
 
     etcd would otherwise expect the address that it dials, but the certificates of moved members
@@ -129,7 +129,7 @@ def serve(listener: socket.socket, destination: Callable[[str], str]) -> None:
 def tunnel(near: socket.socket, destination: Callable[[str], str]) -> None:
     """Serve one connection until either side closes it."""
     with near, contextlib.suppress(OSError, ApiError, Refusal):
-        url = urlsplit(destination(_requested(near)))
+        url = urlsplit(destination(_read_connect_target(near)))
         if not (url.hostname and url.port):
             near.sendall(b"HTTP/1.1 403 Not a member\r\n\r\n")
             return
@@ -142,12 +142,12 @@ def tunnel(near: socket.socket, destination: Callable[[str], str]) -> None:
             back.join()
 
 
-def _requested(connection: socket.socket) -> str:
+def _read_connect_target(connection: socket.socket) -> str:
     """Read a CONNECT request and return its `host:port`; empty for any other request."""
     head = b""
     while b"\r\n\r\n" not in head and len(head) < _PIECE and (piece := connection.recv(_PIECE)):
         head += piece
-    return captured(r"\ACONNECT (\S+) ", head.decode(errors="replace"))
+    return first_group(r"\ACONNECT (\S+) ", head.decode(errors="replace"))
 
 
 def _copy(source: socket.socket, target: socket.socket) -> None:

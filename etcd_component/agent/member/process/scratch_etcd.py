@@ -53,9 +53,7 @@ def chown_to_etcd(path: Path) -> None:
 
 
 @contextlib.contextmanager
-def serving(
-    program: Path, data: Path, name: str, work: Path, *options: str
-) -> Iterator[ScratchEtcd]:
+def serve(program: Path, data: Path, name: str, work: Path, *options: str) -> Iterator[ScratchEtcd]:
     """Run `program` with `data`, which etcd's user must own, as a member `name`.
 
     The log is written to `work`. `options` are additional options of etcd; if they enable TLS,
@@ -85,7 +83,7 @@ def serving(
             user=owner.uid,
             group=owner.gid,
             extra_groups=owner.groups,
-            preexec_fn=_ending_with_this_thread(),  # noqa: PLW1509 - it takes no lock
+            preexec_fn=_make_parent_death_hook(),  # noqa: PLW1509 - it takes no lock
         )
     try:
         yield ScratchEtcd(process, client, log)
@@ -98,7 +96,7 @@ def serving(
             process.wait()
 
 
-def _ending_with_this_thread() -> Callable[[], None] | None:
+def _make_parent_death_hook() -> Callable[[], None] | None:
     """Return a `preexec_fn` that has the child killed when this thread ends; None without prctl.
 
     The etcd of a killed agent would otherwise keep the agent's locks, and block every later run. A

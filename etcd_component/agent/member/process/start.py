@@ -95,7 +95,7 @@ def stamp(run: Run) -> None:
         user_namespaces.adapt_unit(paths)
         # An interrupted defragmentation leaves a file as large as the database, which etcd 3.7.3
         # does not delete: https://github.com/etcd-io/etcd/pull/22341
-        files.remove(*files.matching(instance.data / "member" / "snap", r"db\.tmp\.\d+"))
+        files.remove(*files.list_matching(instance.data / "member" / "snap", r"db\.tmp\.\d+"))
     except (Refusal, OSError) as error:
         # The checks below must run in any case.
         complain(str(error))
@@ -105,7 +105,7 @@ def stamp(run: Run) -> None:
             f"{instance.data} no longer contains the member. etcd is not started without its data,"
             " because the cluster could lose writes; run `pulumi up` to see the fix"
         )
-    elif wal.data_of_another(state, instance.data):
+    elif wal.is_data_of_another_member(state, instance.data):
         say(
             f"the data in {instance.data}/member belongs to another member of this cluster, so"
             " etcd is not started with it"
@@ -138,7 +138,7 @@ def _await_disks(paths: Paths) -> None:
     `nofail`. Unlike a stop of the unit, waiting lets etcd start by itself when the disk comes late.
     """
     reported = None
-    while missing := required_disks.missing(paths):
+    while missing := required_disks.find_missing(paths):
         if missing != reported:
             say("etcd is not started yet: " + str(missing))
             reported = missing

@@ -38,7 +38,7 @@ from etcd_component.shared.members.gate import (
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Trouble
-from etcd_component.shared.values.parsing import captured
+from etcd_component.shared.values.parsing import first_group
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -82,7 +82,9 @@ def pass_gate(
     turn.take()
     # In an adoption, check only the data: a failed switch returns to the previous installation.
     found = (
-        next_start.in_data(instance, unit) if unit else next_start.find_obstacles(instance, version)
+        next_start.find_data_obstacles(instance, unit)
+        if unit
+        else next_start.find_obstacles(instance, version)
     )
     next_start.require_none(instance, found)
     remaining = attempts(run.waits.gate, _PAUSE)
@@ -119,7 +121,7 @@ def pass_gate(
         raise Symptom(message, fix)
     is_silent = any(each.is_voter and each.error for each in view.others or ())
     scope = CauseScope.NETWORK if is_silent else CauseScope.ANY
-    raise Symptom(message, result.decision.named(fix), scope=scope)
+    raise Symptom(message, result.decision.append_rule(fix), scope=scope)
 
 
 def _view_with_reconnect_check(instance: Instance, session: Session) -> View:
@@ -127,7 +129,7 @@ def _view_with_reconnect_check(instance: Instance, session: Session) -> View:
 
     Raises Refusal in a split brain, or if the member could not reconnect after its restart.
     """
-    view = view_of(instance, session)
+    view = observe_members(instance, session)
     if not view.raises_quota:
         # Warn only if the gate is open. Otherwise its own error names the unreachable members.
         denial = f"{instance.name} is not restarted"
@@ -174,10 +176,12 @@ def await_others(run: Run, instance: Instance, client: EtcdClient, turn: Turn, v
         return [other.label for other, is_ready in zip(others, ready) if not is_ready]
 
     turn.take()
-    next_start.require_none(instance, next_start.in_data(instance))
+    next_start.require_none(instance, next_start.find_data_obstacles(instance))
     for _ in attempts(run.waits.gate, _PAUSE):
         waiting = turn.look(not_ready, lambda names: not names)
-        decision = table.in_trouble(Operation.RESTART, {Trouble.VOTER_AWAY} if waiting else ())
+        decision = table.decide_in_trouble(
+            Operation.RESTART, {Trouble.VOTER_AWAY} if waiting else ()
+        )
         if not decision.is_refused:
             return
     message = Coded(
@@ -187,10 +191,12 @@ def await_others(run: Run, instance: Instance, client: EtcdClient, turn: Turn, v
         verb=verb,
         waiting=", ".join(waiting),
     )
-    raise Symptom(message, decision.named("Fix that and run this again"), scope=CauseScope.UNKNOWN)
+    raise Symptom(
+        message, decision.append_rule("Fix that and run this again"), scope=CauseScope.UNKNOWN
+    )
 
 
-def view_of(instance: Instance, session: Session, down: Collection[int] = ()) -> View:
+def observe_members(instance: Instance, session: Session, down: Collection[int] = ()) -> View:
     """Return the state of all members, querying the others in parallel.
 
     Members whose IDs are in `down` are not queried.
@@ -200,10 +206,10 @@ def view_of(instance: Instance, session: Session, down: Collection[int] = ()) ->
     view = View(instance.name, reference, preferred=preferred)
     try:
         members = session.list_members()
-        entry = instance.own_among(members)
+        entry = instance.find_own_entry(members)
         others = [each for each in members if each is not entry]
-        own = ObservedMember.of(entry) if entry else None
-        view = replace(view, own=own, others=tuple(map(ObservedMember.of, others)))
+        own = ObservedMember.from_entry(entry) if entry else None
+        view = replace(view, own=own, others=tuple(map(ObservedMember.from_entry, others)))
         view = replace(view, alarms=session.alarms())
         view = replace(view, reference=reference.with_status(session.status()))
     except ApiError as error:
@@ -211,7 +217,7 @@ def view_of(instance: Instance, session: Session, down: Collection[int] = ()) ->
 
     def look(member: Member) -> ObservedMember:
         if member.id in down:
-            return replace(ObservedMember.of(member), error="nothing")
+            return replace(ObservedMember.from_entry(member), error="nothing")
         return observe.status(session, member)
 
     if own and entry:
@@ -250,7 +256,7 @@ def await_reconnection(run: Run, instance: Instance, client: EtcdClient) -> Memb
     doing("waiting until the others see the restarted member")
     with refusing(ApiError, f"{instance.name} was restarted, but does not return its member list"):
         members = client.members(instance.peer_url)
-    own = instance.own_among(members)
+    own = instance.find_own_entry(members)
     if own is None:
         refuse(
             Coded(
@@ -264,7 +270,7 @@ def await_reconnection(run: Run, instance: Instance, client: EtcdClient) -> Memb
     ]
     for _ in attempts(run.waits.settle, _RECONNECTION_PAUSE):
         reason = connection_fault(
-            for_each(lambda voter: (voter.name, _streams(client, voter, own.id)), voters)
+            for_each(lambda voter: (voter.name, _count_connections(client, voter, own.id)), voters)
         )
         if not reason:
             return own
@@ -279,10 +285,10 @@ def await_reconnection(run: Run, instance: Instance, client: EtcdClient) -> Memb
     )
 
 
-def _streams(client: EtcdClient, voter: Member, peer: int) -> int | None:
+def _count_connections(client: EtcdClient, voter: Member, peer: int) -> int | None:
     """Return the voter's number of connections to `peer`; None if it is down or has no leader."""
     text = client.metrics(voter.client_url)
     if not re.search("^etcd_server_has_leader 1", text, re.MULTILINE):
         return None
     streams = rf'^etcd_network_active_peers{{.*Remote="{peer:x}".*}} (\S+)$'
-    return int(float(captured(streams, text) or 0))
+    return int(float(first_group(streams, text) or 0))

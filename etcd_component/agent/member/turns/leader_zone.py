@@ -50,12 +50,12 @@ def uninstall(paths: Paths) -> None:
 
 def place(run: Run[LeaderOptions]) -> None:
     """Make one of the voters the leader. Raises Refusal."""
-    instance, session = Instance.load(run.paths), Session.of(run)
+    instance, session = Instance.load(run.paths), Session.from_run(run)
     session.choose_near(instance)
     # Take the restart lock for the transfer. A member that holds the lock has handed its leadership
     # over, and must not get it back while it stops.
     with Turn(instance, run.waits.gate / 2, f"{instance.name}.place-leader") as turn:
-        run.result.new_leader = _move_to(session, run.options.voters, turn.take)
+        run.result.new_leader = _move_leadership(session, run.options.voters, turn.take)
 
 
 def take_back(instance: Instance, session: Session) -> None:
@@ -63,23 +63,23 @@ def take_back(instance: Instance, session: Session) -> None:
     names = preferred_leaders.read(instance.paths)
     if instance.name in names:
         try:
-            _move_to(session, names)
+            _move_leadership(session, names)
         except Refusal as refusal:
             warn(f"{instance.name}: the leader may be outside its zone: " + str(refusal))
 
 
-def successor(session: Session, leader: Member, names: Collection[str]) -> Member | Refuse:
+def choose_successor(session: Session, leader: Member, names: Collection[str]) -> Member | Refuse:
     """Return the voter among `names` that can take over as leader now, or why none can.
 
     Raises ApiError.
     """
     others = [each for each in session.list_members() if each.id != leader.id]
     named = [each for each in others if each.name in names]
-    reference = ObservedMember.of(leader).with_status(session.status(leader.client_url))
+    reference = ObservedMember.from_entry(leader).with_status(session.status(leader.client_url))
     return choose_healthy(for_each(lambda each: observe.status(session, each), named), reference)
 
 
-def _move_to(
+def _move_leadership(
     session: Session, names: Collection[str], take_turn: Callable[[], None] = lambda: None
 ) -> str:
     """Transfer the leadership to one of `names`, and return the new leader's name.
@@ -108,7 +108,7 @@ def _try_to_move(
     if leader.name in names:
         return ""
     take_turn()
-    chosen = successor(session, leader, names)
+    chosen = choose_successor(session, leader, names)
     if isinstance(chosen, Refuse):
         return chosen
     transfer_leadership(session, leader.client_url, chosen.id)

@@ -19,7 +19,7 @@ from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.shared.io import parallel
-from etcd_component.shared.io.output import Refusal, being_done, doing, progress, refuse, warn
+from etcd_component.shared.io.output import Refusal, current_activity, doing, progress, refuse, warn
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -91,9 +91,9 @@ class Turn:
         if self.is_held:
             return
         self.release()
-        name, activity, told = self._instance.name, being_done(), set()
+        name, activity, told = self._instance.name, current_activity(), set()
         for _ in attempts(self._patience, _PAUSE):
-            if not (rival := self._try()):
+            if not (rival := self._take_if_free()):
                 doing(activity)
                 return
             if rival not in told:
@@ -123,12 +123,12 @@ class Turn:
             if self.is_held:
                 return seen
             self.take()
-        raise Refusal(self._lost())
+        raise Refusal(self._unconfirmed_message())
 
     def confirm(self) -> None:
         """Raise Refusal if the turn was taken and has expired. Call this just before the stop."""
         if self._valid_until is not None and not self.is_held:
-            refuse(self._lost())
+            refuse(self._unconfirmed_message())
 
     def release(self) -> None:
         """Release the turn. A flag that cannot be lowered expires by itself."""
@@ -137,9 +137,9 @@ class Turn:
             self._renewer.join()
         self._renewer = self._valid_until = None
         flagged, self._flagged = self._flagged, set()
-        _ask(lambda url: flags.lower(self._client, self._read(url), self._holder), flagged)
+        _ask_voters(lambda url: flags.lower(self._client, self._read(url), self._holder), flagged)
 
-    def _lost(self) -> str:
+    def _unconfirmed_message(self) -> str:
         return codes.Coded(
             "turn-not-confirmed",
             "{name} keeps running: its turn to stop or pause was not confirmed by a majority of"
@@ -147,7 +147,7 @@ class Turn:
             name=self._instance.name,
         )
 
-    def _try(self) -> str:
+    def _take_if_free(self) -> str:
         """Try once to take the turn. Return the name of another holder that blocks it, or ""."""
         members = self._members()
         if len(members) == 1:
@@ -156,14 +156,14 @@ class Turn:
         voters = [member for member in members if member.is_voter]
         self._urls = [voter.client_url for voter in voters if voter.started]
         self._majority = quorum(len(voters) or 1)
-        readings = _ask(self._read, self._urls)
+        readings = _ask_voters(self._read, self._urls)
         if len(readings) < self._majority:
             return ""
-        if rival := self._rival_in(readings):
+        if rival := self._find_rival(readings):
             return rival
         begun = time.monotonic()
-        readings = _ask(self._raise, readings)
-        if (rival := self._rival_in(readings)) or not self._is_confirmed(readings):
+        readings = _ask_voters(self._raise_flag, readings)
+        if (rival := self._find_rival(readings)) or not self._is_confirmed(readings):
             self.release()
             return rival
         self._hold(readings, begun)
@@ -175,13 +175,13 @@ class Turn:
                 f"{self._instance.name}: the voters' metrics do not show whose turn it is, so only"
                 " the health check keeps two members from stopping at once"
             )
-        _ask(self._lower_expired, readings)
+        _ask_voters(self._lower_expired, readings)
         self._valid_until = begun + VALIDITY
         self._ended.clear()
-        self._renewer = threading.Thread(target=self._keep, daemon=True)
+        self._renewer = threading.Thread(target=self._renew_periodically, daemon=True)
         self._renewer.start()
 
-    def _keep(self) -> None:
+    def _renew_periodically(self) -> None:
         while not self._ended.wait(_RENEWAL):
             self.renew()
 
@@ -191,7 +191,7 @@ class Turn:
         An expired turn stays expired, because another run may have held it meanwhile.
         """
         begun = time.monotonic()
-        readings = _ask(lambda url: self._raise(self._read(url)), self._urls)
+        readings = _ask_voters(lambda url: self._raise_flag(self._read(url)), self._urls)
         if self.is_held and self._is_confirmed(readings):
             self._valid_until = begun + VALIDITY
 
@@ -202,7 +202,7 @@ class Turn:
     def _read(self, url: str) -> FlagsReading:
         return flags.read(self._client, url)
 
-    def _raise(self, before: FlagsReading) -> FlagsReading:
+    def _raise_flag(self, before: FlagsReading) -> FlagsReading:
         self._flagged.add(before.url)
         return flags.raise_or_renew(self._client, before, self._holder)
 
@@ -214,8 +214,10 @@ class Turn:
         for holder in reading.flags.keys() - {self._holder}:
             flags.lower(self._client, reading, holder)
 
-    def _rival_in(self, readings: Sequence[FlagsReading]) -> str:
-        return min((rival for each in readings for rival in self._rivals.alive(each)), default="")
+    def _find_rival(self, readings: Sequence[FlagsReading]) -> str:
+        return min(
+            (rival for each in readings for rival in self._rivals.find_active(each)), default=""
+        )
 
     def _is_confirmed(self, readings: Sequence[FlagsReading]) -> bool:
         """Return whether a majority of the voters confirms this run's flag.
@@ -227,7 +229,9 @@ class Turn:
         return sum(agree) >= self._majority
 
 
-def _ask(request: Callable[[_T], FlagsReading | None], voters: Iterable[_T]) -> list[FlagsReading]:
+def _ask_voters(
+    request: Callable[[_T], FlagsReading | None], voters: Iterable[_T]
+) -> list[FlagsReading]:
     """Send a request to all voters at once. Returns the readings of those that answer."""
 
     def attempt(voter: _T) -> FlagsReading | None:

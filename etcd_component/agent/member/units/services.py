@@ -56,7 +56,7 @@ def run(run: Run[RemovableOptions]) -> None:
         say(service.removed.format(**fields))
 
 
-def installed(paths: Paths) -> tuple[str, ...]:
+def list_installed(paths: Paths) -> tuple[str, ...]:
     """Return the names of the services that are installed, even if only in part."""
     return tuple(each.name for each in SERVICES if installer(each).is_installed(paths))
 

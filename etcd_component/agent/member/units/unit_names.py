@@ -77,7 +77,7 @@ def other_etcd() -> LoadedUnit | None:
     unit = observe_etcd(PACKAGES_UNIT)
     # With our drop-in, the unit starts either our member or nothing at all.
     is_pinned = any(
-        unit_pin.file_of(Paths(each), PACKAGES_UNIT).exists() for each in paths.clusters()
+        unit_pin.drop_in(Paths(each), PACKAGES_UNIT).exists() for each in paths.clusters()
     )
     return unit if unit.use is NameUse.TAKEN and (unit.runs or not is_pinned) else None
 
@@ -199,7 +199,7 @@ def hides_etcd_in_use(own: Paths) -> bool:
     return is_stopped or hides_running_etcd(own)
 
 
-def uncover(own: Paths) -> None:
+def uncover_hidden_unit(own: Paths) -> None:
     """Delete the member's unit, but stop nothing and leave the hidden one enabled.
 
     `systemctl disable` would delete the links of both. Raises Refusal, OSError.

@@ -35,35 +35,35 @@ ConditionPathExists=!{paths.unit_file}
 """
 
 
-def file_of(paths: Paths, unit: str) -> Path:
+def drop_in(paths: Paths, unit: str) -> Path:
     """Return the path of a unit's drop-in. Its name sorts late, so that it overrides others."""
     return drop_ins.path(paths.unit_file.parent, unit, f"zz-etcd-node-{paths.cluster}")
 
 
-def text_of(paths: Paths, unit: str) -> str:
+def render(paths: Paths, unit: str) -> str:
     """Return the drop-in's text, which pins our unit's command or blocks any other unit."""
     return (_PIN if unit == paths.unit else _BLOCK).format(program=PROGRAM, paths=paths)
 
 
-def installed(paths: Paths) -> list[Path]:
+def list_drop_ins(paths: Paths) -> list[Path]:
     """Return this cluster's drop-ins, for all units."""
-    name = file_of(paths, paths.unit).name
+    name = drop_in(paths, paths.unit).name
     return sorted(paths.unit_file.parent.glob(f"*.service.d/{name}"))
 
 
 def is_pinned(paths: Paths) -> bool:
     """Return whether the unit starts this member, whatever its unit file says."""
-    return file_of(paths, paths.unit).exists()
+    return drop_in(paths, paths.unit).exists()
 
 
 def is_intact(paths: Paths, unit: str) -> bool:
     """Return whether the drop-in for a unit is as it was written."""
-    return files.read_text(file_of(paths, unit)) == text_of(paths, unit)
+    return files.read_text(drop_in(paths, unit)) == render(paths, unit)
 
 
 def write(paths: Paths, unit: str) -> None:
     """Write the drop-in for the unit that another tool manages. Raises Refusal."""
-    drop_ins.write(file_of(paths, unit), text_of(paths, unit))
+    drop_ins.write(drop_in(paths, unit), render(paths, unit))
 
 
 def ensure(paths: Paths, unit: str) -> None:
@@ -75,7 +75,7 @@ def ensure(paths: Paths, unit: str) -> None:
 
 def remove(paths: Paths) -> None:
     """Delete all drop-ins of this cluster. Does not reload systemd."""
-    for file in installed(paths):
+    for file in list_drop_ins(paths):
         drop_ins.remove(file)
 
 
@@ -85,13 +85,13 @@ def disable_blocked(paths: Paths) -> None:
     The drop-ins block them only while our unit file exists. At a boot without that file, an enabled
     unit could bootstrap a cluster.
     """
-    for file in installed(paths):
-        if file != file_of(paths, paths.unit):
+    for file in list_drop_ins(paths):
+        if file != drop_in(paths, paths.unit):
             systemd.disable(file.parent.stem)
 
 
 def uninstall(paths: Paths) -> None:
     """Delete the drop-ins, if there are any, and reload systemd. Raises Refusal."""
-    if installed(paths):
+    if list_drop_ins(paths):
         remove(paths)
         systemd.require("daemon-reload")

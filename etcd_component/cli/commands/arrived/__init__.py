@@ -35,12 +35,12 @@ def run(  # noqa: PLR0913 - one for each flag
     ssh_transport: str | None = None,
 ) -> int:
     """Print the state of each scope; return 0 only if all have arrived. Raises ReportedError."""
-    expected = dict(map(_count, members or ()))
+    expected = dict(map(_parse_member_count, members or ()))
     if wait < 0:
         raise ReportedError(f"--wait: {wait} is negative; give seconds, such as 120")
     password = connection_flags.root_password(root_password_file, ask=ask_root_password)
     source = Stack(stack, ssh_user=ssh_user, ssh_key=ssh_key)
-    new = _cluster(source, cluster)
+    new = _select_cluster(source, cluster)
     logins = (source.login(member.login) for member in new.members if member.login)
     nodes = [Node(login.host, login) for login in logins]
     old_nodes = nodes
@@ -49,7 +49,7 @@ def run(  # noqa: PLR0913 - one for each flag
             (e.login.transport for e in nodes if e.login.uses_openssh), None
         )
         old_nodes, _ = connection_flags.machines("--old", old, ssh_user, None, ssh_key, transport)
-    question = Question(expected, tuple(map(_prefix, scopes or ())), new.access)
+    question = Question(expected, tuple(map(_normalize_prefix, scopes or ())), new.access)
     deadline, shown = time.monotonic() + wait, ""
     while True:
         # The old etcd comes last, so that a member which has returned to it is noticed.
@@ -66,7 +66,7 @@ def run(  # noqa: PLR0913 - one for each flag
         time.sleep(_PAUSE_SECONDS)
 
 
-def _cluster(stack: Stack, name: str | None) -> DesiredCluster:
+def _select_cluster(stack: Stack, name: str | None) -> DesiredCluster:
     clusters = {each.name: each for each in desired.read(stack.exported["deployment"], stack.name)}
     names = sorted(clusters)
     require_cluster(stack.name, name, names)
@@ -87,14 +87,14 @@ def _cluster(stack: Stack, name: str | None) -> DesiredCluster:
     return cluster
 
 
-def _count(text: str) -> tuple[str, int]:
+def _parse_member_count(text: str) -> tuple[str, int]:
     match = re.fullmatch(r"(.+)=([0-9]{1,4})", text)
     if not match:
         raise ReportedError(
             f"--members: {text!r} is not PREFIX=NUMBER; write it like /service/main/=3"
         )
-    return _prefix(match[1]), int(match[2])
+    return _normalize_prefix(match[1]), int(match[2])
 
 
-def _prefix(text: str) -> str:
+def _normalize_prefix(text: str) -> str:
     return f"/{text.strip('/')}/"

@@ -12,7 +12,11 @@ from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.patroni.scope import Scope, client_prefix
 from etcd_component.status.collect.access import UsersAndRoles
 from etcd_component.status.discovery import patroni_migration
-from etcd_component.status.discovery.patroni_scopes import MachineAnswer, scopes_in, unread
+from etcd_component.status.discovery.patroni_scopes import (
+    MachineAnswer,
+    report_failed_reads,
+    scopes_in,
+)
 
 _STAY_PAUSED = "Do not resume Patroni, and keep the old etcd running."
 
@@ -32,7 +36,7 @@ def report(
     old: Sequence[MachineAnswer], new: Sequence[MachineAnswer], question: Question
 ) -> tuple[list[str], bool]:
     """Return the lines to print, and whether Patroni may be resumed."""
-    if blind := [*_of_old(old, question), *_of_new(new)]:
+    if blind := [*_find_old_etcd_problems(old, question), *_find_new_cluster_problems(new)]:
         return ["It is not known where Patroni is:", *map(_item, blind), _STAY_PAUSED], False
     lines: list[str] = [
         Text("{address} was not asked: {error}.", address=each.node.address, error=each.error)
@@ -41,10 +45,10 @@ def report(
     ]
     moves = [*_moves(scopes_in(_stores(old)), scopes_in(_stores(new)), question)]
     for move in moves:
-        findings = patroni_migration.obstacles(move)
+        findings = patroni_migration.find_obstacles(move)
         state = "NOT READY" if findings else patroni_migration.summary(move)
         lines += [f"{move.new.prefix}: {state}", *map(_item, findings)]
-    if any(map(patroni_migration.obstacles, moves)):
+    if any(map(patroni_migration.find_obstacles, moves)):
         return [*lines, _STAY_PAUSED], False
     if not any(move.arrived for move in moves):
         return [*lines, f"No member has arrived. {_STAY_PAUSED}"], False
@@ -73,7 +77,9 @@ def _reasons(machines: Sequence[MachineAnswer]) -> str:
     )
 
 
-def _of_old(machines: Sequence[MachineAnswer], question: Question) -> Iterator[MachineFinding]:
+def _find_old_etcd_problems(
+    machines: Sequence[MachineAnswer], question: Question
+) -> Iterator[MachineFinding]:
     stores, elsewhere = _stores(machines), "if it is on other machines, name each with --old"
     if not stores:
         yield MachineFinding(
@@ -91,7 +97,9 @@ def _of_old(machines: Sequence[MachineAnswer], question: Question) -> Iterator[M
         if any(scope.prefix.startswith(question.only) for scope in store.scopes)
     }
     # With --scope, an unrelated etcd on these machines need not be readable.
-    if problems := unread([each for each in stores if each.cluster_id in holders] or stores):
+    if problems := report_failed_reads(
+        [each for each in stores if each.cluster_id in holders] or stores
+    ):
         for each in problems:
             yield MachineFinding(
                 Text("the old etcd was not read: {why}", why=each.problem), each.fix
@@ -114,7 +122,7 @@ def _of_old(machines: Sequence[MachineAnswer], question: Question) -> Iterator[M
             yield MachineFinding(f"{flag}: the old etcd has no scope {prefix}", fix)
 
 
-def _of_new(machines: Sequence[MachineAnswer]) -> Iterator[MachineFinding]:
+def _find_new_cluster_problems(machines: Sequence[MachineAnswer]) -> Iterator[MachineFinding]:
     if all(store.error for store in _stores(machines)):
         problem = "the new cluster was not read (" + _reasons(machines) + ")"
         yield MachineFinding(

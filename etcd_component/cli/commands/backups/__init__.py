@@ -18,7 +18,7 @@ from etcd_component.advice.text import Text, either, join, render
 from etcd_component.cli import advised_commands, progress, terminal
 from etcd_component.cli.commands.backups.s3_access import OWN_CREDENTIALS, S3Access
 from etcd_component.cli.project import require_cluster
-from etcd_component.cli.stack import Stack, checked
+from etcd_component.cli.stack import Stack, check_flag
 from etcd_component.debug_log import children
 from etcd_component.inventory.values.age_keys import from_passphrase
 from etcd_component.model import AgeKey, Cluster, Instance
@@ -27,13 +27,13 @@ from etcd_component.model.text import decode
 from etcd_component.plan.settings import backup_first
 from etcd_component.remote_agent import calls, transcript
 from etcd_component.remote_agent.calls import Agent, CallError
-from etcd_component.render.backup import stack_id, stores
+from etcd_component.render.backup import stack_id, store_arguments
 from etcd_component.shared.backups.backup_names import StoredBackup, listing
 from etcd_component.shared.backups.stores import StoreError, open_off_site
 from etcd_component.shared.backups.storing import Target
-from etcd_component.shared.backups.table import table
+from etcd_component.shared.backups.table import format_table
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merged
+from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
 from etcd_component.ssh.errors import InspectionError
 
 
@@ -47,17 +47,17 @@ def show(
 ) -> int:
     """Print what all targets hold; return 1 if one cannot be read. Raises ReportedError."""
     access = S3Access(s3_credentials, use_proxy)
-    clusters = _with_backups(Stack(stack, **flags), cluster)
+    clusters = _find_clusters_with_backups(Stack(stack, **flags), cluster)
     _warn_of_flags(access, clusters)
     places = [
         (chosen, name, arguments, voter)
         for chosen in clusters
         for name, arguments in _targets(chosen).items()
-        for voter in (chosen.voters if _on_nodes(arguments) else [None])
+        for voter in (chosen.voters if _is_on_nodes(arguments) else [None])
     ]
-    with progress.shown("Listing the backups in all targets"):
+    with progress.show("Listing the backups in all targets"):
         results = for_each(lambda place: _read(*place, access), places)
-    failures = merged(each for each in results if isinstance(each, MachineFailure))
+    failures = merge_failures(each for each in results if isinstance(each, MachineFailure))
     by_first = {each.names[0]: each for each in failures}
     for each in results:
         if isinstance(each, str):
@@ -69,7 +69,7 @@ def show(
 
 def take(stack: str, cluster: str | None, **flags: Any) -> None:
     """Take a backup of each cluster now. Raises ReportedError at the end, if one has failed."""
-    clusters = _with_backups(Stack(stack, **flags), cluster)
+    clusters = _find_clusters_with_backups(Stack(stack, **flags), cluster)
     if errors := [error for chosen in clusters if (error := _take(chosen))]:
         raise ReportedError(join("\n", errors))
 
@@ -103,14 +103,14 @@ def _take(cluster: Cluster) -> str:
             f"warning: {cluster.name}: no second voter could take a backup, so the one on"
             f" {holders[0]} would be lost with that machine (" + calls.summary(errors) + ")"
         )
-    return failure if holders or failure else split or _unreachable(cluster, errors)
+    return failure if holders or failure else split or _describe_unreachable(cluster, errors)
 
 
 def _take_on(voter: Instance, flags: list[str]) -> None:
     """Take a backup on a voter, and print the agent's output. Raises CallError."""
-    with progress.shown(f"Taking a backup of the cluster {voter.cluster}"):
-        answer = Agent.of(voter).call("backup", *flags)
-    output = advised_commands.of_node(answer.output)
+    with progress.show(f"Taking a backup of the cluster {voter.cluster}"):
+        answer = Agent.from_instance(voter).call("backup", *flags)
+    output = advised_commands.render_node_output(answer.output)
     terminal.paragraphs(*transcript.for_people(output.split("\n")))
 
 
@@ -130,10 +130,13 @@ def verify(
     failed.
     """
     errors, source = [], Stack(stack, **flags)
-    access, clusters = S3Access(s3_credentials, use_proxy), _with_backups(source, cluster)
+    access, clusters = (
+        S3Access(s3_credentials, use_proxy),
+        _find_clusters_with_backups(source, cluster),
+    )
     _warn_of_flags(access, clusters)
     for chosen in clusters:
-        off_site = {name: each for name, each in _targets(chosen).items() if not _on_nodes(each)}
+        off_site = {name: each for name, each in _targets(chosen).items() if not _is_on_nodes(each)}
         if not off_site:
             note = Text(
                 "{name}: all its backups are on the nodes, which verify them. For those of"
@@ -145,8 +148,10 @@ def verify(
         own = owner and stack_id(chosen, owner)
         for name, arguments in off_site.items():
             try:
-                target = Target(name, chosen.name, open_off_site(access.from_here(arguments)), own)
-                with progress.shown(f"Verifying the newest backup in {name}"):
+                target = Target(
+                    name, chosen.name, open_off_site(access.local_arguments(arguments)), own
+                )
+                with progress.show(f"Verifying the newest backup in {name}"):
                     terminal.show(f"{chosen.name}: {_verify(chosen, target, identity)} ({name})")
             except (StoreError, ReportedError, OSError) as error:
                 advice = access.advice(arguments) if isinstance(error, StoreError) else ""
@@ -167,7 +172,10 @@ def print_keys(stack: str, cluster: str | None, passphrase_file: Path | None) ->
     """Print the private keys of passphrases, as identity files of age. Raises ReportedError."""
     advice = "name a file that has the passphrase of the backups with --passphrase-file FILE"
     if passphrase_file is None:
-        keys = {each.name: _key(each) for each in _with_backups(Stack(stack), cluster, advice)}
+        keys = {
+            each.name: _key(each)
+            for each in _find_clusters_with_backups(Stack(stack), cluster, advice)
+        }
     else:
         try:
             text = decode(passphrase_file.expanduser().read_bytes())
@@ -175,7 +183,7 @@ def print_keys(stack: str, cluster: str | None, passphrase_file: Path | None) ->
             raise ReportedError(f"cannot read {passphrase_file}: {error.strerror}") from None
         except UnicodeDecodeError:
             raise ReportedError(f"{passphrase_file} is not text; save it as UTF-8") from None
-        keys = {"that passphrase": checked("--passphrase-file", from_passphrase, text)}
+        keys = {"that passphrase": check_flag("--passphrase-file", from_passphrase, text)}
     if not any(keys.values()):
         raise ReportedError(
             Text(
@@ -194,12 +202,16 @@ def _key(cluster: Cluster) -> AgeKey | None:
 
 
 def _targets(cluster: Cluster) -> dict[str, dict[str, Any]]:
-    return stores(cluster.settings.backup, cluster.settings) if cluster.settings.backup else {}
+    return (
+        store_arguments(cluster.settings.backup, cluster.settings)
+        if cluster.settings.backup
+        else {}
+    )
 
 
-def _with_backups(stack: Stack, name: str | None, advice: str = "") -> list[Cluster]:
+def _find_clusters_with_backups(stack: Stack, name: str | None, advice: str = "") -> list[Cluster]:
     usual = Text("run {pulumi:up}, or describe the cluster and its targets with --inventory FILE")
-    with progress.shown(f"Reading the stack {stack.name}"):
+    with progress.show(f"Reading the stack {stack.name}"):
         clusters = stack.clusters(advice or usual)
     require_cluster(stack.name, name, [cluster.name for cluster in clusters])
     found = [cluster for cluster in clusters if _targets(cluster) and name in {None, cluster.name}]
@@ -223,7 +235,7 @@ def _warn_of_flags(access: S3Access, clusters: list[Cluster]) -> None:
         terminal.say(f"warning: {warning}")
 
 
-def _on_nodes(arguments: Mapping[str, object]) -> bool:
+def _is_on_nodes(arguments: Mapping[str, object]) -> bool:
     return arguments["kind"] == "directory"
 
 
@@ -239,22 +251,24 @@ def _read(
     try:
         if voter:
             where += f" ({arguments['directory']} on {voter.name})"
-            answer = Agent.of(voter).call("backup-files", "--directory", arguments["directory"])
+            answer = Agent.from_instance(voter).call(
+                "backup-files", "--directory", arguments["directory"]
+            )
             held = answer.document["files"]
         elif access.needs_node(arguments):
-            reader, held = _files_through_a_voter(cluster, arguments)
+            reader, held = _list_files_through_voter(cluster, arguments)
             where += f" (bucket {arguments['bucket']} at {arguments['url']}, read by {reader})"
         else:
-            store = open_off_site(access.from_here(arguments))
+            store = open_off_site(access.local_arguments(arguments))
             where += f" ({store.where})"
             held = store.files()
     except (StoreError, InspectionError) as error:
         host = voter.node.login.host if voter else ""
         return MachineFailure(where, host, str(error) + access.advice(arguments))
-    return join("\n", (where, *table(listing(cluster.name, held), time.time())))
+    return join("\n", (where, *format_table(listing(cluster.name, held), time.time())))
 
 
-def _files_through_a_voter(
+def _list_files_through_voter(
     cluster: Cluster, arguments: Mapping[str, Any]
 ) -> tuple[str, dict[str, int]]:
     """List a target from the first voter that can; return its name and the files.
@@ -262,7 +276,7 @@ def _files_through_a_voter(
     The voter's node may be a new one.
     """
     answer = calls.first_answer(
-        map(Agent.of, cluster.voters),
+        map(Agent.from_instance, cluster.voters),
         lambda agent: agent.call("backup-files", stdin=json.dumps(arguments)),
         "no node can read it",
         f". {OWN_CREDENTIALS}",
@@ -275,15 +289,15 @@ def _verify_on_a_voter(cluster: Cluster, options: list[str], stdin: BinaryIO) ->
     errors = []
     for voter in cluster.voters:
         try:
-            return Agent.of(voter).call("backup-verify", *options, stdin=stdin).document
+            return Agent.from_instance(voter).call("backup-verify", *options, stdin=stdin).document
         except CallError as error:
             if error.has_started:
                 raise
             errors.append(error)
-    raise ReportedError(_unreachable(cluster, errors))
+    raise ReportedError(_describe_unreachable(cluster, errors))
 
 
-def _unreachable(cluster: Cluster, errors: list[CallError]) -> str:
+def _describe_unreachable(cluster: Cluster, errors: list[CallError]) -> str:
     problem = f"no node of {cluster.name} can be reached"
     return calls.summary(errors, problem, "; check the machines and the login")
 
@@ -302,7 +316,7 @@ def _verify(cluster: Cluster, target: Target, identity: Path | None) -> str:
         raise StoreError(f"there is no backup in {target.store.where}")
     with TemporaryDirectory(prefix="etcd-backups-") as name, TemporaryFile() as stdin:
         work, key = Path(name), _key(cluster)
-        manifest = target.manifest_of(newest, work)
+        manifest = target.fetch_manifest(newest, work)
         stored = target.fetch(newest, manifest, work)
         if not newest.is_encrypted:
             with stored.open("rb") as stream:

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from etcd_component.cli.stack import checked
+from etcd_component.cli.stack import check_flag
 from etcd_component.inventory.schema import backup_values
 from etcd_component.shared.backups.stores import StoreError
 
@@ -28,13 +28,13 @@ class S3Access:
     def __post_init__(self) -> None:
         """Check the command before any target is read."""
         if self.command is not None:
-            checked("--s3-credentials", backup_values.command, self.command)
+            check_flag("--s3-credentials", backup_values.command, self.command)
 
     def needs_node(self, target: Mapping[str, Any]) -> bool:
         """Return whether only the nodes have credentials for a target."""
         return _is_keyless(target) and self.command is None
 
-    def from_here(self, target: Mapping[str, Any]) -> dict[str, Any]:
+    def local_arguments(self, target: Mapping[str, Any]) -> dict[str, Any]:
         """Return the arguments of `open_off_site` for use on this machine.
 
         Raises StoreError if only the nodes have credentials.

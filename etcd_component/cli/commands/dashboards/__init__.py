@@ -40,13 +40,13 @@ SERVICE_SECONDS = 5
 
 def run(stack: str, port: int) -> None:
     """Serve the dashboards until interrupted; port 0 picks a free one. Raises ReportedError."""
-    with contextlib.suppress(KeyboardInterrupt, SystemExit), opened(stack, port) as (_, ssh):
+    with contextlib.suppress(KeyboardInterrupt, SystemExit), serve(stack, port) as (_, ssh):
         ssh.wait()
         raise ReportedError("the SSH connection was lost; run the same command again")
 
 
 @contextlib.contextmanager
-def opened(stack: str, port: int) -> Iterator[tuple[int, subprocess.Popen[bytes]]]:
+def serve(stack: str, port: int) -> Iterator[tuple[int, subprocess.Popen[bytes]]]:
     """Serve the dashboards while the context is open. Raises ReportedError.
 
     Yields the local port and the `ssh` process.
@@ -60,7 +60,10 @@ def opened(stack: str, port: int) -> Iterator[tuple[int, subprocess.Popen[bytes]
                 stack=stack,
             )
         )
-    with listen(vmui_files(), monitor, port, inner) as web, forwarded(monitor, inner, stack) as ssh:
+    with (
+        listen(vmui_files(), monitor, port, inner) as web,
+        forward_port(monitor, inner, stack) as ssh,
+    ):
         threading.Thread(target=web.serve_forever, daemon=True).start()
         try:
             terminal.show(instructions(monitor, stack, web.server_port, getproxies()))
@@ -81,7 +84,7 @@ def _local_url(monitor: Monitor, port: int) -> str:
 
 
 @contextlib.contextmanager
-def forwarded(monitor: Monitor, port: int, stack: str) -> Iterator[subprocess.Popen[bytes]]:
+def forward_port(monitor: Monitor, port: int, stack: str) -> Iterator[subprocess.Popen[bytes]]:
     """Forward a local port to the monitor while the context is open, by `ssh`.
 
     Raises ReportedError if the monitor does not answer.
@@ -92,7 +95,9 @@ def forwarded(monitor: Monitor, port: int, stack: str) -> Iterator[subprocess.Po
         ssh_client = client.prepare(monitor.login, Path(name, "ssh"), dial_seconds=_DIAL_SECONDS)
         seconds = LOGIN_SECONDS + _PROXY_SECONDS * monitor.login.uses_openssh
         limit = time.monotonic() + seconds
-        with forwarding.opened(ssh_client, f"127.0.0.1:{port}:{target}", log, limit) as process:
+        with forwarding.open_tunnel(
+            ssh_client, f"127.0.0.1:{port}:{target}", log, limit
+        ) as process:
             _await_answer(monitor, port, process, log, stack, limit)
             yield process
 
@@ -123,7 +128,9 @@ def _await_answer(
         if isinstance(reason, ConnectionRefusedError):
             # `ssh` listens on the local port only after the login.
             if now > login_limit:
-                raise ReportedError(_unreachable(monitor.login, "the login takes too long"))
+                raise ReportedError(
+                    _describe_unreachable(monitor.login, "the login takes too long")
+                )
         elif service_limit is None:
             service_limit = now + SERVICE_SECONDS
         elif now > service_limit:
@@ -134,11 +141,11 @@ def _await_answer(
 def login_problem(log: str, monitor: Monitor, stack: str) -> str:
     """Return why `ssh` ended, according to its log, and how to fix that."""
     lines = [line.strip() for line in log.splitlines() if line.strip()] or ["ssh ended"]
-    failed = failures.of_login(monitor.login, log)
+    failed = failures.diagnose_login(monitor.login, log)
     if failed and (failed.kind is failures.Kind.HOST_KEY or monitor.login.uses_openssh):
         return failed
     if ended := launcher_log.read(log):
-        return _unreachable(monitor.login, ended.words)
+        return _describe_unreachable(monitor.login, ended.words)
     relogin = Text("run {etcd-cluster:relogin {stack}}", stack=stack)
     for pattern, fix in {
         "Permission denied|Too many authentication failures": (
@@ -152,14 +159,14 @@ def login_problem(log: str, monitor: Monitor, stack: str) -> str:
             return (
                 f"the login on the monitor's machine {monitor.login.host} failed ({line}); " + fix
             )
-    return _unreachable(monitor.login, lines[-1])
+    return _describe_unreachable(monitor.login, lines[-1])
 
 
-def _unreachable(login: Login, reason: str) -> str:
+def _describe_unreachable(login: Login, reason: str) -> str:
     host, port = login.first_hop
     client_side = "this machine"
     if login.uses_openssh:
-        host, port = login.host, route.effective(login).port
+        host, port = login.host, route.effective_login(login).port
         client_side = "the proxy" if route.is_proxied(login) else client_side
     return (
         f"the monitor's machine {login.host} cannot be reached ({reason}); check that it runs and"

@@ -18,7 +18,7 @@ from etcd_component.cli.commands import preflight
 from etcd_component.cli.commands.init import archive, environment, state, transport, trust
 from etcd_component.cli.commands.init.files import Blueprint
 from etcd_component.cli.prompts import dialog, passphrase
-from etcd_component.cli.stack import AGENT, Stack, checked
+from etcd_component.cli.stack import AGENT, Stack, check_flag
 from etcd_component.inventory.stack_config import KEYS
 from etcd_component.model import releases
 from etcd_component.model.errors import ReportedError
@@ -47,12 +47,12 @@ def run(
 
     Raises ReportedError.
     """
-    blueprint = _checked(Blueprint(**project))
+    blueprint = _check_blueprint(Blueprint(**project))
     has_answers = bool(place or passphrase_file or host_keys)
     if files_only and has_answers:
         raise ReportedError("--files-only takes no --backend, --passphrase-file or --host-key")
     if files_only or not (has_answers or dialog.has_person()):
-        _without_questions(blueprint, may_install=not files_only)
+        _write_or_repair(blueprint, may_install=not files_only)
         return 0
     answers = _Answers(
         place if not place or "://" in place else str(_absolute(place)),
@@ -60,7 +60,7 @@ def run(
         host_keys or (),
     )
     _require_usable(answers)
-    blueprint = replace(blueprint, stack=_as_in_shell(blueprint.stack))
+    blueprint = replace(blueprint, stack=_resolve_stack_name(blueprint.stack))
     if blueprint.is_written:
         blueprint.require_same()
     else:
@@ -68,16 +68,16 @@ def run(
     try:
         _set_up(blueprint, answers)
     except (KeyboardInterrupt, EOFError):
-        terminal.say("", f"init: interrupted. {_way_on(blueprint, answers)}")
+        terminal.say("", f"init: interrupted. {_resume_advice(blueprint, answers)}")
         raise KeyboardInterrupt from None
     except (ReportedError, OSError) as error:
         terminal.paragraphs("", Text("init: {error}", error=error), stream=sys.stderr)
-        terminal.say("", _way_on(blueprint, answers))
+        terminal.say("", _resume_advice(blueprint, answers))
         return 1
     return 0
 
 
-def _without_questions(blueprint: Blueprint, *, may_install: bool) -> None:
+def _write_or_repair(blueprint: Blueprint, *, may_install: bool) -> None:
     """Write a new project, or repair the Python environment of an existing one."""
     folder = blueprint.folder / environment.FOLDER
     if may_install and blueprint.is_written and virtualenv.is_broken(folder):
@@ -97,7 +97,7 @@ def _absolute(path: str | Path) -> Path:
     return Path(path).expanduser().absolute()
 
 
-def _checked(given: Blueprint) -> Blueprint:
+def _check_blueprint(given: Blueprint) -> Blueprint:
     if not re.fullmatch(r"(\w[\w.-]*/([\w.-]{1,100}/)?)?[\w.-]{1,100}", given.stack, re.ASCII):
         fix = "write STACK, ORG/STACK or ORG/PROJECT/STACK with letters, digits, '-', '_' and '.'"
         raise ReportedError(f"--stack {given.stack} is no name; {fix}")
@@ -108,7 +108,7 @@ def _checked(given: Blueprint) -> Blueprint:
         )
     return replace(
         given,
-        ssh_user=given.ssh_user and checked("--ssh-user", KEYS["sshUser"], given.ssh_user),
+        ssh_user=given.ssh_user and check_flag("--ssh-user", KEYS["sshUser"], given.ssh_user),
         ssh_key=str(_absolute(given.ssh_key)) if given.ssh_key and given.ssh_key != AGENT else None,
         mirror=None if given.mirror is None else _archive_url(given.mirror, typed=given.typed),
     )
@@ -120,7 +120,7 @@ def _archive_url(mirror: str, *, typed: bool) -> str:
     A URL that names no archive is taken as a folder with the layout of etcd's releases.
     """
     try:
-        url: str = checked("--mirror", KEYS["archiveUrl"], mirror)
+        url: str = check_flag("--mirror", KEYS["archiveUrl"], mirror)
     except ReportedError as error:
         # Render the message here: there is no state yet from which `main` could tell whether to
         # word it for an inventory or for a program.
@@ -145,7 +145,7 @@ def _require_usable(answers: _Answers) -> None:
         raise ReportedError(f"{backend.NOT_INSTALLED}, or add --files-only")
 
 
-def _as_in_shell(stack: str) -> str:
+def _resolve_stack_name(stack: str) -> str:
     """Return the stack's name, with the organization from PULUMI_STACK if that has one.
 
     Later commands act on PULUMI_STACK. Raises ReportedError if that variable names another stack.
@@ -163,7 +163,7 @@ def _as_in_shell(stack: str) -> str:
 
 
 def _set_up(blueprint: Blueprint, answers: _Answers) -> None:
-    enter = _enter(blueprint)
+    enter = _cd_command(blueprint)
     with contextlib.chdir(blueprint.folder), contextlib.ExitStack() as held:
         environment.install()
         place = state.choose(blueprint.stack, Path(blueprint.stack_file), answers.place)
@@ -172,12 +172,12 @@ def _set_up(blueprint: Blueprint, answers: _Answers) -> None:
         # `inspect`, which would lose the passphrase's salt.
         if inside.lacks_nodes:
             again = advised_commands.line("init", *_stack_flag(stack))
-            dialog.explain(f"{_missing_nodes(inside)} Then run:", *enter, again)
+            dialog.explain(f"{_missing_nodes_advice(inside)} Then run:", *enter, again)
             return
         file, is_new = answers.passphrase_file, not place.has_stack
         provides = place.needs_passphrase and (file or not passphrase.is_in_shell())
         if provides:
-            file = held.enter_context(passphrase.provided(stack, file, is_new=is_new))
+            file = held.enter_context(passphrase.provide(stack, file, is_new=is_new))
         if place.needs_passphrase and not is_new:
             backend.check_passphrase(stack, Path(blueprint.stack_file))
         backend.select_stack(stack, create=is_new)
@@ -196,7 +196,7 @@ def _set_up(blueprint: Blueprint, answers: _Answers) -> None:
 
 
 def _show_plain_pulumi() -> None:
-    if advised_commands.typed().sudo_flag("up"):  # Pulumi cannot ask for sudo's password.
+    if advised_commands.typed_arguments().sudo_flag("up"):  # Pulumi cannot ask for sudo's password.
         return
     dialog.explain(
         "Pulumi's own command does the same, and lists every resource and output:",
@@ -227,7 +227,7 @@ def _check_nodes(blueprint: Blueprint, fingerprints: Sequence[str]) -> bool:
     if preflight.run(blueprint.stack, **flags):
         raise ReportedError("not all machines have passed the preflight; the lines above say why")
     if blueprint.is_typed:
-        cluster = archive.as_in_program(clusters[0], Path(blueprint.file_of_nodes))
+        cluster = archive.with_program_settings(clusters[0], Path(blueprint.file_of_nodes))
         if cluster is None:
             dialog.explain("The download of etcd was not tried: the program computes its source.")
             return False
@@ -248,7 +248,7 @@ def _proxy_exception() -> list[str]:
     return [f"export no_proxy={shlex.quote(f'{direct},127.0.0.1')}"]
 
 
-def _enter(blueprint: Blueprint) -> list[str]:
+def _cd_command(blueprint: Blueprint) -> list[str]:
     return [] if blueprint.folder.samefile(".") else [f"cd {shlex.quote(str(blueprint.folder))}"]
 
 
@@ -256,14 +256,14 @@ def _stack_flag(stack: str) -> list[str]:
     return [] if stack == "prod" else ["--stack", stack]
 
 
-def _way_on(blueprint: Blueprint, answers: _Answers) -> str:
+def _resume_advice(blueprint: Blueprint, answers: _Answers) -> str:
     if blueprint.is_typed or answers != _Answers(None, None, ()):
         return "What is done is kept. To go on, repeat the command."
     again = advised_commands.line("init", str(blueprint.folder), *_stack_flag(blueprint.stack))
     return f"What is done is kept. To go on, run:\n  {again}"
 
 
-def _missing_nodes(blueprint: Blueprint) -> str:
+def _missing_nodes_advice(blueprint: Blueprint) -> str:
     return (
         "If you have an etcd, see `etcd-cluster help new-project/an-empty-project`."
         f" For a new cluster, write your machines' addresses into {blueprint.file_of_nodes}."
@@ -272,7 +272,7 @@ def _missing_nodes(blueprint: Blueprint) -> str:
 
 def _show_manual_steps(blueprint: Blueprint) -> None:
     if blueprint.lacks_nodes:
-        dialog.explain(_missing_nodes(blueprint))
+        dialog.explain(_missing_nodes_advice(blueprint))
     login = [
         "pulumi login --local",
         f"export {passphrase.FILE_VARIABLE}=FILE_WITH_A_NEW_PASSPHRASE",
@@ -283,7 +283,7 @@ def _show_manual_steps(blueprint: Blueprint) -> None:
     dialog.explain(
         f"Typed on a terminal, `{again}` in the project does the rest. To do it yourself,"
         " choose where the state is kept, and add the machines' host keys to ~/.ssh/known_hosts:",
-        *_enter(blueprint),
+        *_cd_command(blueprint),
         f"{shlex.quote(virtualenv.BASE_PYTHON)} -m venv venv"
         " && . venv/bin/activate && pip install -r requirements.txt",
         *login,

@@ -8,7 +8,7 @@ from pathlib import Path
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, either, render
 from etcd_component.cli import terminal
-from etcd_component.cli.stack import checked
+from etcd_component.cli.stack import check_flag
 from etcd_component.debug_log.errors import log_ignored
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.model import Cluster, Instance
@@ -20,7 +20,7 @@ _ARGUMENTS = ("version", "install", "adopt", "archive_url", "proxy", "proxy_logi
 """The arguments that decide whether and where a node downloads etcd."""
 
 
-def as_in_program(cluster: Cluster, program: Path) -> Cluster | None:
+def with_program_settings(cluster: Cluster, program: Path) -> Cluster | None:
     """Return the cluster with the download settings that a typed program declares.
 
     Return None if the settings are not literals, so that only a run of the program could tell them.
@@ -40,7 +40,7 @@ def as_in_program(cluster: Cluster, program: Path) -> Cluster | None:
         log_ignored()
         return None
     values = {
-        name: checked(f"{program}: {name}", PARAMETERS[f"etcd_{name}"].type.read, value)
+        name: check_flag(f"{program}: {name}", PARAMETERS[f"etcd_{name}"].type.read, value)
         for name, value in given.items()
         if value is not None
     }
@@ -59,7 +59,9 @@ def require_reachable(clusters: Sequence[Cluster], file: str) -> None:
         if cluster.settings.install == "archive" and not cluster.settings.adopt
         for instance in cluster.present
     ]
-    if failures := [each for each in for_each(lambda check: _failure(*check), checks) if each]:
+    if failures := [
+        each for each in for_each(lambda check: _download_problem(*check), checks) if each
+    ]:
         terminal.paragraphs(*failures)
         message = Text(
             "not all machines can download etcd. Let them reach the archive, or edit {place} in"
@@ -70,7 +72,7 @@ def require_reachable(clusters: Sequence[Cluster], file: str) -> None:
         raise ReportedError(render(message, clusters[0].terms))
 
 
-def _failure(cluster: Cluster, instance: Instance) -> str:
+def _download_problem(cluster: Cluster, instance: Instance) -> str:
     """Return why a node cannot download the archive; empty if it can."""
     settings = cluster.settings
     options = ["--terms", cluster.terms.value]
@@ -79,7 +81,9 @@ def _failure(cluster: Cluster, instance: Instance) -> str:
         options += ["--proxy", settings.proxy]
         options += (word for each in settings.no_proxy for word in ("--no-proxy", each))
     try:
-        Agent.of(instance).call("archive-check", *options, stdin=settings.proxy_login or "")
+        Agent.from_instance(instance).call(
+            "archive-check", *options, stdin=settings.proxy_login or ""
+        )
     except CallError as error:
         return f"{instance.name} ({instance.node.address}): " + str(error)
     return ""

@@ -23,14 +23,14 @@ def install() -> None:
     """Install the requirements into `venv`, unless its Python has them. Raises ReportedError."""
     wanted = _REQUIREMENTS.read_bytes()
     is_current = _INSTALLED.exists() and _INSTALLED.read_bytes() == wanted
-    if is_current and virtualenv.has(FOLDER, "pulumi", "etcd_component"):
+    if is_current and virtualenv.has_packages(FOLDER, "pulumi", "etcd_component"):
         return
     terminal.show(f"Installing {_REQUIREMENTS} into venv ...")
     _INSTALLED.unlink(missing_ok=True)
     # uv and pip do not share their settings. Use the tool that installed this package, because it
     # is known to reach a package index.
     uses_uv = bool(installation.installer() == "uv" and shutil.which("uv"))
-    if not virtualenv.has(FOLDER, "pip"):
+    if not virtualenv.has_packages(FOLDER, "pip"):
         _create(uses_uv=uses_uv)
     if uses_uv:
         # Pulumi asks pip which plugins the program needs.

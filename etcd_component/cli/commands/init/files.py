@@ -15,7 +15,7 @@ import yaml
 from etcd_component.cli import installation, terminal
 from etcd_component.cli.commands.init import transport
 from etcd_component.cli.prompts import dialog
-from etcd_component.cli.stack import inventory_of
+from etcd_component.cli.stack import build_inventory
 from etcd_component.debug_log.errors import ignoring
 from etcd_component.inventory import init_project
 from etcd_component.model import releases, tested_versions
@@ -119,7 +119,7 @@ class Blueprint:
         if not self.ssh_key:
             return None
         key = Path(os.path.normpath(self.ssh_key))
-        return str(paths.portable(key, self.folder.resolve(), Path.home()))
+        return str(paths.make_portable(key, self.folder.resolve(), Path.home()))
 
     def write(self) -> None:
         """Write all files, or none if one of them exists."""
@@ -129,7 +129,9 @@ class Blueprint:
             **({"archive_url": self.mirror} if self.mirror else {}),
             **dict.fromkeys(("safeguard", "defrag", "backup"), True),
         }
-        inventory = inventory_of(nodes, **{f"etcd_{each}": parameters[each] for each in parameters})
+        inventory = build_inventory(
+            nodes, **{f"etcd_{each}": parameters[each] for each in parameters}
+        )
         name = re.sub(r"[^\w.-]+", "-", self.folder.resolve().name, flags=re.ASCII) or "etcd"
         name = StackName.parse(self.stack, name).project
         reason = transport.why_openssh(nodes, user, key, self._portable_key)
@@ -143,7 +145,11 @@ class Blueprint:
         }
         config = {setting: value for setting, value in config.items() if value and not self.typed}
         settings = yaml.safe_dump({"config": config}, sort_keys=False, allow_unicode=True)
-        program = _typed(nodes, ssh, parameters) if self.typed else PROGRAM.read_text("utf-8")
+        program = (
+            _render_typed_program(nodes, ssh, parameters)
+            if self.typed
+            else PROGRAM.read_text("utf-8")
+        )
         files = {
             "Pulumi.yaml": _PROJECT.format(
                 name=json.dumps(name), engine=tested_versions.OLDEST_ENGINE
@@ -210,7 +216,7 @@ class Blueprint:
         return bool(re.search(rf"(?i)(?<!{longer}){re.escape(value)}(?!{longer})", text))
 
 
-def _typed(
+def _render_typed_program(
     nodes: Sequence[str], ssh: Mapping[str, str | None], parameters: Mapping[str, object]
 ) -> str:
     lines = (f'    NodeArgs(seq={seq}, address="{node}"),\n' for seq, node in enumerate(nodes, 1))

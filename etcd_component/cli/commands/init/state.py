@@ -36,11 +36,14 @@ class StatePlace:
 def choose(stack: str, stack_file: Path, flag: str | None) -> StatePlace:
     """Find or ask for the backend, and record it once it has worked. Raises ReportedError."""
     recorded = (project.settings().get("backend") or {}).get("url")
-    url = _url(flag) if flag else recorded or _asked()
-    for source, other in (("backend.url in Pulumi.yaml", recorded), (_VARIABLE, _of_shell())):
+    url = _url(flag) if flag else recorded or _ask_for_backend()
+    for source, other in (
+        ("backend.url in Pulumi.yaml", recorded),
+        (_VARIABLE, _backend_from_environment()),
+    ):
         if other and other != url:
             raise ReportedError(f"{source} names another place for the state; use or remove it")
-    parts = project.parts_of(stack)
+    parts = project.parse_stack_name(stack)
     if parts.organization and not project.is_cloud(url):
         raise ReportedError(
             f"the stack {stack} names an organization, which only Pulumi Cloud has. Run"
@@ -64,10 +67,12 @@ def choose(stack: str, stack_file: Path, flag: str | None) -> StatePlace:
 def _look_up(url: str, stack: str) -> tuple[str, Mapping[str, Any] | None]:
     """Return the stack that is meant, and its entry in Pulumi's list if it exists."""
     listed, wanted = (
-        backend.summaries(stack, {**os.environ, _VARIABLE: url}),
-        project.parts_of(stack),
+        backend.list_stacks(stack, {**os.environ, _VARIABLE: url}),
+        project.parse_stack_name(stack),
     )
-    found = next((each for each in listed if project.parts_of(each["name"]) == wanted), None)
+    found = next(
+        (each for each in listed if project.parse_stack_name(each["name"]) == wanted), None
+    )
     namesakes = [each for each in listed if "/" not in stack and each["name"].endswith(f"/{stack}")]
     if selected := next((each for each in namesakes if each["current"]), None):
         return selected["name"], selected
@@ -104,14 +109,15 @@ def _has_own_stack(
         f"run `pulumi stack select {stack}`" if project.is_cloud(url) else "put its stack file back"
     )
     raise ReportedError(
-        f"this place already has a stack {stack} of a project {project.parts_of(stack).project},"
+        f"this place already has a stack {stack} of a project"
+        f" {project.parse_stack_name(stack).project},"
         " whose cluster `etcd-cluster up` would change. For a new cluster, change `name` in"
         f" Pulumi.yaml; to work on that one, {way}"
     )
 
 
-def _asked() -> str:
-    current = _of_shell() or _of_login()
+def _ask_for_backend() -> str:
+    current = _backend_from_environment() or _backend_from_login()
     # A URL with a password must be neither shown nor recorded, so keep using it without asking.
     if _PASSWORD.search(current) or (current and not dialog.has_person()):
         return current
@@ -137,11 +143,11 @@ def _url(place: str) -> str:
     return f"file://{directory}"
 
 
-def _of_shell() -> str:
+def _backend_from_environment() -> str:
     return os.environ.get(_VARIABLE, "")
 
 
-def _of_login() -> str:
+def _backend_from_login() -> str:
     """Return the backend of `pulumi login`, or an empty string.
 
     Read the credentials file, because `pulumi whoami` would begin a login if there is none.

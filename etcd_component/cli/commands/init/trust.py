@@ -32,15 +32,15 @@ def establish(
     """
     if not settings.check_host_keys or settings.trust_on_first_use:
         return
-    left = _unsettled(settings, logins, trusted)
-    for line in _unsettled(settings, servers, trusted):
+    left = _record_trusted_keys(settings, logins, trusted)
+    for line in _record_trusted_keys(settings, servers, trusted):
         if line not in left:
             terminal.say(f"warning: a client's server is not ready: {line}")
     if left:
         raise ReportedError("\n  ".join(["not all machines are ready:", *left]))
 
 
-def _unsettled(
+def _record_trusted_keys(
     settings: LoginSettings, logins: Sequence[Login], trusted: Collection[str]
 ) -> list[str]:
     """Record the trusted keys, and return a line for each machine with a problem."""
@@ -56,7 +56,7 @@ def _unsettled(
             for hop in settings.hops(login.host, port, user):
                 place = host_keys.name_of(hop.config)
                 if place not in problems:
-                    problems[place] = _settle(hop, trusted, login)
+                    problems[place] = _record_if_trusted(hop, trusted, login)
                 if problems[place]:
                     break
         except LoginError as error:
@@ -64,7 +64,7 @@ def _unsettled(
     return [f"{host}: {problem}" for host, problem in problems.items() if problem]
 
 
-def _settle(hop: Hop, trusted: Collection[str], login: Login) -> str:
+def _record_if_trusted(hop: Hop, trusted: Collection[str], login: Login) -> str:
     """Record the key of one machine if it is new and trusted; return the problem, if any."""
     try:
         offered = probe.offered_key(hop.login)
@@ -85,12 +85,12 @@ def _settle(hop: Hop, trusted: Collection[str], login: Login) -> str:
     if rivals and all(key.text != offered for key in rivals):
         place = replace(login, host=hop.login.host, port=hop.login.port)
         forget = shlex.join(["ssh-keygen", "-R", name, "-f", str(rivals[0].file)])
-        return failures.of_other_machine(place, fingerprint) or (
+        return failures.detect_other_machine(place, fingerprint) or (
             f"its host key has changed to {fingerprint}, so another machine may be answering. If"
             f" you have reinstalled it, run `{forget}`"
         )
     # A key of another type, or a CA, is checked by the preflight's login.
-    if known or (hop.trust and hop.trust.has(hop.login)):
+    if known or (hop.trust and hop.trust.knows(hop.login)):
         return ""
     if trusted or not dialog.has_person():
         if fingerprint not in trusted:

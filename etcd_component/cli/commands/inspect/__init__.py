@@ -19,7 +19,7 @@ from etcd_component.cli.commands.inspect.new_cluster_proposal import (
 from etcd_component.inventory import load
 from etcd_component.inventory.running.from_running import Description, describe
 from etcd_component.model.errors import InvalidInventory, ReportedError
-from etcd_component.plan.adoption.wanted_member import wanted
+from etcd_component.plan.adoption.wanted_member import from_instance
 from etcd_component.preview import dependent_units
 from etcd_component.shared.adoption.adoption import NOTHING_RUNS, endpoint, mismatches, obstacles
 from etcd_component.shared.adoption.adoption_ways import MOVE
@@ -75,7 +75,7 @@ def run(
     )
     password = connection_flags.root_password(root_password_file, ask=ask_root_password)
     answers = inspect(nodes, InspectionRequest(password or ""))
-    if reason := sudoers.first_of_password(answer.error for answer in answers):
+    if reason := sudoers.first_password_failure(answer.error for answer in answers):
         raise ReportedError(reason)
     running = [found for answer in answers for found in answer.running]
     proposals = []
@@ -120,9 +120,9 @@ def report(
     group instead of a group that adopts it.
     """
     broken = [*uninstalled.find(answers)]
-    answers = [*_others(answers, broken)]
+    answers = [*_without_uninstalled(answers, broken)]
     findings = [(f"cluster {each.cluster}", each.finding) for each in broken]
-    findings += _of_machines(answers)
+    findings += _machine_findings(answers)
     replaced = [member.found for proposal in proposals for member in proposal.old]
     for proposal in (each for each in proposals if uses_v2(each.scopes)):
         findings += [(member.machine.node.address, _API_V2) for member in proposal.old]
@@ -138,7 +138,7 @@ def report(
         described = describe(members, texts)
         described.vars |= login
         texts[described.name] = inventory_text.group(described, [*members.values()])
-        findings += _of_cluster(described, [found for _, found in by_id.values()])
+        findings += _cluster_findings(described, [found for _, found in by_id.values()])
     places: dict[MachineFinding, dict[str, None]] = defaultdict(dict)
     for place, finding in findings:
         places[finding][place] = None
@@ -149,7 +149,7 @@ def report(
     return "\n".join(texts.values()), join("", lines)
 
 
-def _others(
+def _without_uninstalled(
     answers: Sequence[Inspection], broken: Sequence[uninstalled.Uninstalled]
 ) -> Iterator[Inspection]:
     """Yield the inspections without the partly uninstalled clusters.
@@ -167,7 +167,7 @@ def _may_be_renamed(members: Mapping[int, tuple[str, Found]]) -> bool:
     return not any(found.installed for _, found in members.values())
 
 
-def _of_machines(answers: Sequence[Inspection]) -> _Findings:
+def _machine_findings(answers: Sequence[Inspection]) -> _Findings:
     for answer in answers:
         host = answer.node.address
         if answer.error:
@@ -187,7 +187,7 @@ def _of_machines(answers: Sequence[Inspection]) -> _Findings:
             yield from ((place, finding) for finding in obstacles(found))
 
 
-def _of_cluster(described: Description, members: Sequence[Found]) -> _Findings:
+def _cluster_findings(described: Description, members: Sequence[Found]) -> _Findings:
     place, seen = f"cluster {described.name}", {found.member_id for found in members}
     missing = [each for each in members[0].members if each.started and each.id not in seen]
     for member in missing:
@@ -200,7 +200,7 @@ def _of_cluster(described: Description, members: Sequence[Found]) -> _Findings:
     if len(described.hosts) < len(members):
         yield place, MachineFinding("several of its members share a machine", MOVE)
     elif not missing:
-        yield from _of_inventory(described, members)
+        yield from _inventory_findings(described, members)
     for found in members:
         # With logins by certificate name, no password can be tried.
         access = Access() if obstacles(found) else found.access
@@ -212,7 +212,7 @@ def _of_cluster(described: Description, members: Sequence[Found]) -> _Findings:
             yield place, MachineFinding("authentication is on, and root's password is unknown", fix)
 
 
-def _of_inventory(described: Description, members: Sequence[Found]) -> _Findings:
+def _inventory_findings(described: Description, members: Sequence[Found]) -> _Findings:
     """Yield what a preview would refuse in the printed inventory, such as mixed releases."""
     if any(map(obstacles, members)):
         return
@@ -228,5 +228,5 @@ def _of_inventory(described: Description, members: Sequence[Found]) -> _Findings
     instances = {instance.node.address: instance for instance in cluster.instances}
     for found in members:
         if instance := instances.get(endpoint(found.peer_urls[0])[0]):
-            for finding in mismatches(found, replace(wanted(cluster, instance), users=None)):
+            for finding in mismatches(found, replace(from_instance(cluster, instance), users=None)):
                 yield instance.node.address, finding

@@ -37,8 +37,8 @@ def group(cluster: Description, members: Sequence[Found]) -> str:
     first = members[0]
     title = f"Cluster {first.cluster_hex}: etcd {first.version}{_ORIGINS.get(first.origin, '')}."
     hosts = _dump({cluster.name: {"hosts": cluster.hosts}}, flow=None)
-    vars_ = _dump(cluster.vars) + "".join(_commented(note) for note in _notes(cluster, members))
-    return f"{_commented(title)}{hosts}  vars:\n{textwrap.indent(vars_, ' ' * 4)}"
+    vars_ = _dump(cluster.vars) + "".join(_as_comment(note) for note in _notes(cluster, members))
+    return f"{_as_comment(title)}{hosts}  vars:\n{textwrap.indent(vars_, ' ' * 4)}"
 
 
 def new_group(proposal: Proposal, login: Mapping[str, Any]) -> str:
@@ -51,7 +51,7 @@ def new_group(proposal: Proposal, login: Mapping[str, Any]) -> str:
         "If a client cannot use a password, as Kubernetes cannot, add etcd_cert_logins: true before"
         "\nthe first update: see `etcd-cluster help certificate-logins`."
     )
-    notes = "".join(map(_commented, (title, logins, *gaps(proposal))))
+    notes = "".join(map(_as_comment, (title, logins, *gaps(proposal))))
     hosts = _dump({proposal.name: {"hosts": proposal.hosts}}, flow=None)
     vars_ = _dump({**proposal.vars, **login})
     return f"{notes}{hosts}  vars:\n{textwrap.indent(vars_, ' ' * 4)}"
@@ -60,7 +60,7 @@ def new_group(proposal: Proposal, login: Mapping[str, Any]) -> str:
 def _notes(cluster: Description, members: Sequence[Found]) -> Iterator[str]:
     accesses = [found.access for found in members]
     is_ours = members[0].origin == OURS
-    if upgrade := running_release.note(members):
+    if upgrade := running_release.upgrade_note(members):
         yield upgrade
     if is_ours:
         yield (
@@ -117,5 +117,5 @@ def _dump(value: Any, *, flow: bool | None = False) -> str:
     return text
 
 
-def _commented(text: str) -> str:
+def _as_comment(text: str) -> str:
     return "".join(f"# {printable(line)}\n" for line in text.splitlines())

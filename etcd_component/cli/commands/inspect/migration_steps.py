@@ -8,7 +8,7 @@ from etcd_component.advice.database_servers import SHOW_ADDRESS
 from etcd_component.advice.text import Text, join
 from etcd_component.cli.commands.inspect.new_cluster_proposal import Proposal
 from etcd_component.shared.patroni.scope import V2, V3, slot_name
-from etcd_component.status.discovery.patroni_scopes import unread
+from etcd_component.status.discovery.patroni_scopes import report_failed_reads
 
 _STEPS = """\
 Take these steps in this order; `etcd-cluster help move-patroni` has the commands:
@@ -34,19 +34,22 @@ def steps(proposals: Sequence[Proposal], installed: Sequence[str], *, has_login:
     lines = []
     for proposal in proposals:
         lines.append(f"The inventory creates the new cluster {proposal.name} beside the old etcd:")
-        lines += [f"  - {note}" for note in (*gaps(proposal), *_users(proposal))]
+        lines += [f"  - {note}" for note in (*gaps(proposal), *_describe_old_clients(proposal))]
     if installed:
         lines.append(
             f"A stack already has a cluster on these machines ({', '.join(installed)}). If that is"
             " your new cluster, keep its inventory, and skip step 2."
         )
-    checks = (_check(each, is_alone=len(proposals) == 1, has_login=has_login) for each in proposals)
+    checks = (
+        _arrived_command(each, is_alone=len(proposals) == 1, has_login=has_login)
+        for each in proposals
+    )
     return join("\n", [*lines, "", Text(_STEPS, checks="\n".join(checks), address=SHOW_ADDRESS)])
 
 
 def gaps(proposal: Proposal) -> Iterator[str]:
     """Yield a warning for each thing that the proposed inventory may lack."""
-    for each in unread([member.store for member in proposal.old]):
+    for each in report_failed_reads([member.store for member in proposal.old]):
         yield (
             "INCOMPLETE: clients may be missing, because Patroni's scopes were not read:"
             f" {each.problem}. Fix: {each.fix}."
@@ -62,23 +65,23 @@ def gaps(proposal: Proposal) -> Iterator[str]:
             yield f"INCOMPLETE: no client can have the prefix {json.dumps(scope.prefix)}."
 
 
-def _users(proposal: Proposal) -> Iterator[str]:
+def _describe_old_clients(proposal: Proposal) -> Iterator[str]:
     stores = [member.store for member in proposal.old]
     for scope in proposal.scopes:
         names = [server.name for server in scope.servers]
         absent = ", ".join(sorted(scope.known - {*map(slot_name, names)}))
         members = (", ".join(names) or "no member runs") + (absent and f"; not running: {absent}")
         yield f"Patroni has {scope.prefix} by the API {scope.api}: {members}."
-    if not (proposal.scopes or unread(stores)):
+    if not (proposal.scopes or report_failed_reads(stores)):
         yield "The old etcd has no keys of Patroni, so no client is declared."
     for api, fate in ((V3, "A snapshot carries them over"), (V2, "No snapshot carries them over")):
         if count := max(store.others.get(api, 0) for store in stores):
             yield f"Keys of other programs in the API {api}: {count}. {fate}."
-    if not (unread(stores) or any(V3 in store.others for store in stores)):
+    if not (report_failed_reads(stores) or any(V3 in store.others for store in stores)):
         yield "The gRPC gateway is off, so keys of other programs in the API v3 are not counted."
 
 
-def _check(proposal: Proposal, *, is_alone: bool, has_login: bool) -> str:
+def _arrived_command(proposal: Proposal, *, is_alone: bool, has_login: bool) -> str:
     words = [] if is_alone else ["--cluster", proposal.name]
     if not is_alone:
         for client in proposal.vars.get("etcd_clients", {}).values():

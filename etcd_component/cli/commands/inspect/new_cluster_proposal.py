@@ -69,11 +69,11 @@ def propose(
     used = [found.data_dir for answer in answers for found in answer.running]
     free = (each for each in DATA_PARENTS if not any(map(PurePosixPath(each).is_relative_to, used)))
     parent, proposals = next(free, DATA_PARENTS[0]), []
-    for old in _clusters(answers, machines):
+    for old in _group_by_cluster(answers, machines):
         scopes = scopes_in(each.store for each in old)
         if not (always or uses_v2(scopes) or any(is_beyond_adoption(each.found) for each in old)):
             continue
-        name = _unused(_NAME, names, "")
+        name = _unused_name(_NAME, names, "")
         steps = itertools.count(_FIRST_PORT, _PORT_STEP)
         port = next(each for each in steps if ports.isdisjoint(range(each, each + _PORTS)))
         names.add(name)
@@ -102,7 +102,7 @@ def propose(
     return proposals
 
 
-def _clusters(
+def _group_by_cluster(
     answers: Sequence[Inspection], machines: Sequence[MachineAnswer]
 ) -> list[list[OldMember]]:
     running = {(each.node.address, found.pid): found for each in answers for found in each.running}
@@ -143,14 +143,14 @@ def _hosts(
 
 def _clients(scopes: Sequence[Scope]) -> dict[str, dict[str, str]]:
     clients: dict[str, dict[str, str]] = {}
-    for prefix in _declarable({scope.prefix for scope in scopes}):
+    for prefix in _valid_prefixes({scope.prefix for scope in scopes}):
         words = re.findall("[a-z0-9]+", prefix.split("/")[-2].lower())
         name = "-".join(words if words[:1] == ["pg"] else ["pg", *words])[:50].rstrip("-")
-        clients[_unused(name, clients, "-")] = {"kind": "patroni", "prefix": prefix}
+        clients[_unused_name(name, clients, "-")] = {"kind": "patroni", "prefix": prefix}
     return clients
 
 
-def _declarable(prefixes: Collection[str]) -> Iterator[str]:
+def _valid_prefixes(prefixes: Collection[str]) -> Iterator[str]:
     for prefix in sorted({client_prefix(each, prefixes) for each in prefixes}):
         try:
             yield rbac.directory(prefix)
@@ -158,6 +158,6 @@ def _declarable(prefixes: Collection[str]) -> Iterator[str]:
             continue
 
 
-def _unused(name: str, taken: Collection[str], separator: str) -> str:
+def _unused_name(name: str, taken: Collection[str], separator: str) -> str:
     numbered = (f"{name}{separator}{number}" for number in itertools.count(2))
     return next(each for each in itertools.chain([name], numbered) if each not in taken)

@@ -27,21 +27,21 @@ _UNCHANGED = "No changes were made"
 
 def run(stack: str, to: str | None, cluster: str | None, **flags: Any) -> None:
     """Save the state and replace it, in one import. Raises ReportedError."""
-    encrypted = _at_rest(stack)
+    encrypted = _export_idle_state(stack)
     source = Stack(stack, **flags)
     configuration = source.configuration()
-    wanted, components = _wanted(configuration, to), _components(source, cluster)
+    wanted, components = _choose_transport(configuration, to), _components(source, cluster)
     deployment = source.exported["deployment"]
     switch = StateConversion(deployment, components, wanted)
     if not (machines := switch.machines):
         terminal.show(f"all steps use the transport {wanted} already; nothing to convert")
         return
-    found = for_each(_new_logins(source, configuration, wanted).of, machines)
+    found = for_each(_new_logins(source, configuration, wanted).for_machine, machines)
     logins = dict(zip(machines, found, strict=True))
     _require_working(source, logins)
-    deployment = {**deployment, "resources": switch.converted(logins)}
+    deployment = {**deployment, "resources": switch.convert(logins)}
     integrity.require(deployment, stack)
-    if _at_rest(stack) != encrypted:
+    if _export_idle_state(stack) != encrypted:
         raise ReportedError(f"the state has changed meanwhile. {_UNCHANGED}; repeat this")
     file = migrate.save(stack, encrypted, "switch")
     terminal.show(f"saved the former state, with its secrets encrypted, in {file}")
@@ -55,7 +55,7 @@ def run(stack: str, to: str | None, cluster: str | None, **flags: Any) -> None:
         )
 
 
-def _at_rest(stack: str) -> Mapping[str, Any]:
+def _export_idle_state(stack: str) -> Mapping[str, Any]:
     """Return the encrypted state. Raises ReportedError if a run is active or was interrupted."""
     recover(stack)
     state = backend.export_state(stack, secrets=False)
@@ -63,7 +63,7 @@ def _at_rest(stack: str) -> Mapping[str, Any]:
     return state
 
 
-def _wanted(configuration: Configuration | None, to: str | None) -> Transport:
+def _choose_transport(configuration: Configuration | None, to: str | None) -> Transport:
     if configuration is None:
         if to is None:
             raise ReportedError(
@@ -106,7 +106,7 @@ def _new_logins(source: Stack, configuration: Configuration | None, wanted: Tran
             "with openssh, the state has only the logins of the stack's settings. Fix: omit"
             " --ssh-user and --ssh-key, and put your own user and key into ~/.ssh/config"
         )
-    key = key and paths.as_written(Path(key).expanduser().absolute())
+    key = key and paths.to_stack_setting(Path(key).expanduser().absolute())
     return NewLogins(wanted, configuration, None, user, key)
 
 
@@ -114,10 +114,12 @@ def _require_working(source: Stack, logins: Mapping[RecordedMachine, Login]) -> 
     """Refuse a new login that fails where the recorded one works; warn of other failures."""
     tried = [each for each in logins if each.is_in_use]
     results = for_each(
-        lambda each: switched_logins.compared(each.login, logins[each], is_server=each.is_server),
+        lambda each: switched_logins.compare(each.login, logins[each], is_server=each.is_server),
         tried,
     )
-    if reason := sudoers.first_of_password(each.problem for each in results if each.has_worked):
+    if reason := sudoers.first_password_failure(
+        each.problem for each in results if each.has_worked
+    ):
         raise ReportedError(reason + f". {_UNCHANGED}")
     failed = {
         f"  {machine.name or 'server'} on {machine.address}: " + result.problem: result.has_worked

@@ -31,23 +31,23 @@ class NewLogins:
     user: str = ""
     key_file: str = ""
 
-    def of(self, machine: RecordedMachine) -> Login:
+    def for_machine(self, machine: RecordedMachine) -> Login:
         """Return a machine's new login, with the recorded host keys.
 
         The login has an obstacle if it cannot work.
         """
-        if node := self._declared(machine):
+        if node := self._find_declared_node(machine):
             login = node.login
         elif self.wanted is Transport.OPENSSH:
             login = self._for_openssh(machine)
         else:
             login = self._for_builtin(machine)
-        login = _pinned(login, machine.login)
+        login = _with_recorded_host_keys(login, machine.login)
         if machine.is_in_use and login.has_alternatives and not login.obstacle:
-            return trial.settled(login)
+            return trial.narrow_keys(login)
         return login
 
-    def _declared(self, machine: RecordedMachine) -> Node | None:
+    def _find_declared_node(self, machine: RecordedMachine) -> Node | None:
         """Return the inventory's node for a recorded machine, if the address is the same.
 
         A node at another address is another machine until an update has moved the member.
@@ -62,14 +62,14 @@ class NewLogins:
 
     def _for_openssh(self, machine: RecordedMachine) -> Login:
         recorded = machine.login
-        login = _with_key_file(recorded, self.key_file)
+        login = _to_openssh(recorded, self.key_file)
         if self.user:
             login = replace(login, user=self.user, sudo=self.user != DEFAULT_USER)
         if machine.address:
             aliased = replace(login, host=machine.address, user=OWN_USER, port=OWN_PORT)
-            if own_values.resolved(aliased)[0] == recorded.host:
+            if own_values.resolve(aliased)[0] == recorded.host:
                 login = replace(login, host=machine.address)
-        login = own_values.left_open(login)
+        login = own_values.omit_configured(login)
         # Take the key file, bastion and user that the stack sets for its other machines, so that
         # this login also works for colleagues.
         declared = self.configuration.nodes.values() if self.configuration else ()
@@ -84,17 +84,19 @@ class NewLogins:
         recorded = machine.login
         if not (machine.name or machine.is_server) or machine.is_in_use:
             try:
-                return self._looked_up(recorded, may_dial=machine.is_in_use)
+                return self._resolve_builtin_login(recorded, may_dial=machine.is_in_use)
             except LoginError as error:
                 problems, fixes = zip(*error.findings, strict=True)
                 obstacle = join(", and ", problems), join("; also ", fixes)
-                return replace(_with_agent(recorded), obstacle=obstacle)
-        return _with_agent(recorded)  # Nothing connects to a lost machine, so it needs no key.
+                return replace(_to_builtin(recorded), obstacle=obstacle)
+        return _to_builtin(recorded)  # Nothing connects to a lost machine, so it needs no key.
 
-    def _looked_up(self, recorded: Login, *, may_dial: bool) -> Login:
+    def _resolve_builtin_login(self, recorded: Login, *, may_dial: bool) -> Login:
         """Return the login that the built-in transport makes. Raises LoginError."""
         settings = self.settings or LoginSettings(agent_socket=os.environ.get(AGENT_VARIABLE))
-        key = Path(self.key_file).expanduser() if self.key_file else _existing(recorded.key_file)
+        key = (
+            Path(self.key_file).expanduser() if self.key_file else _existing_file(recorded.key_file)
+        )
         settings = replace(
             settings,
             check_host_keys=bool(recorded.host_key),
@@ -102,7 +104,9 @@ class NewLogins:
             private_key_file=key or settings.private_key_file,
         )
         if hop := recorded.bastion:
-            bastion = Bastion(hop.user or None, hop.host, hop.port or None, _existing(hop.key_file))
+            bastion = Bastion(
+                hop.user or None, hop.host, hop.port or None, _existing_file(hop.key_file)
+            )
             settings = replace(settings, bastion=bastion, bastion_host_key=_plain_pin(hop))
         return settings.login(
             recorded.host,
@@ -114,12 +118,12 @@ class NewLogins:
         )
 
 
-def _existing(key_file: str) -> Path | None:
+def _existing_file(key_file: str) -> Path | None:
     path = Path(key_file).expanduser()
     return path if path.is_file() else None
 
 
-def _with_key_file(login: Login, key_file: str) -> Login:
+def _to_openssh(login: Login, key_file: str) -> Login:
     """Convert a built-in login to an OpenSSH login with an explicit user and port.
 
     The result names a key file, and holds no private key.
@@ -131,20 +135,20 @@ def _with_key_file(login: Login, key_file: str) -> Login:
         sudo=login.sudo,
         host_key=login.host_key,
         key_file=key_file,
-        bastion=_with_key_file(login.bastion, key_file) if login.bastion else None,
+        bastion=_to_openssh(login.bastion, key_file) if login.bastion else None,
         is_personal=False,
         transport=Transport.OPENSSH,
     )
 
 
-def _with_agent(login: Login) -> Login:
+def _to_builtin(login: Login) -> Login:
     """Convert an OpenSSH login to a built-in login that uses the SSH agent.
 
     The pinned host key is kept even if the built-in transport cannot use it: the login then fails
     instead of trusting any host.
     """
-    host, port, user = own_values.resolved(login)
-    bastion = _with_agent(login.bastion) if login.bastion else None
+    host, port, user = own_values.resolve(login)
+    bastion = _to_builtin(login.bastion) if login.bastion else None
     sudo = login.sudo and user != DEFAULT_USER
     return Login(host, port, user, sudo, agent=True, host_key=login.host_key, bastion=bastion)
 
@@ -154,11 +158,15 @@ def _plain_pin(login: Login) -> str | None:
     return login.host_key if (login.host_key or "").startswith(HOST_KEY_TYPES) else None
 
 
-def _pinned(new: Login, recorded: Login) -> Login:
+def _with_recorded_host_keys(new: Login, recorded: Login) -> Login:
     """Return the new login with the recorded host keys, as far as its transport can use them."""
     is_checked = bool(new.host_key or new.first_use)
-    if new.bastion and recorded.bastion and _place(new.bastion) == _place(recorded.bastion):
-        new = replace(new, bastion=_pinned(new.bastion, recorded.bastion))
+    if (
+        new.bastion
+        and recorded.bastion
+        and _host_and_port(new.bastion) == _host_and_port(recorded.bastion)
+    ):
+        new = replace(new, bastion=_with_recorded_host_keys(new.bastion, recorded.bastion))
     if is_checked and (pin := _plain_pin(recorded)):
         others = recorded.other_host_keys
         return replace(new, host_key=pin, principal="", other_host_keys=others)
@@ -169,5 +177,5 @@ def _pinned(new: Login, recorded: Login) -> Login:
     return new
 
 
-def _place(login: Login) -> tuple[str, int]:
-    return own_values.resolved(login)[:2] if login.uses_openssh else (login.host, login.port)
+def _host_and_port(login: Login) -> tuple[str, int]:
+    return own_values.resolve(login)[:2] if login.uses_openssh else (login.host, login.port)

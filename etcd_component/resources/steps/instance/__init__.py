@@ -72,18 +72,18 @@ class Instance(pulumi.ComponentResource):
         keeps_certificate = context.cluster.settings.keeps_certificates
         certificate = context.plan.pki.certificates.members[model.name]
         self.identity = None if keeps_certificate else context.pki.issue(certificate, child)
-        self.certified = files.certificate(
+        self.certified = files.install_certificate(
             steps, self.identity, checked, steps.depending_on(ready).merge(certificate_order)
         )
         # `binary` and `config` ask the other members for their versions. Those accept a moved
         # member only once its certificate has the new address.
         admitted = [self.certified] if plan.is_moving else []
-        binary = files.binary(steps, checked, ready, admitted)
-        self.installed = [binary, self.certified, files.config(steps, checked, admitted)]
+        binary = files.install_binary(steps, checked, ready, admitted)
+        self.installed = [binary, self.certified, files.install_config(steps, checked, admitted)]
         # Uninstalling the node removes its services too.
         self.service_options = steps.depending_on(self.installed, deleted_with=claimed)
         services.register(steps, Moment.FILES, self.service_options)
-        node.data_directory(steps, checked, address_is_output=sources.address_is_output)
+        node.add_data_notice(steps, checked, address_is_output=sources.address_is_output)
         if model.lost:
             steps.freeze("move-start", "move")
             services.freeze(steps)

@@ -25,25 +25,27 @@ def back_up_first(
     cluster, opts = steps.cluster, steps.depending_on([checked])
     if not cluster.settings.backup:
         return []
-    change = ("--change", backup_files.guarded(cluster))
+    change = ("--change", backup_files.risky_settings(cluster))
     if steps.model == cluster.voters[0]:
         return [steps.run("backup-first", change, opts=opts)]
     if steps.model.name not in steps.plan.backup_first.further_voters:
         return []
     if steps.plan.backup_first.is_due:
         # One at a time, so that the snapshots never load the disks of a majority.
-        turn = ordering.unfinished(earlier).apply(lambda _: [checked])
+        turn = ordering.find_unfinished(earlier).apply(lambda _: [checked])
         opts = opts.merge(pulumi.ResourceOptions(depends_on=turn))
     # Build the line without `steps.command`, which adds the rejoin counter. A rejoin would then run
     # this step again, and back up suspect data.
     restored = [("--restored", str(number))] if (number := steps.plan.restore_number) else []
     create = steps.subject.apply(
-        lambda subject: steps.machine.agent("backup-first", subject, *restored, change, "--local")
+        lambda subject: steps.machine.agent_line(
+            "backup-first", subject, *restored, change, "--local"
+        )
     )
     return [steps.machine.run(steps.name("backup-first"), create=create, opts=opts)]
 
 
-def binary(
+def install_binary(
     steps: Steps,
     checked: pulumi.Resource,
     after: Sequence[pulumi.Resource],
@@ -83,7 +85,7 @@ def binary(
     return steps.run("binary", *options, stdin=stdin, opts=opts)
 
 
-def certificate(
+def install_certificate(
     steps: Steps, identity: Identity | None, checked: pulumi.Resource, opts: pulumi.ResourceOptions
 ) -> pulumi.Resource:
     """Install certificate and key, the CAs, the CRL and the keys of auth tokens.
@@ -109,11 +111,11 @@ def certificate(
     # Place the hold even if nothing is revoked. A restore runs this step too, and the node must
     # then know the held users.
     revokes = bool(steps.plan.delivery.hold.serials)
-    held = hold.before(steps, name, create, stdin, after=checked, takes_away=revokes)
+    held = hold.place_before(steps, name, create, stdin, after=checked, takes_away=revokes)
     return steps.machine.run(name, create=create, stdin=stdin, opts=opts.merge(held))
 
 
-def config(
+def install_config(
     steps: Steps, checked: pulumi.Resource, awaited: Sequence[pulumi.Resource]
 ) -> pulumi.Resource:
     """Install etcd's configuration file and systemd unit.

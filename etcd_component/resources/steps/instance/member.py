@@ -61,7 +61,7 @@ def join(
         update = create
     else:
         as_founder = Scripts(create, create, leave)
-        update = steps.machine.reruns.line_unless_idle(name, update, as_founder, logins)
+        update = steps.machine.reruns.choose_update_line(name, update, as_founder, logins)
     return steps.machine.run(
         name,
         create=create,
@@ -93,7 +93,7 @@ def remove(
         # Omit the name of the instance whose node runs the step. `create` never changes, but the
         # step moves to another node if that instance is removed or lost in turn.
         create=context.owner.apply(
-            lambda owner: steps.machine.agent(
+            lambda owner: steps.machine.agent_line(
                 "remove-member", ("--cluster", steps.cluster.name, "--owner", owner), *options
             )
         ),
@@ -122,21 +122,23 @@ def roll_out(
     )
     version = ("--version", steps.cluster.settings.version)
     create = steps.command("rollout", version, *steps.move, more=fingerprint)
-    desired = _desired(steps, create)
+    desired = _desired_state(steps, create)
     outputs = {"client_url": model.client_url, "peer_url": model.peer_url, "desired": desired}
     if model.node.resource_ids:
         outputs["resource_ids"] = _resource_ids(steps)
     if passwords := passwords_digest(steps.cluster):
         source = "".join(user.password or "" for user in steps.cluster.all_users)
-        outputs["passwords"] = placeholders.derived(source, pulumi.Output.secret(passwords))
-    instance.register_outputs({key: steps.machine.derived(each) for key, each in outputs.items()})
+        outputs["passwords"] = placeholders.mask_derived(source, pulumi.Output.secret(passwords))
+    instance.register_outputs(
+        {key: steps.machine.mask_if_host_unknown(each) for key, each in outputs.items()}
+    )
     opts = steps.depending_on(after).merge(order)
     return steps.machine.run(
         steps.name("rollout"), create=create, stdin=context.root.logins, opts=opts
     )
 
 
-def _desired(steps: Steps, rollout: pulumi.Output[str]) -> dict[str, Any]:
+def _desired_state(steps: Steps, rollout: pulumi.Output[str]) -> dict[str, Any]:
     """Return the instance's desired state, with which `status` compares node and member.
 
     The result is an output of the component that does not wait for the steps, so a failed update

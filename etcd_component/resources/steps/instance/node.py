@@ -7,14 +7,14 @@ import pulumi
 
 from etcd_component.model import resource_names, resource_types
 from etcd_component.remote_agent import agent_file
-from etcd_component.remote_agent.command_line import if_present
+from etcd_component.remote_agent.command_line import if_present_script
 from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.render.services import preflight_flags
 from etcd_component.resources.engine import ordering
 from etcd_component.resources.engine.rerun_triggers import Scripts
 from etcd_component.resources.guards import immutable_fields_guard
 from etcd_component.resources.steps import agent_delivery, fenced_machines
-from etcd_component.resources.steps.commands import persisted_value
+from etcd_component.resources.steps.commands import persist_value
 from etcd_component.resources.steps.instance import unfinished_destroy
 from etcd_component.resources.steps.instance.steps import Steps
 
@@ -46,7 +46,7 @@ def claim(steps: Steps, after: Sequence[pulumi.Resource]) -> pulumi.Resource:
 def _checked_subject(steps: Steps) -> pulumi.Output[Sequence[str]]:
     """Return `steps.subject` as an Output that fails if an immutable field has changed."""
     member = steps.member
-    recorded = persisted_value(
+    recorded = persist_value(
         resource_names.origin(member.name),
         [*member.node.origin],
         permanent=not member.node.corrects_origin,
@@ -99,7 +99,7 @@ def _scripts(
         first.append(("--needs-age",))
     if adoption := steps.plan.adopting:
         first.append(("--adopt", adoption.cluster_id, "--version", settings.version))
-    line = partial(steps.machine.through_upload, path, subject)
+    line = partial(steps.machine.uploaded_agent_line, path, subject)
     return Scripts(
         line("claim", agent_file.sha256(), first),
         line("claim", agent_file.sha256(), desired),
@@ -124,9 +124,11 @@ def removal_check(steps: Steps, claimed: pulumi.Resource) -> pulumi.Resource:
         name,
         create=None,
         delete=steps.subject.apply(
-            lambda subject: machine.first_contact("removal-check", *subject, options=steps.counters)
+            lambda subject: machine.first_contact_line(
+                "removal-check", *subject, options=steps.counters
+            )
         ),
-        stdin=if_present(model.name),
+        stdin=if_present_script(model.name),
         opts=steps.depending_on([claimed], deleted_with=steps.context.owner_record),
     )
 
@@ -142,7 +144,7 @@ def guard(steps: Steps, checked: pulumi.Resource, order: pulumi.ResourceOptions)
     def line(*flags: str | Sequence[str]) -> pulumi.Output[str]:
         options = [*steps.counters, *flags]
         return steps.subject.apply(
-            lambda subject: machine.first_contact("guard", *subject, options=options)
+            lambda subject: machine.first_contact_line("guard", *subject, options=options)
         )
 
     snapshot = [] if settings.keeps_final_snapshot else ["--no-final-snapshot"]
@@ -151,12 +153,12 @@ def guard(steps: Steps, checked: pulumi.Resource, order: pulumi.ResourceOptions)
         steps.name("guard"),
         create=line(*(["--safeguard"] if settings.safeguard else []), *snapshot, *fenced),
         delete=line("--remove", *snapshot),
-        stdin=if_present(steps.model.name),
+        stdin=if_present_script(steps.model.name),
         opts=pulumi.ResourceOptions.merge(steps.depending_on([checked]), order),
     )
 
 
-def data_directory(steps: Steps, checked: pulumi.Resource, *, address_is_output: bool) -> None:
+def add_data_notice(steps: Steps, checked: pulumi.Resource, *, address_is_output: bool) -> None:
     """Register a resource whose name says whether deleting the instance deletes its data.
 
     The resource does nothing. It exists because `pulumi destroy` previews only types and names.

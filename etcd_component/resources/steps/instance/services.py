@@ -21,15 +21,17 @@ def register(
 ) -> list[pulumi.Resource]:
     """Register the services that are due at this moment. `passwords` is keyed by user name."""
     registered = []
-    for service in services.due(steps.cluster, steps.model):
+    for service in services.list_due(steps.cluster, steps.model):
         if service.moment is moment:
             step_input = services.renderer(service).step_input(steps.cluster, steps.model)
             stdin = _stdin(steps, step_input, passwords)
-            registered.append(step(steps, service, *step_input.flags, stdin=stdin, opts=opts))
+            registered.append(
+                register_step(steps, service, *step_input.flags, stdin=stdin, opts=opts)
+            )
     return registered
 
 
-def step(
+def register_step(
     steps: Steps,
     service: NodeService,
     *flags: str | Sequence[str],

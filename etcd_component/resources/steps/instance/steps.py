@@ -17,7 +17,7 @@ Options = Sequence[str | Sequence[str]]
 """Each item is a flag of the agent, or a flag with its value."""
 
 
-def _to_run_again(plan: ClusterPlan, member: MemberPlan) -> Sequence[Step]:
+def _steps_to_rerun(plan: ClusterPlan, member: MemberPlan) -> Sequence[Step]:
     """Return the steps that must run with unchanged inputs, because their work may be lost."""
     # After an unfinished destroy, `guard_again` empties the node's list of the machines that missed
     # a restore. Only the step `guard` writes that list again, so force it to run.
@@ -44,7 +44,7 @@ class Steps:
             NODE_PROGRAM,
             lost=model.lost,
             terms=context.cluster.terms,
-            must_run=[*map(self.name, _to_run_again(plan, member))],
+            must_run=[*map(self.name, _steps_to_rerun(plan, member))],
             defer=[self.name("backup-first")] if model.name in plan.backup_first.deferred else [],
             format_record=context.format_record,
         )
@@ -80,7 +80,7 @@ class Steps:
         """
 
         def line(subject: Sequence[str], last: Options = ()) -> str:
-            return self.machine.agent(subcommand, subject, *self.counters, *options, *last)
+            return self.machine.agent_line(subcommand, subject, *self.counters, *options, *last)
 
         if more is None:
             return self.subject.apply(line)
@@ -103,7 +103,7 @@ class Steps:
         for step in steps:
             if self.machine.reruns.has_command(self.name(step)):
                 self.machine.run(self.name(step), create=None, opts=frozen)
-            elif self.machine.reruns.copied_to(self.name(step)):
+            elif self.machine.reruns.recorded_remote_path(self.name(step)):
                 self.machine.freeze_copy(self.name(step), frozen)
 
     @property

@@ -13,7 +13,7 @@ import pulumi
 from etcd_component.advice.remedy import UP, Action, Manual, Remedy
 from etcd_component.advice.text import Text, render
 from etcd_component.model import resource_names
-from etcd_component.remote_agent.command_line import if_claimed
+from etcd_component.remote_agent.command_line import if_claimed_script
 from etcd_component.render import NODE_PROGRAM
 from etcd_component.resources.engine import ordering
 from etcd_component.resources.messages import display
@@ -36,10 +36,10 @@ def guard_again(steps: Steps) -> list[pulumi.Resource]:
     command = steps.machine.run(
         steps.name("reguard"),
         create=steps.subject.apply(
-            lambda subject: steps.machine.first_contact("guard", *subject, options=options)
+            lambda subject: steps.machine.first_contact_line("guard", *subject, options=options)
         ),
         # The time changes the input, which makes the step run again.
-        stdin=pulumi.Output.format("{}# {}\n", if_claimed(), steps.context.now),
+        stdin=pulumi.Output.format("{}# {}\n", if_claimed_script(), steps.context.now),
         opts=steps.depending_on([], hide_diffs=["stdin"]),
     )
     return [command]
@@ -57,7 +57,7 @@ def leave(
     for member in plan.undeclared:
         name, node = member.name, member.node
         if node is None:
-            raise display.run_error(render(_unknown_login(name), cluster.terms))
+            raise display.run_error(render(_unknown_login_message(name), cluster.terms))
         machine = Machine(
             node, NODE_PROGRAM, lost=False, terms=cluster.terms, format_record=context.format_record
         )
@@ -72,10 +72,10 @@ def leave(
 
 
 def _leave_line(machine: Machine, cluster: str, name: str, owner: str) -> str:
-    return machine.agent("leave", ("--cluster", cluster, "--name", name, "--owner", owner))
+    return machine.agent_line("leave", ("--cluster", cluster, "--name", name, "--owner", owner))
 
 
-def _unknown_login(name: str) -> Text:
+def _unknown_login_message(name: str) -> Text:
     return Text(
         "{name} cannot leave after an unfinished destroy, because its login in the state cannot"
         " be decrypted. Fix: {fix}",

@@ -28,7 +28,9 @@ def deliver_to_clients(
     passwords = granted.declared.passwords
     bundles = partial(client_bundles, context.cluster, certificates, granted, passwords)
     credentials = admin_credentials(context, certificates)
-    deliveries = Deliveries(context, after, servers.resolved, bundles, passwords, credentials)
+    deliveries = Deliveries(
+        context, after, servers.await_deliveries, bundles, passwords, credentials
+    )
     finished = pulumi.Output.all(deliveries.done, leader_placed)
     primaries.report(context.plan, context.patroni, after, finished, *credentials)
     return deliveries

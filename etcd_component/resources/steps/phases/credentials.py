@@ -12,7 +12,7 @@ from etcd_component.resources.engine import clock, ordering, random_values, tran
 from etcd_component.resources.guards.known_members import wait_before
 from etcd_component.resources.review.result import PatroniBaseline
 from etcd_component.resources.steps.client_certificates import ClientCertificates
-from etcd_component.resources.steps.commands import persisted_value
+from etcd_component.resources.steps.commands import persist_value
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.pki import Identity, Pki
 from etcd_component.resources.steps.root_password import root_credentials
@@ -121,6 +121,6 @@ def record_ca_rotation(
     if rotation.trusted:
         records[resource_names.ca_step(name, rotation.trusted, "trusted")] = rollouts
     return [
-        persisted_value(record, "done", opts=ordering.after(after, context.child_options))
+        persist_value(record, "done", opts=ordering.after(after, context.child_options))
         for record, after in records.items()
     ]

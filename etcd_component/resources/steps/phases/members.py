@@ -153,7 +153,7 @@ def _roll_out(
         # Both guards protect Patroni's connection to a serving voter. An update with a deferral
         # restarts no serving voter, so it needs neither guard.
         if not plan.deferral:
-            order = order.merge(trust.before(name, [*joined, *previous])).merge(patroni_wait)
+            order = order.merge(trust.check_before(name, [*joined, *previous])).merge(patroni_wait)
         rollouts[name] = member.roll_out(instances[name], joined, order)
     return rollouts
 

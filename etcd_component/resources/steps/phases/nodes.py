@@ -52,7 +52,7 @@ def prepare_nodes(context: ClusterContext, sources: Mapping[str, Sources]) -> Pr
             after,
             retained if model.lost else child,
             guard_order=adoption.guard_order(context, [each.guard for each in earlier]),
-            certificate_order=trust.before(name, [each.certified for each in earlier]),
+            certificate_order=trust.check_before(name, [each.certified for each in earlier]),
             backups=[step for each in earlier for step in each.backed_up],
         )
     undeclared = sorted(unjoined.keys() - instances.keys())
@@ -86,6 +86,6 @@ def _record_bootstrap(
     token = pulumi.Output.format("{} {}", context.owner, context.now).apply(
         lambda text: f"{cluster.name}-{hashlib.sha256(text.encode()).hexdigest()[:8]}"
     )
-    record = [ordering.awaited(token), *cluster.founders]
+    record = [ordering.without_dependencies(token), *cluster.founders]
     opts = context.protected_options.merge(own_options)
     return context.remember("bootstrap", record, opts, permanent=not is_corrected)

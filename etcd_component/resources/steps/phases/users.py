@@ -38,5 +38,5 @@ def grant_access(
     enabled = access.enable_authentication(steps, ordering.after(restored, opts))
     declared = access.DeclaredAccess(steps, members.joins[first], enabled, passwords, child)
     users_exist = pulumi.Output.all(*(command.urn for command in declared.done))
-    recorded = adoption.authenticated(context, enabled, child)
+    recorded = adoption.record_authentication(context, enabled, child)
     return GrantedAccess(declared, users_exist, [enabled, *declared.done, *recorded])

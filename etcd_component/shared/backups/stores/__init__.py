@@ -83,7 +83,7 @@ def is_pruned(target: Mapping[str, Any]) -> bool:
 
 
 @contextlib.contextmanager
-def failing(path: Path, problem: str = "cannot be written") -> Iterator[None]:
+def blame_local_file(path: Path, problem: str = "cannot be written") -> Iterator[None]:
     """Turn an OSError into a StoreError that names the local `path`.
 
     An error of this machine's disk is then not mistaken for a network error.
@@ -95,9 +95,9 @@ def failing(path: Path, problem: str = "cannot be written") -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def downloading(target: Path) -> Iterator[BinaryIO]:
+def open_download(target: Path) -> Iterator[BinaryIO]:
     """Yield a new private file, and remove it if the download fails. Raises StoreError."""
-    with failing(target):
+    with blame_local_file(target):
         descriptor = os.open(target, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW, 0o600)
     try:
         with os.fdopen(descriptor, "wb") as stream:

@@ -68,57 +68,57 @@ class SftpStore:
 
     def files(self) -> dict[str, int]:
         """Return the names and sizes of all complete files; none if the directory is missing."""
-        return {name: size for name, size in self._all().items() if not name.endswith(_PART)}
+        return {name: size for name, size in self._list_all().items() if not name.endswith(_PART)}
 
     def put(self, name: str, source: Path) -> None:
         """Upload to a temporary file, and rename that when it is complete."""
-        if name in self._all():
-            raise self._exists(name)
+        if name in self._list_all():
+            raise self._exists_error(name)
         # The name holds the upload's time for `clean_up`. The file's own time would come from the
         # server's clock, which may differ.
         part = f"{name}.{time.time():.0f}.{secrets.token_hex(4)}{_PART}"
         folders = (*reversed(Path(self.directory).parents), Path(self.directory))
         try:
             self._run(
-                *(f"-mkdir {_quoted(str(folder))}" for folder in folders if folder.name),
-                f"cd {_quoted(self.directory)}",
-                f"put -f {_quoted(str(source))} {part}",
+                *(f"-mkdir {_quote(str(folder))}" for folder in folders if folder.name),
+                f"cd {_quote(self.directory)}",
+                f"put -f {_quote(str(source))} {part}",
                 # Without `-l`, the rename would overwrite an existing file.
                 f"rename -l {part} {name}",
             )
         except StoreError as error:
-            present = self._all()
+            present = self._list_all()
             if part in present:
-                self._run(f"cd {_quoted(self.directory)}", f"rm {part}")
+                self._run(f"cd {_quote(self.directory)}", f"rm {part}")
             if name in present:
-                raise self._exists(name) from error
+                raise self._exists_error(name) from error
             raise
 
     def get(self, name: str, target: Path) -> None:
         """Download a file, and remove the partial file if the download fails."""
-        with stores.downloading(target):
-            if name not in self._all():
+        with stores.open_download(target):
+            if name not in self._list_all():
                 raise StoreError(f"there is no {name} in {self.where}")
-            self._run(f"cd {_quoted(self.directory)}", f"get -f {name} {_quoted(str(target))}")
+            self._run(f"cd {_quote(self.directory)}", f"get -f {name} {_quote(str(target))}")
 
     def remove(self, name: str) -> None:
         """Delete a file if it exists."""
-        if name in self._all():
-            self._run(f"cd {_quoted(self.directory)}", f"rm {name}")
+        if name in self._list_all():
+            self._run(f"cd {_quote(self.directory)}", f"rm {name}")
 
     def clean_up(self, is_own: Callable[[str], bool]) -> None:
         """Remove the temporary files of uploads that were interrupted."""
-        for name in self._all():
+        for name in self._list_all():
             match = re.fullmatch(rf"(.+)\.(\d+)\.[0-9a-f]+{re.escape(_PART)}", name)
             if match and is_own(match[1]) and time.time() - int(match[2]) > ABANDONED:
                 self.remove(name)
 
-    def _all(self) -> dict[str, int]:
+    def _list_all(self) -> dict[str, int]:
         """Return the names and sizes in bytes of all files, including temporary ones.
 
         Every operation calls this first, so a connection that has dropped is reopened here.
         """
-        enter = f"cd {_quoted(self.directory)}"
+        enter = f"cd {_quote(self.directory)}"
         if self._session.is_open:
             # The server may have closed an idle connection; then the next command logs in anew.
             with contextlib.suppress(StoreError):
@@ -129,7 +129,7 @@ class SftpStore:
         matches = (_FILE.fullmatch(line.strip()) for line in lines)
         return {match["name"]: int(match["size"]) for match in matches if match}
 
-    def _exists(self, name: str) -> AlreadyThere:
+    def _exists_error(self, name: str) -> AlreadyThere:
         return AlreadyThere(f"{name} exists already in {self.where}")
 
     def _run(self, *commands: str) -> list[str]:
@@ -142,7 +142,7 @@ class SftpStore:
                 self._log_in()
             return self._session.run(commands)
         except Ended as ended:
-            raise self._failed(str(ended)) from None
+            raise self._explain_failure(str(ended)) from None
         except OSError as error:
             raise StoreError(f"`sftp` cannot be started: {error}") from None
 
@@ -165,7 +165,7 @@ class SftpStore:
             host = f"[{self.host}]" if ":" in self.host else self.host
             self._session.open(["-F/dev/null", *flags, f"-P{self.port}", f"{self.user}@{host}"])
 
-    def _failed(self, output: str) -> StoreError:
+    def _explain_failure(self, output: str) -> StoreError:
         """Return the error that explains the output of a client that has failed."""
         login = f"{self.user}@{self.host}"
         meanings = {
@@ -187,7 +187,7 @@ def _write(path: Path, text: str) -> None:
     path.write_text(text, encoding="utf-8")
 
 
-def _quoted(path: str) -> str:
+def _quote(path: str) -> str:
     """Quote a path for an `sftp` command, which then takes it literally."""
     escaped = path.replace("\\", "\\\\").replace('"', '\\"')
     return f'"{escaped}"'

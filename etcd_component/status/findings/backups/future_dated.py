@@ -31,42 +31,42 @@ def future_findings(view: ClusterView) -> Iterator[Finding]:
     shared: dict[str, list[BackupFacts]] = {}
     for name, facts in view.observation.inspected.items():
         for target in facts.backups:
-            if target.directory and (names := _confirmed([target], latest)):
+            if target.directory and (names := _future_dated_names([target], latest)):
                 remedy = Remedy(
                     "take a new one with {take}, then {remove}",
                     take=Command(take, name),
-                    remove=future.removal(names, target.target, target.directory, name),
+                    remove=future.advise_deletion(names, target.target, target.directory, name),
                 )
                 yield Finding(
                     BACKUP_FUTURE, _problem(target.target, names), remedy if voter else _KEEP, name
                 )
             elif is_ahead(target.taken, now):
-                yield _wrong_clock(name, target, now, take)
+                yield _wrong_clock_finding(name, target, now, take)
             elif not target.directory:
                 shared.setdefault(target.target, []).append(target)
     for place, views in sorted(shared.items()):
         # Use only the nodes that know the newest backup, because their listing of the target is the
         # latest.
         newest = max(view.taken for view in views)
-        if names := _confirmed([view for view in views if view.taken == newest], latest):
+        if names := _future_dated_names([view for view in views if view.taken == newest], latest):
             remedy = Remedy(
                 "{remove}, then run {take} on a node",
-                remove=future.removal(names, f"the backup target {place}"),
+                remove=future.advise_deletion(names, f"the backup target {place}"),
                 take=Command(take, voter),
             )
             yield Finding(BACKUP_FUTURE, _problem(place, names), remedy if voter else _KEEP)
 
 
-def _confirmed(views: list[BackupFacts], now: float) -> list[str]:
+def _future_dated_names(views: list[BackupFacts], now: float) -> list[str]:
     names = {BackupName.parse(name) for view in views for name in view.ahead}
     return sorted(str(name) for name in names if name and is_ahead(name.taken, now))
 
 
 def _problem(target: str, names: list[str]) -> str:
-    return f"in target {target}, {future.counted(len(names))}"
+    return f"in target {target}, {future.describe_count(len(names))}"
 
 
-def _wrong_clock(name: str, target: BackupFacts, now: float, take: str) -> Finding:
+def _wrong_clock_finding(name: str, target: BackupFacts, now: float, take: str) -> Finding:
     problem = (
         f"its newest backup in target {target.target} is {how_old(now - target.taken)}: its clock"
         " is or was ahead, or this machine's is behind"

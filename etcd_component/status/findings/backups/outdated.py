@@ -4,15 +4,15 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy
-from etcd_component.advice.text import in_both
+from etcd_component.advice.text import change_in_both
 from etcd_component.model.words import join_words
 from etcd_component.shared.backups.backup import is_overdue, is_unverified
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.machine.node_services import BACKUP
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.protocol.facts import BackupFacts, Facts
-from etcd_component.shared.values.times import described_age, is_ahead
-from etcd_component.status.findings.nodes.services import unmanaged
+from etcd_component.shared.values.times import format_age, is_ahead
+from etcd_component.status.findings.nodes.services import find_unmanaged_services
 from etcd_component.status.results import ClusterView, Finding, Row
 
 BACKUP_OLD = FindingType(
@@ -40,7 +40,7 @@ def newest_backups(nodes: Iterable[Facts | str], now: float) -> tuple[BackupFact
     for facts in nodes:
         for backup in facts.backups if isinstance(facts, Facts) else ():
             by_target.setdefault(backup.target, []).append(backup)
-    return tuple(_merged(backups, now) for _, backups in sorted(by_target.items()))
+    return tuple(_merge(backups, now) for _, backups in sorted(by_target.items()))
 
 
 def unseen_voters(rows: Iterable[Row]) -> list[str]:
@@ -49,7 +49,7 @@ def unseen_voters(rows: Iterable[Row]) -> list[str]:
     return [row.name for row in voters if not (row.facts and row.facts.backups)]
 
 
-def _merged(backups: list[BackupFacts], now: float) -> BackupFacts:
+def _merge(backups: list[BackupFacts], now: float) -> BackupFacts:
     def latest(dates: list[int]) -> int:
         """Return the latest date, preferring dates that are not in the future.
 
@@ -77,7 +77,11 @@ def backup_findings(view: ClusterView) -> Iterator[Finding]:
     """Report failing or outdated backup targets, judged by the newest backups on any node."""
     now, unseen = view.observation.agreed_time, unseen_voters(view.rows)
     # Skip unmanaged timers. They fail once their user is deleted, and the fix is to remove them.
-    nodes = [row.facts for row in view.rows if row.facts and BACKUP.name not in unmanaged(row)]
+    nodes = [
+        row.facts
+        for row in view.rows
+        if row.facts and BACKUP.name not in find_unmanaged_services(row)
+    ]
     backups = newest_backups(nodes, now)
     return target_findings(backups, now, view.cluster.name, view.serving_voter, unseen)
 
@@ -97,9 +101,9 @@ def target_findings(
     none = "is unknown" if unseen else "is missing"
     for backup in backups:
         reason = ": " + backup.error if backup.error else ""
-        look = _find_error(backup, cluster)
+        look = _target_remedy(backup, cluster)
         if is_overdue(max(backup.taken, backup.since), now, backup.every):
-            age = f"is {described_age(now - backup.taken)} old{doubt}" if backup.taken else none
+            age = f"is {format_age(now - backup.taken)} old{doubt}" if backup.taken else none
             message = f"the newest backup in target {backup.target} {age}" + reason
             yield Finding(BACKUP_OLD, message, Remedy("{look}", look=look, again=_BACKUP))
         elif is_unverified(max(backup.verified, backup.since), now, backup.verify_every):
@@ -121,10 +125,10 @@ def target_findings(
             yield Finding(BACKUP_FAILED, message, remedy, note=is_first)
 
 
-def _find_error(backup: BackupFacts, cluster: str) -> Remedy:
+def _target_remedy(backup: BackupFacts, cluster: str) -> Remedy:
     """Return the remedy for a target. Its text is empty if the problem quotes an error."""
     if backup.error:
-        error = in_both(lambda words: words.removesuffix("."), backup.error)
+        error = change_in_both(lambda words: words.removesuffix("."), backup.error)
         words = f"correct this error of target {backup.target}: " + error
         return Remedy("", fix=Manual(Action.OTHER, words))
     timer = f"{BACKUP.unit(Paths(cluster))}.timer"

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy
-from etcd_component.model.expiry import described_end, expires_soon
+from etcd_component.model.expiry import describe_expiry, expires_soon
 from etcd_component.model.words import some_of
 from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.access.former_files import OutdatedFiles
@@ -41,15 +41,15 @@ def copy_findings(cluster: DesiredCluster, stack: str, now: float) -> Iterator[F
             type_ = replace(type_, urgency=Urgency.OUTAGE)
         remedy = Remedy(
             "Unless you have done so, run {write} and {copy}. Then run {confirm}",
-            write=Command(commands.write(name, cluster.clients.get(name, ""))),
+            write=Command(commands.write_command(name, cluster.clients.get(name, ""))),
             copy=Manual(Action.OTHER, "replace the files on each machine of the client"),
-            confirm=Command(commands.confirm(name)),
+            confirm=Command(commands.confirm_command(name)),
         )
-        problem = "it may still have " + ", and ".join(_described(files, now))
+        problem = "it may still have " + ", and ".join(_describe_files(files, now))
         yield Finding(type_, problem, remedy, name, note=True, separator=". ")
 
 
-def _described(files: OutdatedFiles, now: float) -> Iterator[str]:
+def _describe_files(files: OutdatedFiles, now: float) -> Iterator[str]:
     if files.is_stranded:
         yield (
             f"the endpoints {some_of(files.endpoints)}, with which it cannot start because none of"
@@ -58,6 +58,6 @@ def _described(files: OutdatedFiles, now: float) -> Iterator[str]:
     elif files.endpoints:
         yield f"a former list of endpoints, which reaches only {some_of(files.remaining)}"
     if files.end:
-        yield f"a former certificate that {described_end(files.end, now)}"
+        yield f"a former certificate that {describe_expiry(files.end, now)}"
     elif files.has_refused_certificate:
         yield "a former certificate that etcd no longer accepts"

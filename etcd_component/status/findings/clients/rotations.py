@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import join
 from etcd_component.model.words import join_words
-from etcd_component.plan.delivery.verification import without_successor
+from etcd_component.plan.delivery.verification import uncovered_scopes
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.status.findings.clients.view import ClientsView
 from etcd_component.status.results import Finding
@@ -26,8 +26,8 @@ def rotation_findings(view: ClientsView) -> Iterator[Finding]:
         problem = f"etcd may still accept its former {what}, because no update has finished"
         problem += " the change on all servers and members"
         successors = [e.client for e in cluster.hosted if e.client.name in rotation.successors]
-        first = join("; ", map(str, without_successor(rotation, successors, view.reading, ())))
+        first = join("; ", map(str, uncovered_scopes(rotation, successors, view.reading, ())))
         if successors and not first:
             names = join_words(rotation.successors)
             first = by_hand(Action.REFER, f"correct any other finding of {names}")
-        yield Finding(UNFINISHED, problem, view.then_update(first), rotation.client)
+        yield Finding(UNFINISHED, problem, view.advise_update(first), rotation.client)

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Client
-from etcd_component.model.expiry import described_end, expires_soon
+from etcd_component.model.expiry import describe_expiry, expires_soon
 from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.delivery.verification import Reason, ServerObstacle
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
@@ -87,24 +87,24 @@ def server_findings(
     `obstacles` are the reasons why the servers of its client are not verified, as
     `ClientsView.obstacles` returns them.
     """
-    drift = [*_drift(row, view)]
+    drift = [*_drift_findings(row, view)]
     own = [
         each
         for each in obstacles
-        if each.server == row.address and _applies(each, row, has_drift=bool(drift))
+        if each.server == row.address and _should_report(each, row, has_drift=bool(drift))
     ]
     yield from drift
     for each in own:
-        remedy = view.then_update(each.remedy)
+        remedy = view.advise_update(each.remedy)
         yield Finding(_TYPES[each.reason], each.text, remedy, row.client, host=row.address)
     if row.report.has_answered:
         is_explained = any(_TYPES[each.reason] is UNUSED for each in own)
-        yield from () if is_explained else _other_settings(row, view)
+        yield from () if is_explained else _settings_findings(row, view)
         if view.has_quorum and not is_cut_off_by_network(row, view):
-            yield from _failed_login(row, view)
-        yield from _expiry(row, view)
+            yield from _login_findings(row, view)
+        yield from _expiry_findings(row, view)
         if not (drift or own):  # Else the advised reload would load wrong settings.
-            yield from _changed_files(row, obstacles)
+            yield from _changed_file_findings(row, obstacles)
         for note in row.report.notes:
             yield Finding(
                 REMARK,
@@ -123,10 +123,10 @@ def unlisted_findings(
     """
     for each in obstacles:
         if each.reason is Reason.UNLISTED and not view.reading.is_stale:
-            yield Finding(UNLISTED, each.text, view.then_update(each.remedy), client.name)
+            yield Finding(UNLISTED, each.text, view.advise_update(each.remedy), client.name)
 
 
-def _applies(obstacle: ServerObstacle, row: ServerRow, *, has_drift: bool) -> bool:
+def _should_report(obstacle: ServerObstacle, row: ServerRow, *, has_drift: bool) -> bool:
     if obstacle.reason is Reason.NEEDS_RESTART:
         return not has_drift  # A restart would load the overwritten settings.
     if obstacle.reason is Reason.NOT_RELOADED:
@@ -136,37 +136,41 @@ def _applies(obstacle: ServerObstacle, row: ServerRow, *, has_drift: bool) -> bo
     return _TYPES.get(obstacle.reason) is not None
 
 
-def _unexplained(row: ServerRow, view: ClientsView) -> list[str]:
+def _unexplained_differences(row: ServerRow, view: ClientsView) -> list[str]:
     """Return the parts that differ, except a login that a rotation has yet to replace."""
-    rotations = view.observation.cluster.rotations.to(row.client)
+    rotations = view.observation.cluster.rotations.waiting_for(row.client)
     pending = (USER, PASSWORD) if any(each.hold.users for each in rotations) else ()
     return [part for part in row.differs if part not in pending]
 
 
-def _drift(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
-    paths, parts = row.report.outdated, _unexplained(row, view)
+def _drift_findings(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
+    paths, parts = row.report.outdated, _unexplained_differences(row, view)
     if paths and (parts or not row.differs):
         problem = f"on {row.address}, {some_of(paths)} {'differ' if paths[1:] else 'differs'}"
         problem += " from the stack" + (f" ({join_words(parts)})" if parts else "")
-        remedy = view.then_update() + ", also after each playbook that writes there"
+        remedy = view.advise_update() + ", also after each playbook that writes there"
         yield Finding(DRIFT, problem, remedy, row.client)
 
 
-def _other_settings(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
+def _settings_findings(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
     """Report settings that differ but block no credential rotation, such as endpoints."""
     if row.report.error:
-        yield Finding(UNUSED, f"{row.address}: " + row.report.error, view.then_update(), row.client)
+        yield Finding(
+            UNUSED, f"{row.address}: " + row.report.error, view.advise_update(), row.client
+        )
     for program in row.report.programs:
         parts = () if program.is_foreign else program.settings.differs
         if program.problem:
             problem = f"{row.address}: " + program.problem
             if parts:
-                yield Finding(UNUSED, problem, view.then_update(), row.client)
+                yield Finding(UNUSED, problem, view.advise_update(), row.client)
             else:
                 yield Finding(REMARK, problem, member=row.client, note=True)
 
 
-def _changed_files(row: ServerRow, obstacles: Sequence[ServerObstacle]) -> Iterator[Finding]:
+def _changed_file_findings(
+    row: ServerRow, obstacles: Sequence[ServerObstacle]
+) -> Iterator[Finding]:
     if any(each.server == row.address and each.reason is Reason.NOT_RELOADED for each in obstacles):
         problem = (
             f"the files of Patroni on {row.address} have changed since it was seen to load them, so"
@@ -176,10 +180,10 @@ def _changed_files(row: ServerRow, obstacles: Sequence[ServerObstacle]) -> Itera
         yield Finding(CHANGED, problem, member=row.client, note=True)
 
 
-def _failed_login(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
+def _login_findings(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
     if error := next((each.login_error for each in row.settings if each.login_error), ""):
         look = by_hand(Action.LOOK, "make sure that it can read its files and reach the members")
-        remedy = view.then_update() if row.report.outdated else look
+        remedy = view.advise_update() if row.report.outdated else look
         problem = Text(
             "a login with the settings on {address} fails ({error})",
             address=row.address,
@@ -188,12 +192,12 @@ def _failed_login(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
         yield Finding(LOGIN_FAILS, problem, remedy, row.client)
 
 
-def _expiry(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
+def _expiry_findings(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
     now = view.observation.agreed_time
     if row.end and expires_soon(row.end, now):
-        problem = f"the certificate on {row.address} {described_end(row.end, now)}"
+        problem = f"the certificate on {row.address} {describe_expiry(row.end, now)}"
         if CERTIFICATE in row.differs:
             remedy = by_hand(Action.REFER, "it is not the stack's, so follow the other findings")
         else:
-            remedy = view.then_update() + ", which renews it"
+            remedy = view.advise_update() + ", which renews it"
         yield Finding(EXPIRING, problem, remedy, row.client)

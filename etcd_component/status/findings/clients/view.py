@@ -5,10 +5,10 @@ from dataclasses import dataclass
 
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.model import Client
-from etcd_component.plan.delivery.verification import ServerObstacle, Successor, unverified
+from etcd_component.plan.delivery.verification import ServerObstacle, Successor, all_obstacles
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.status.results import Observation, ServerRow
-from etcd_component.status.triage.fix import runnable
+from etcd_component.status.triage.fix import make_runnable
 
 
 @dataclass(frozen=True)
@@ -34,11 +34,13 @@ class ClientsView:
         """
         servers = self.observation.servers
         others = [report for reports in servers.values() for report in reports.values()]
-        return unverified(client, servers[client.name], self.reading, ~Successor(0), others=others)
+        return all_obstacles(
+            client, servers[client.name], self.reading, ~Successor(0), others=others
+        )
 
-    def then_update(self, first: str = "") -> Remedy:
+    def advise_update(self, first: str = "") -> Remedy:
         """Return the advice to update this stack, after the step `first` if one is given."""
-        up = runnable(UP, self.observation.cluster, self.stack)
+        up = make_runnable(UP, self.observation.cluster, self.stack)
         if first:
             return Remedy("{first}; then run {up}", first=first, up=up)
         return Remedy("run {up}", up=up)

@@ -31,7 +31,7 @@ Runs are a minute apart, and an update or a backup may postpone several of them.
 """
 
 
-def newest(rows: Iterable[Row]) -> tuple[str, DefragFacts] | None:
+def last_defragmented(rows: Iterable[Row]) -> tuple[str, DefragFacts] | None:
     """Return the member that was defragmented last, else any with the timer, else None."""
     timers = [(row.name, timer) for row in rows if row.facts for timer in row.facts.defrag]
     return max(timers, key=lambda timer: timer[1].finished, default=None)
@@ -45,11 +45,11 @@ def defrag_findings(view: ClusterView) -> Iterator[Finding]:
             continue
         timer = next(iter(row.facts.defrag), None)
         if timer is None or timer.rule != rule:
-            yield row.repairable(
+            yield row.repair_finding(
                 DEFRAG_TIMER, Text("the rule of {etcd_defrag} is missing or was changed")
             )
         elif not timer.is_scheduled:
-            yield row.repairable(DEFRAG_TIMER, Text("the timer of {etcd_defrag} does not run"))
+            yield row.repair_finding(DEFRAG_TIMER, Text("the timer of {etcd_defrag} does not run"))
         elif timer.failures:
             is_new = timer.failures < _PATIENCE
             words = "find out what stops the defragmentation (see `etcd-cluster help defrag`): "

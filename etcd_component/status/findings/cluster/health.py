@@ -100,7 +100,7 @@ def cluster_findings(view: ClusterView) -> Iterator[Finding]:
         remedy = Remedy("{logins}, then {on}", logins=logins, on=_AUTH_ON)
         yield Finding(RBAC_OFF, message, remedy, note=True)
     elif first and not status.rbac:
-        yield first.repairable(RBAC_OFF, message)
+        yield first.repair_finding(RBAC_OFF, message)
     elif status.members is not None and observation.cluster.is_auth_off:
         yield Finding(RBAC_ON, "authentication was enabled outside the stack", _AUTH_ON, note=True)
     if view.has_quorum and status.members is None:
@@ -115,14 +115,14 @@ def cluster_findings(view: ClusterView) -> Iterator[Finding]:
             continue
         member = names.get(alarm.member_id, "")
         if alarm.kind == NOSPACE:
-            remedy = _make_room(observation, rows)
+            remedy = _nospace_remedy(observation, rows)
             yield Finding(ALARM, "alarm NOSPACE: writes are rejected", remedy, member)
         else:
             look = Remedy("see {alarms}", alarms=Command("etcdctl alarm list")).as_partial()
             yield Finding(ALARM, f"alarm {alarm.kind}", look, member)
 
 
-def _make_room(observation: Observation, rows: tuple[Row, ...]) -> Remedy:
+def _nospace_remedy(observation: Observation, rows: tuple[Row, ...]) -> Remedy:
     """Return the remedy for NOSPACE. A defragmentation suffices only if it frees enough space."""
     full = [
         row
@@ -138,7 +138,7 @@ def _make_room(observation: Observation, rows: tuple[Row, ...]) -> Remedy:
         quota=Edit("etcd_quota", EditKind.RAISE),
         up=UP,
         defrag=DEFRAG,
-    ).otherwise(Text("or try {etcd-cluster:defrag --compact}, which drops the history"))
+    ).with_alternatives(Text("or try {etcd-cluster:defrag --compact}, which drops the history"))
 
 
 _FIND_MAJORITY = Remedy(
@@ -182,10 +182,10 @@ def _access_findings(observation: Observation, first: Row) -> Iterator[Finding]:
     actual, desired = observation.status.access, observation.cluster.access
     if actual is None or desired is None:
         return
-    for message in access.differences(desired, actual):
-        yield first.repairable(ACCESS, message)
+    for message in access.describe_differences(desired, actual):
+        yield first.repair_finding(ACCESS, message)
     hold = next((each.files.hold for each in observation.cluster.members if each.files), Hold())
-    if names := access.unmanaged(desired, actual, hold):
+    if names := access.describe_unmanaged(desired, actual, hold):
         remedy = unmanaged_advice(serves_pigsty=observation.cluster.serves_pigsty)
         message = Text("not in the {inventory}: {names}", names=names)
         yield Finding(UNMANAGED, message, remedy, note=True)

@@ -7,7 +7,7 @@ from etcd_component.shared.members.sides import Account, Side
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.collect.desired import DesiredMember
-from etcd_component.status.findings.operations.restores import missed_restore
+from etcd_component.status.findings.operations.restores import members_missing_restore
 from etcd_component.status.results import Observation
 
 
@@ -18,14 +18,14 @@ def sides_of(observation: Observation) -> tuple[Side, ...]:
     """
     if observation.cluster.restoring:
         return ()
-    missed = missed_restore(observation)
+    missed = members_missing_restore(observation)
     members = [
         each
         for each in observation.cluster.members
         if each.name not in missed and _may_have_data(observation, each)
     ]
     accounts = [_account(observation, each) for each in members]
-    found = sides.find(accounts) or _with_unseen_side(observation, members, accounts)
+    found = sides.find(accounts) or _infer_unseen_side(observation, members, accounts)
     return tuple(
         Side(tuple(each for each in accounts if _side_of(each, found) is side)) for side in found
     )
@@ -63,7 +63,7 @@ def _account(observation: Observation, member: DesiredMember) -> Account:
     return Account(member.name, member.peer_url, cluster_id, members, runs)
 
 
-def _with_unseen_side(
+def _infer_unseen_side(
     observation: Observation, members: list[DesiredMember], accounts: list[Account]
 ) -> tuple[Side, ...]:
     """Return two sides if the members outside the known lists may have taken writes.

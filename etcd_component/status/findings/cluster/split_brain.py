@@ -37,11 +37,11 @@ _CHOOSE = Remedy(
 def split_findings(view: ClusterView) -> Iterator[Finding]:
     """Report a split brain, with the state of each side."""
     if view.sides:
-        states = "; ".join(_state(side, view.rows) for side in view.sides)
-        yield Finding(SPLIT_BRAIN, f"{sides.in_a_clause(view.sides)}. {states}", _CHOOSE)
+        states = "; ".join(_describe_side(side, view.rows) for side in view.sides)
+        yield Finding(SPLIT_BRAIN, f"{sides.describe_split(view.sides)}. {states}", _CHOOSE)
 
 
-def serves(side: Side, rows: Iterable[Row]) -> bool:
+def is_serving(side: Side, rows: Iterable[Row]) -> bool:
     """Return whether a member of this side can read through a quorum."""
     return any(row.observed.healthy for row in rows if row.name in side.names)
 
@@ -51,8 +51,8 @@ def revision(side: Side, rows: Iterable[Row]) -> int:
     return max((row.observed.revision for row in rows if row.name in side.names), default=0)
 
 
-def _state(side: Side, rows: tuple[Row, ...]) -> str:
-    state = "serving" if serves(side, rows) else "not serving" if side.running else "no answer"
+def _describe_side(side: Side, rows: tuple[Row, ...]) -> str:
+    state = "serving" if is_serving(side, rows) else "not serving" if side.running else "no answer"
     number = revision(side, rows)
     return f"{join_words(side.names)}: {state}" + (f", at revision {number}" if number else "")
 
@@ -67,7 +67,7 @@ def steps_to_keep(side: Side, report: Report) -> Iterator[Step]:
     kept = [row for row in rows if row.name in side.names]
     dropped = [row for row in rows if row.name not in side.names]
     if silent := [row.name for row in dropped if _may_be_gone(row)]:
-        yield _if_gone(silent, side, rows)
+        yield _lost_machine_step(silent, side, rows)
     for row in dropped:
         is_off = row.facts and row.facts.unit == "inactive" and not row.facts.is_enabled
         if sides.side_of(row.name, report.sides) and not is_off:
@@ -78,7 +78,7 @@ def steps_to_keep(side: Side, report: Report) -> Iterator[Step]:
         if row.name not in side.running:
             yield Command(f"systemctl enable --now --no-block {row.unit}", row.name)
     voters = [row for row in kept if row.observed.is_voter]
-    if serves(side, rows) or len(voters) >= quorum(len(side.voters) or 1):
+    if is_serving(side, rows) or len(voters) >= quorum(len(side.voters) or 1):
         yield from _corrections(kept)
         yield from (row.next_rejoin for row in dropped)
     else:
@@ -91,7 +91,7 @@ def _may_be_gone(row: Row) -> bool:
     return bool(row.observed.error) and not (row.facts or row.ssh_failure or row.observed.reached)
 
 
-def _if_gone(silent: Sequence[str], side: Side, rows: Sequence[Row]) -> Manual:
+def _lost_machine_step(silent: Sequence[str], side: Side, rows: Sequence[Row]) -> Manual:
     """Return the step for machines that are gone for good.
 
     Removing half of the voters or more takes a restore. A member that serves cannot be the source
@@ -103,7 +103,7 @@ def _if_gone(silent: Sequence[str], side: Side, rows: Sequence[Row]) -> Manual:
         names=" or ".join(silent),
     )
     voters = {row.name for row in rows if row.declared and not row.declared.learner}
-    if serves(side, rows) and not may_remove(len(voters), len(voters - {*silent})):
+    if is_serving(side, rows) and not may_remove(len(voters), len(voters - {*silent})):
         words += Text(
             ". If half of the voters or more are gone, also take a backup now, and name it in"
             " {etcd_restore} (see `etcd-cluster help restore`)"

@@ -18,10 +18,12 @@ def zone_findings(view: ClusterView) -> Iterator[Finding]:
     """Report a leader outside its zone. This is a note, since it only slows writes."""
     zones, rows = view.cluster.zones, view.rows
     leader = next((row.name for row in rows if row.observed.is_leader and row.observed.healthy), "")
-    if not zones.leader or not leader or zones.preferred([leader]):
+    if not zones.leader or not leader or zones.preferred_leaders([leader]):
         return
     problem, remedy = f"it is the leader, but is not in zone {zones.leader}", NO_REMEDY
-    if zones.preferred(row.name for row in rows if row.observed.is_voter and row.observed.healthy):
+    if zones.preferred_leaders(
+        row.name for row in rows if row.observed.is_voter and row.observed.healthy
+    ):
         remedy = Remedy(
             "run {up}, which hands the leadership over unless it applies a plan", up=UP
         ).as_partial()

@@ -10,10 +10,10 @@ from etcd_component.status.results import ClusterView, Finding, Row
 
 def cause_findings(view: ClusterView) -> Iterator[Finding]:
     """Report the faults of machines and of the network."""
-    return diagnosed(view.rows)
+    return diagnose_rows(view.rows)
 
 
-def diagnosed(rows: tuple[Row, ...]) -> Iterator[Finding]:
+def diagnose_rows(rows: tuple[Row, ...]) -> Iterator[Finding]:
     """Yield one finding for each cause.
 
     It takes rows instead of a `ClusterView`, because the view is built from its results.

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 
 from etcd_component.advice.text import Text
 from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section
-from etcd_component.shared.space.disk import Disk, free_space, make_room_for_backups
-from etcd_component.shared.values.sizes import described_size
+from etcd_component.shared.space.disk import Disk, advise_on_backup_space, advise_on_full_disk
+from etcd_component.shared.values.sizes import format_size
 from etcd_component.status.results import ClusterView, Finding, Row
 
 DISK_LOW = FindingType(
@@ -27,19 +27,19 @@ def space_findings(view: ClusterView) -> Iterator[Finding]:
     """Report disks that are nearly full, or too small for the planned backups."""
     for row in view.rows:
         for disk in row.facts.disks if row.facts else ():
-            yield from _findings(row, disk)
+            yield from _disk_findings(row, disk)
 
 
-def _findings(row: Row, disk: Disk) -> Iterator[Finding]:
+def _disk_findings(row: Row, disk: Disk) -> Iterator[Finding]:
     if disk.data and disk.free < disk.comfortable:
         problem = Text("its data disk is nearly full: {disk}", disk=disk)
-        yield Finding(DISK_LOW, problem, free_space(disk, row.name), row.name)
+        yield Finding(DISK_LOW, problem, advise_on_full_disk(disk, row.name), row.name)
     if disk.backups and disk.backups.planned > disk.backup_room:
         problem = Text(
             "its backups grow to {planned}, but may take only {room} of the disk {disk}, and then"
             " fail",
-            planned=described_size(disk.backups.planned),
-            room=described_size(disk.backup_room),
+            planned=format_size(disk.backups.planned),
+            room=format_size(disk.backup_room),
             disk=disk,
         )
-        yield Finding(BACKUP_SPACE, problem, make_room_for_backups(disk, row.name), row.name)
+        yield Finding(BACKUP_SPACE, problem, advise_on_backup_space(disk, row.name), row.name)

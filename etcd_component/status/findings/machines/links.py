@@ -23,7 +23,7 @@ def networks(rows: tuple[Row, ...]) -> dict[str, Network]:
         if row.declared and row.is_changing
     }
 
-    def counted(name: str, network: Network) -> Network:
+    def filter_links(name: str, network: Network) -> Network:
         kept = (
             link
             for link in network.links
@@ -32,7 +32,9 @@ def networks(rows: tuple[Row, ...]) -> dict[str, Network]:
         )
         return replace(network, links=tuple(kept))
 
-    return {row.name: counted(row.name, row.facts.readings.network) for row in rows if row.facts}
+    return {
+        row.name: filter_links(row.name, row.facts.readings.network) for row in rows if row.facts
+    }
 
 
 def _has_sound_certificates(row: Row) -> bool:

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
-from etcd_component.shared.values.times import SKEW, described_age
+from etcd_component.shared.values.times import SKEW, format_age
 from etcd_component.status.results import ClusterView, Finding, Row
 
 LOCAL_CLOCK = FindingType(
@@ -22,7 +22,7 @@ def clock_findings(view: ClusterView) -> Iterator[Finding]:
     """
     if lead := _lead_of_nodes(view):
         side = "behind" if lead > 0 else "ahead of"
-        problem = f"this machine's clock is {described_age(abs(lead))} {side} the nodes'"
+        problem = f"this machine's clock is {format_age(abs(lead))} {side} the nodes'"
         words = "compare `date -u` here and on the nodes, and set the wrong clock before any update"
         is_harmless = not any(is_hidden_by_clock(row, view) for row in view.rows)
         yield Finding(LOCAL_CLOCK, problem, by_hand(Action.SET_CLOCK, words), note=is_harmless)

@@ -7,7 +7,7 @@ from etcd_component.advice.remedy import Action, Command, Manual, Remedy, by_han
 from etcd_component.model.words import join_words
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait
 from etcd_component.shared.protocol.facts import HiddenData
-from etcd_component.shared.values.times import utc
+from etcd_component.shared.values.times import format_utc
 from etcd_component.status.results import ClusterView, Finding, Row
 
 NOT_MOUNTED = FindingType(
@@ -32,15 +32,17 @@ def mount_findings(view: ClusterView) -> Iterator[Finding]:
             remedy = Remedy("{fix}; then check again", fix=disk.fix(row.name))
             yield Finding(NOT_MOUNTED, disk.problem, remedy, row.name, explains=(row.name,))
     for row in view.rows:
-        yield from (_hidden(row, data) for data in (row.facts.hidden_data if row.facts else ()))
+        yield from (
+            _hidden_data_finding(row, data) for data in (row.facts.hidden_data if row.facts else ())
+        )
 
 
-def mount_first(members: list[str]) -> Remedy:
+def advise_mounting_first(members: list[str]) -> Remedy:
     """Return a remedy that refers to the findings about these members' missing disks."""
     return by_hand(Action.REFER, f"first mount the disk of {join_words(members)}")
 
 
-def _hidden(row: Row, data: HiddenData) -> Finding:
+def _hidden_data_finding(row: Row, data: HiddenData) -> Finding:
     copy = f"{data.mount}.hidden-{row.name}-{data.written}"
     script = f"umount -l {shlex.quote(data.mount)} && mv -T {shlex.join([data.directory, copy])}"
     what = (
@@ -50,7 +52,7 @@ def _hidden(row: Row, data: HiddenData) -> Finding:
     )
     problem = (
         f"the mount {data.mount} hides another {data.directory}, last written"
-        f" {utc(data.written)}: {what}"
+        f" {format_utc(data.written)}: {what}"
     )
     remedy = Remedy(
         "run {move} on the node, which moves it to {copy} and leaves the disk mounted; then {keep}",

@@ -23,8 +23,11 @@ from etcd_component.shared.space.defrag import is_full, is_tight
 from etcd_component.shared.values.times import DAY
 from etcd_component.status.collect.desired import DesiredMember
 from etcd_component.status.findings.machines.local_clock import is_hidden_by_clock
-from etcd_component.status.findings.members.no_answer import no_answer, not_inspected
-from etcd_component.status.findings.members.quorum_advice import regain_quorum
+from etcd_component.status.findings.members.no_answer import (
+    no_answer_finding,
+    not_inspected_finding,
+)
+from etcd_component.status.findings.members.quorum_advice import advise_on_lost_quorum
 from etcd_component.status.findings.nodes.inspection import NOT_FINISHED, node_findings
 from etcd_component.status.findings.nodes.units import UNIT_DOWN
 from etcd_component.status.results import (
@@ -136,7 +139,7 @@ _GROW = Remedy(
     "data and history fill it: raise {quota} and run {up}",
     quota=Edit("etcd_quota", EditKind.RAISE),
     up=UP,
-).otherwise(
+).with_alternatives(
     Remedy("or drop the history with {compact}", compact=Command(f"{DEFRAG.line} --compact"))
 )
 _REPLACE_KEPT = Remedy(
@@ -164,7 +167,7 @@ def member_findings(view: ClusterView) -> Iterator[Finding]:
             yield from _answer_findings(row, member, observation.agreed_time, rows, ssh_error)
         yield from _health_findings(row, member, observation.agreed_time)
         if isinstance(facts, str):
-            yield not_inspected(row, facts)
+            yield not_inspected_finding(row, facts)
         elif member.files is None:
             message = "the last `pulumi up` ended before this member was complete"
             yield Finding(NOT_FINISHED, message, RUN_UPDATE, row.name)
@@ -183,7 +186,7 @@ def member_findings(view: ClusterView) -> Iterator[Finding]:
 
 def _membership_findings(row: Row, member: DesiredMember) -> Iterator[Finding]:
     if row.is_unlisted:
-        yield row.rejoinable(
+        yield row.rejoin_finding(
             NOT_A_MEMBER,
             "not a member of the cluster: it was removed, or never joined",
             "let it join",
@@ -191,9 +194,9 @@ def _membership_findings(row: Row, member: DesiredMember) -> Iterator[Finding]:
     if (entry := row.observed.listed) is None:
         return
     if not entry.started:
-        yield row.repairable(UNSTARTED, "added as a member, but never started")
+        yield row.repair_finding(UNSTARTED, "added as a member, but never started")
     elif entry.is_learner and not member.learner:
-        yield row.repairable(IS_LEARNER, "is a learner, but declared as a voter")
+        yield row.repair_finding(IS_LEARNER, "is a learner, but declared as a voter")
     elif member.learner and not entry.is_learner:
         remedy = Remedy(
             "etcd cannot demote a voter: remove the member, then add it again",
@@ -258,9 +261,9 @@ def _answer_findings(
         problem = "its certificate has expired"
         yield Finding(CERTIFICATE_EXPIRED, problem, _RENEW, row.name)
     elif status.error:
-        yield no_answer(row, ssh_error, rows)
+        yield no_answer_finding(row, ssh_error, rows)
     elif not status.healthy:
-        remedy = regain_quorum(row, rows) or row.unknown_cause
+        remedy = advise_on_lost_quorum(row, rows) or row.unknown_cause
         yield Finding(NOT_HEALTHY, f"unhealthy: {row.observed.health}", remedy, row.name)
 
 
@@ -275,7 +278,7 @@ def _health_findings(row: Row, member: DesiredMember, now: float) -> Iterator[Fi
         yield Finding(VIA_NODE, message, member=row.name, note=True)
     if status.version != member.version and (member.files is None or member.files.rolled_out):
         message = f"runs etcd {status.version} instead of {member.version}"
-        yield row.repairable(VERSION_RUNNING, message)
+        yield row.repair_finding(VERSION_RUNNING, message)
     if row.lag is not None and row.lag >= LAG:
         yield Finding(
             RAFT_LAG, f"{row.lag} Raft entries behind the leader", row.unknown_cause, row.name
@@ -293,4 +296,4 @@ def _health_findings(row: Row, member: DesiredMember, now: float) -> Iterator[Fi
         message = f"its certificate expires in {days} days"
         yield Finding(CERTIFICATE_EXPIRING, message, remedy, row.name)
     if member.files and _first_der(member.files.certificate) != status.certificate:
-        yield row.repairable(CERTIFICATE_SERVED, "serves another certificate than the stack's")
+        yield row.repair_finding(CERTIFICATE_SERVED, "serves another certificate than the stack's")

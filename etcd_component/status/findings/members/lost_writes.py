@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from etcd_component.etcd_api.quorum import may_remove
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait
-from etcd_component.shared.members.divergence import ONLY_COPY, PROBLEM, overwritten
+from etcd_component.shared.members.divergence import ONLY_COPY, PROBLEM, find_overwritten_index
 from etcd_component.status.findings.members.rejoin_advice import rejoin_finding
 from etcd_component.status.results import ClusterView, Finding, Row
 
@@ -40,7 +40,7 @@ def lost_write_findings(view: ClusterView) -> Iterator[Finding]:
             problem += ", and makes their leader crash while it runs"
         if voters and may_remove(len(voters), len(able)):
             # The rejoin stops this member first, which gives the others their quorum back.
-            yield row.rejoinable(WRITES_ONLY_HERE, problem, "let it join again", ONLY_COPY)
+            yield row.rejoin_finding(WRITES_ONLY_HERE, problem, "let it join again", ONLY_COPY)
         else:
             yield rejoin_finding(WRITES_ONLY_HERE, problem, row, rows, ONLY_COPY)
 
@@ -70,6 +70,6 @@ def _evidence(row: Row, rows: tuple[Row, ...]) -> str:
         for other in rows
         if other.facts
         and other.facts.cluster_id == own.cluster_id
-        and (index := overwritten(own.committed, own.terms, other.facts.terms))
+        and (index := find_overwritten_index(own.committed, own.terms, other.facts.terms))
     )
     return own.writes_only_here or next(from_logs, "")

@@ -13,7 +13,7 @@ from etcd_component.shared.diagnosis.finding_type import (
     Urgency,
 )
 from etcd_component.shared.members import next_start
-from etcd_component.shared.members.next_start import StartObstacle, described
+from etcd_component.shared.members.next_start import StartObstacle, describe_obstacles
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.status.findings.members.rejoin_advice import rejoin_finding
 from etcd_component.status.results import Finding, Row
@@ -47,17 +47,17 @@ def start_findings(
     """
     obstacles = facts.start_obstacles
     if of_data := [each for each in obstacles if each.is_of_data]:
-        remedy = _for_data(row, facts, rows, of_data)
-        yield Finding(CANNOT_RESTART, described(of_data), remedy, row.name)
+        remedy = _data_remedy(row, facts, rows, of_data)
+        yield Finding(CANNOT_RESTART, describe_obstacles(of_data), remedy, row.name)
     for each in obstacles:
         if each.kind == next_start.MACHINE:
             remedy = by_hand(Action.OTHER, f"{each.cure} on {row.name}", row.name)
-            yield Finding(CANNOT_RESTART, described([each]), remedy, row.name)
+            yield Finding(CANNOT_RESTART, describe_obstacles([each]), remedy, row.name)
         elif each.kind == next_start.INSTALLATION and not has_drift:
-            yield row.repairable(CANNOT_RESTART, described([each]))
+            yield row.repair_finding(CANNOT_RESTART, describe_obstacles([each]))
 
 
-def _for_data(
+def _data_remedy(
     row: Row, facts: Facts, rows: tuple[Row, ...], obstacles: Sequence[StartObstacle]
 ) -> Remedy:
     voters = [each for each in rows if each.observed.is_voter]

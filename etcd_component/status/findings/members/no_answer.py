@@ -3,10 +3,10 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.remedy import NO_REMEDY, Action, Manual, Remedy, by_hand
-from etcd_component.advice.text import in_both
+from etcd_component.advice.text import change_in_both
 from etcd_component.model.words import join_words
 from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
-from etcd_component.ssh.diagnosis.failures import open_port
+from etcd_component.ssh.diagnosis.failures import closed_port_advice
 from etcd_component.status.results import ClusterView, Finding, Row
 
 NO_ANSWER = FindingType(
@@ -34,7 +34,7 @@ _WAIT = Manual(Action.LOOK, "if the network has only just come back, check again
 """The advice to wait. After a network cut, TCP may take two minutes to retransmit."""
 
 
-def no_answer(row: Row, ssh_error: str, rows: tuple[Row, ...]) -> Finding:
+def no_answer_finding(row: Row, ssh_error: str, rows: tuple[Row, ...]) -> Finding:
     """Return the finding about a member that does not answer.
 
     `ssh_error` says why its node was not inspected. It is empty unless an inspection has failed.
@@ -49,7 +49,7 @@ def no_answer(row: Row, ssh_error: str, rows: tuple[Row, ...]) -> Finding:
             f"make {seen.address.rpartition(':')[0]} resolve on this machine: check its name server"
             " and the DNS record, or add the name to /etc/hosts"
         )
-        remedy = by_hand(Action.MEND_NETWORK, words).otherwise(
+        remedy = by_hand(Action.MEND_NETWORK, words).with_alternatives(
             "if the name was deleted with its machine, see `etcd-cluster help dead-machine`"
         )
     elif is_active and seen.is_silent:
@@ -57,11 +57,11 @@ def no_answer(row: Row, ssh_error: str, rows: tuple[Row, ...]) -> Finding:
         remedy = Remedy("{look}", wait=_WAIT, look=row.unknown_cause)
     elif row.ssh_failure:
         remedy = Remedy(
-            "its node will show why once the login works", first=_mend_login(row, ssh_error)
+            "its node will show why once the login works", first=_login_remedy(row, ssh_error)
         )
     elif row.reached_by and not (row.facts or seen.reached):
         problem = f"reachable from {join_words(row.reached_by)}, but not from here"
-        remedy = _mend_login(row, ssh_error)
+        remedy = _login_remedy(row, ssh_error)
     elif _shows_life(row):
         remedy = row.unknown_cause
     else:
@@ -76,11 +76,11 @@ def no_answer(row: Row, ssh_error: str, rows: tuple[Row, ...]) -> Finding:
     return Finding(NO_ANSWER, f"{problem} at {seen.address}: {seen.error}", remedy, row.name)
 
 
-def not_inspected(row: Row, ssh_error: str) -> Finding:
+def not_inspected_finding(row: Row, ssh_error: str) -> Finding:
     """Return the finding about a node whose facts are missing."""
     remedy = NO_REMEDY  # The finding that its member does not answer says what to do.
     if row.ssh_failure or _shows_life(row):
-        remedy = _mend_login(row, ssh_error)
+        remedy = _login_remedy(row, ssh_error)
     elif not row.observed.was_queried:
         remedy = Remedy("if it is off, {start}", start=row.start_machine)
     problem = row.ssh_failure.problem if row.ssh_failure else ssh_error
@@ -96,17 +96,17 @@ def limit_findings(view: ClusterView) -> Iterator[Finding]:
             yield Finding(SSH_LIMIT, row.facts.ssh_limit, member=row.name, note=True)
 
 
-def _mend_login(row: Row, ssh_error: str) -> Remedy:
+def _login_remedy(row: Row, ssh_error: str) -> Remedy:
     if row.ssh_failure and row.ssh_failure.remedy:
         return row.ssh_failure.remedy
     if row.ssh_failure:
-        words = f"check the SSH login to {row.name}: " + in_both(
+        words = f"check the SSH login to {row.name}: " + change_in_both(
             lambda each: each.rstrip("."), ssh_error
         )
     else:
         words = (
             f"check the SSH login to {row.name} (see `etcd-cluster help openssh/ssh-logins`). Its"
-            f" machine runs, so {open_port(row.ssh_port)}"
+            f" machine runs, so {closed_port_advice(row.ssh_port)}"
         )
     return Remedy("", look=by_hand(Action.LOOK, words, row.name))
 

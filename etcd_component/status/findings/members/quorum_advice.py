@@ -5,7 +5,7 @@ from etcd_component.model import quorum
 from etcd_component.status.results import Row
 
 
-def regain_quorum(own: Row, rows: tuple[Row, ...]) -> Remedy:
+def advise_on_lost_quorum(own: Row, rows: tuple[Row, ...]) -> Remedy:
     """Return advice on the other voters; none if there is a quorum, or no other voter."""
     voters = [row for row in rows if row.observed.is_voter]
     others = [row for row in voters if row is not own]

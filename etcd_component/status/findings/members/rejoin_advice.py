@@ -4,7 +4,7 @@ from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Manual, Rem
 from etcd_component.etcd_api.quorum import may_remove, quorum
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.shared.diagnosis.finding_type import FindingType
-from etcd_component.shared.members.version import is_change, without_member
+from etcd_component.shared.members.version import advise_finishing_without, is_change
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.results import COPY_IS_KEPT, Finding, Row
@@ -40,9 +40,9 @@ def rejoin_finding(
     )
     needed = quorum(len(voters) or 1)
     if voters and may_remove(len(voters), healthy):
-        if first := _for_version(row, voters):
+        if first := _version_remedy(row, voters):
             return Finding(type_, problem, first, row.name)
-        return row.rejoinable(type_, problem, "remove it and let it join again", kept)
+        return row.rejoin_finding(type_, problem, "remove it and let it join again", kept)
     if len(voters) == 1:
         fix = Remedy("no other member has the data: {restore}", restore=_RESTORE)
     else:
@@ -50,12 +50,12 @@ def rejoin_finding(
             "a rejoin needs {count} voters healthy without it, and has {healthy}: {first}",
             count=f"{needed} of {len(voters)}",
             healthy=healthy,
-            first=_without_quorum([voter for voter in voters if voter is not row], needed),
+            first=_no_quorum_remedy([voter for voter in voters if voter is not row], needed),
         )
     return Finding(type_, problem, fix, row.name)
 
 
-def _without_quorum(others: list[Row], needed: int) -> Remedy:
+def _no_quorum_remedy(others: list[Row], needed: int) -> Remedy:
     """Return the advice for when the other voters have no quorum.
 
     A restore is advised only once the nodes show that too few voters still have their data.
@@ -77,17 +77,17 @@ def _has_lost_data(row: Row) -> bool:
     return facts.stage == "lost" or facts.data in {"none", "part"} or facts.crash_kind == "data"
 
 
-def _for_version(row: Row, voters: list[Row]) -> Remedy | None:
+def _version_remedy(row: Row, voters: list[Row]) -> Remedy | None:
     """Return the remedy if a version mismatch blocks the rejoin, or else None.
 
     All other voters must run the minor version that the member would join with.
     """
     changes = Operation.UPGRADE, Operation.DOWNGRADE
-    if not any(table.on_one_member(each, Operation.REJOIN).is_refused for each in changes):
+    if not any(table.decide_on_one_member(each, Operation.REJOIN).is_refused for each in changes):
         return None
     running = {voter.observed.version for voter in voters if voter is not row} - {""}
     if len({*map(minor_of, running)}) > 1:
-        fix = without_member(row.name)
+        fix = advise_finishing_without(row.name)
         return Remedy("it cannot rejoin while the others run different versions: {fix}", fix=fix)
     there = next(iter(running), "")
     if not (row.declared and is_change(there, row.declared.version)):

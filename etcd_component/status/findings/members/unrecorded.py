@@ -36,7 +36,7 @@ UNKNOWN_MEMBER = FindingType(
 )
 
 
-def successor(observation: Observation, member: DesiredMember) -> str:
+def find_replacement(observation: Observation, member: DesiredMember) -> str:
     """Return the name of an unrecorded instance on the machine of `member`; empty if none."""
     cluster, name = observation.cluster, ""
     if facts := observation.inspected.get(member.name):
@@ -46,41 +46,41 @@ def successor(observation: Observation, member: DesiredMember) -> str:
         listed = observation.status.members or ()
         name = next((each.name for each in listed if member.peer_url in each.peer_urls), "")
     is_recorded = any(each.name == name for each in cluster.members)
-    return "" if is_recorded or _number(cluster.name, name) is None else name
+    return "" if is_recorded or _parse_number(cluster.name, name) is None else name
 
 
 def unrecorded_findings(view: ClusterView) -> Iterator[Finding]:
     """Report each member that the state lacks, or has under another number."""
     cluster, explained = view.cluster, set()
     for member in cluster.members:
-        if name := successor(view.observation, member):
+        if name := find_replacement(view.observation, member):
             explained.add(name)
-            yield _other_member(cluster.name, member, name)
+            yield _other_member_finding(cluster.name, member, name)
     for row in view.rows:
         if row.declared is None and row.name not in explained:
-            yield _unknown_member(cluster.name, row)
+            yield _unknown_member_finding(cluster.name, row)
 
 
-def _number(cluster: str, name: str) -> int | None:
+def _parse_number(cluster: str, name: str) -> int | None:
     """Return the number in an instance's name, or None for any other name."""
     match = re.fullmatch(rf"{re.escape(cluster)}-([0-9]+)", name)
     return int(match[1]) if match else None
 
 
-def _other_member(cluster: str, member: DesiredMember, name: str) -> Finding:
+def _other_member_finding(cluster: str, member: DesiredMember, name: str) -> Finding:
     problem = (
         f"the state has it on {urlsplit(member.peer_url).hostname}, but that machine holds {name},"
         " so the state is older than the cluster"
     )
     remedy = Remedy(
         "import the newest state, or set {seq} on its {host} and run {up}",
-        seq=Edit("etcd_seq", _number(cluster, name), member.name),
+        seq=Edit("etcd_seq", _parse_number(cluster, name), member.name),
         up=UP,
     )
     return Finding(OTHER_MEMBER, problem, remedy, member.name)
 
 
-def _unknown_member(cluster: str, row: Row) -> Finding:
+def _unknown_member_finding(cluster: str, row: Row) -> Finding:
     listed = row.observed.listed
     assert listed is not None
     kind = "learner" if listed.is_learner else "voter"
@@ -88,7 +88,7 @@ def _unknown_member(cluster: str, row: Row) -> Finding:
     entry = f"ID {listed.id:x}, peer URL {','.join(listed.peer_urls)}{unstarted}"
     problem = f"{kind} of the cluster that is not in the stack ({entry})"
     remedy = Remedy("run {remove}", remove=Command(f"etcdctl member remove {listed.id:x}"))
-    if not unstarted and (number := _number(cluster, listed.name)) is not None:
+    if not unstarted and (number := _parse_number(cluster, listed.name)) is not None:
         problem += ", as after a removal with retain_on_delete or the import of an older state"
         declare = Text(
             "declare {address} with {etcd_seq:{number}}{learner}",
@@ -103,5 +103,5 @@ def _unknown_member(cluster: str, row: Row) -> Finding:
             " afterwards removes it",
             declare=Manual(Action.OTHER, declare),
             up=UP,
-        ).otherwise("if its machine is gone or not this stack's, " + remedy)
+        ).with_alternatives("if its machine is gone or not this stack's, " + remedy)
     return Finding(UNKNOWN_MEMBER, problem, remedy, row.name)

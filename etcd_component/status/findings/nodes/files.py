@@ -101,37 +101,42 @@ _MAX_DIFF_LINES = 6
 def file_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
     """Report the configuration, unit and certificates that differ from the stack's."""
     if diff := _diff(files.settings, facts.configuration):
-        yield row.repairable(SETTINGS, "etcd.yaml differs from the stack", diff)
+        yield row.repair_finding(SETTINGS, "etcd.yaml differs from the stack", diff)
     elif diff := _diff(files.settings, facts.settings):
-        yield row.repairable(SETTINGS, "settings.yaml differs from the stack", diff)
+        yield row.repair_finding(SETTINGS, "settings.yaml differs from the stack", diff)
     elif not facts.is_composed:
-        yield row.repairable(SETTINGS, "the join settings in etcd.yaml were modified")
+        yield row.repair_finding(SETTINGS, "the join settings in etcd.yaml were modified")
     if diff := _diff(files.unit, facts.unit_file):
-        yield row.repairable(UNIT, "the systemd unit differs from the stack", diff)
+        yield row.repair_finding(UNIT, "the systemd unit differs from the stack", diff)
     # Earlier releases wrote no boot drop-in, so require it only with the current agent.
     if not facts.has_boot_drop_in and facts.program == files.program == agent_file.sha256():
-        yield row.repairable(UNIT, "the drop-in that lets the boot end is missing or modified")
+        yield row.repair_finding(UNIT, "the drop-in that lets the boot end is missing or modified")
     ca, certificate = _sha256(files.ca), _sha256(files.certificate)
     for type_, name, actual, desired in (
         (CA, "the CA bundle (ca.crt)", facts.ca, ca),
         (CERTIFICATE, "the certificate (server.crt)", facts.certificate, certificate),
-        (REVOKED, "the revocation list (revoked.crl)", facts.revoked, _revoked(files, facts)),
+        (
+            REVOKED,
+            "the revocation list (revoked.crl)",
+            facts.revoked,
+            _expected_revocation_list(files, facts),
+        ),
     ):
         if actual != desired:
             state = "differs from the stack" if actual else "is missing"
-            yield row.repairable(type_, f"{name} {state}")
+            yield row.repair_finding(type_, f"{name} {state}")
     if left := facts.hold - files.hold:
         message = f"it still keeps {left} valid, although the stack waits for no server any more"
-        yield row.repairable(HOLD, message)
+        yield row.repair_finding(HOLD, message)
     if missed := ", ".join(files.missed_revocations):
         message = f"it has missed an update, and may still accept revoked certificates ({missed})"
         yield Finding(REVOCATION_PENDING, message, RUN_UPDATE, row.name)
     if facts.has_unreadable_backup_settings:
         message = "the settings of its backups cannot be read, so it takes none"
-        yield row.repairable(BACKUP_SETTINGS, message)
+        yield row.repair_finding(BACKUP_SETTINGS, message)
     if outdated := ", ".join(facts.outdated_pigsty_paths):
         message = f"Pigsty's files differ from the member's own: {outdated}"
-        yield row.repairable(PIGSTY_PATHS, message)
+        yield row.repair_finding(PIGSTY_PATHS, message)
 
 
 def exporter_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
@@ -143,7 +148,7 @@ def exporter_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]
             "the node metrics exporter ({etcd_exporter_port}, {etcd_textfile_dir}) is {state}",
             state=state,
         )
-        yield row.repairable(EXPORTER, message)
+        yield row.repair_finding(EXPORTER, message)
 
 
 def fence_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
@@ -152,7 +157,7 @@ def fence_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
         return
     problem = "the fence does not run, so this member would keep serving after a restore without it"
     if files.program == agent_file.sha256():
-        yield row.repairable(FENCE, problem)
+        yield row.repair_finding(FENCE, problem)
     else:
         # An earlier release made the last update.
         remedy = Remedy("the next {up} installs it", up=UP)
@@ -162,14 +167,14 @@ def fence_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
 def former_tool_findings(row: Row, facts: Facts) -> Iterator[Finding]:
     """Report what the former tool has changed since the adoption."""
     for change in facts.harmful_changes:
-        yield row.repairable(FORMER_TOOL, change)
+        yield row.repair_finding(FORMER_TOOL, change)
     if facts.harmless_changes:
         changes = ", ".join(facts.harmless_changes)
         message = f"since the adoption, {changes}; the member does not use these files"
         yield Finding(FORMER_FILES, message, member=row.name, note=True)
 
 
-def _revoked(files: Files, facts: Facts) -> str:
+def _expected_revocation_list(files: Files, facts: Facts) -> str:
     """Return the revocation list that the node should have.
 
     The list may omit certificates that a credential rotation keeps valid.
@@ -177,7 +182,9 @@ def _revoked(files: Files, facts: Facts) -> str:
     if not files.hold.serials:
         return files.revoked
     declared, present = from_base64(files.revoked), from_base64(facts.revoked)
-    return base64.b64encode(certificates.sparing(declared, files.hold.serials, present)).decode()
+    return base64.b64encode(
+        certificates.without_serials(declared, files.hold.serials, present)
+    ).decode()
 
 
 def _sha256(text: str) -> str:

@@ -136,21 +136,21 @@ def node_findings(
         )
     yield from python_findings(row, files, facts)
     if not facts.owner:
-        yield row.repairable(OWNER, "the node is no longer claimed by this stack")
+        yield row.repair_finding(OWNER, "the node is no longer claimed by this stack")
     if not facts.program or (files.rolled_out and facts.program != files.program):
         state = "was modified" if facts.program else "is missing"
-        yield row.repairable(PROGRAM, f"/usr/local/sbin/etcd-node {state}")
+        yield row.repair_finding(PROGRAM, f"/usr/local/sbin/etcd-node {state}")
     if facts.stage == NO_CONFIGURATION:
-        yield row.repairable(SETTINGS, "etcd.yaml is missing")
+        yield row.repair_finding(SETTINGS, "etcd.yaml is missing")
         return
     if facts.adoption not in {"", SWITCHED, FINISHED}:
         message = "it belongs to its former unit: a hand-back or a destroy was interrupted"
-        yield row.repairable(FORMER_UNIT, message)
+        yield row.repair_finding(FORMER_UNIT, message)
         return
     yield from _data_findings(row, facts, rows, is_applied=files.rolled_out and not row.is_changing)
     drift = [
         *file_findings(row, files, facts),
-        *(row.repairable(VERSION_LINKED, text) for text in _version_problems(version, facts)),
+        *(row.repair_finding(VERSION_LINKED, text) for text in _version_problems(version, facts)),
     ]
     if not files.rolled_out:
         message = "the last `pulumi up` ended before it had recorded this member's restart"
@@ -171,7 +171,7 @@ def _wiped_finding(row: Row, files: Files, facts: Facts, rows: tuple[Row, ...]) 
             "its files are missing (was the system reinstalled?), but its data is still in"
             f" {files.data_dir}"
         )
-        return row.repairable(REINSTALLED, message)
+        return row.repair_finding(REINSTALLED, message)
     gone = "its files and its data are" if row.is_bare else "its data is"
     problem = (
         f"the node was wiped or replaced: {gone} gone, but it is still a member of the cluster"
@@ -197,7 +197,7 @@ def _data_findings(
         yield rejoin_finding(DATA_LOST, problem, row, rows)
     elif facts.stage != "joined" and facts.data == "whole" and is_applied:
         # Advise a repair, because an update without an edit would run no step.
-        yield row.repairable(NOT_JOINED, "has not joined the cluster yet")
+        yield row.repair_finding(NOT_JOINED, "has not joined the cluster yet")
     elif facts.stage != "joined":
         yield Finding(NOT_JOINED, "has not joined the cluster yet", RUN_UPDATE, row.name)
 

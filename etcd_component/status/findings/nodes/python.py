@@ -34,7 +34,7 @@ def python_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
     elif files.rolled_out and files.program == agent_file.sha256():
         # The state already records the current agent, so an update without an edit would run no
         # step.
-        yield row.repairable(PYTHON_LOST, problem)
+        yield row.repair_finding(PYTHON_LOST, problem)
     else:
         remedy = Remedy("{up} installs one that finds another Python", up=UP)
         yield Finding(PYTHON_LOST, problem, remedy, row.name)

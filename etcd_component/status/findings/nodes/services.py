@@ -16,7 +16,7 @@ UNMANAGED_SERVICE = FindingType(
 )
 
 
-def unmanaged(row: Row) -> list[str]:
+def find_unmanaged_services(row: Row) -> list[str]:
     """Return the services on a node of this stack for which the state has no step."""
     files = row.declared.files if row.declared else None
     if not (files and row.facts and row.facts.owner == files.owner):
@@ -26,9 +26,9 @@ def unmanaged(row: Row) -> list[str]:
 
 def service_findings(row: Row) -> Iterator[Finding]:
     """Report each unmanaged service."""
-    for service in (each for each in SERVICES if each.name in unmanaged(row)):
+    for service in (each for each in SERVICES if each.name in find_unmanaged_services(row)):
         message = Text(
             "its node has {service}, which the stack lacks and a repair removes",
             service=service.words,
         )
-        yield row.repairable(UNMANAGED_SERVICE, message)
+        yield row.repair_finding(UNMANAGED_SERVICE, message)

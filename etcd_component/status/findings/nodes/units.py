@@ -9,7 +9,7 @@ from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
 from etcd_component.shared.members.divergence import PROBLEM
 from etcd_component.shared.protocol.facts import Facts
-from etcd_component.status.findings.members.quorum_advice import regain_quorum
+from etcd_component.status.findings.members.quorum_advice import advise_on_lost_quorum
 from etcd_component.status.findings.members.rejoin_advice import rejoin_finding
 from etcd_component.status.results import Finding, Row
 
@@ -99,26 +99,26 @@ def unit_findings(
         problem = f"etcd cannot run with its data: {crash}; either that is damaged, or it {PROBLEM}"
         kept = "a copy of its data is kept, which in the second case is THE ONLY COPY of them"
         yield rejoin_finding(DATA_BROKEN, problem, row, rows, kept)
-    elif row.is_waiting and (remedy := regain_quorum(row, rows)).steps:
+    elif row.is_waiting and (remedy := advise_on_lost_quorum(row, rows)).steps:
         problem = "etcd is running, and waits for a quorum"
         yield Finding(UNIT_DOWN, problem, remedy, row.name)
     elif facts.unit != "active" and facts.crash_kind == "data" and facts.stage == "joined":
         yield rejoin_finding(DATA_BROKEN, f"etcd cannot run with its data: {crash}", row, rows)
     elif facts.unit != "active":
-        yield _unit_down(row, facts, has_drift=has_drift)
+        yield _unit_down_finding(row, facts, has_drift=has_drift)
     elif not facts.runs_the_files:
-        yield row.repairable(RESTART_PENDING, "etcd runs with other files than those on disk")
+        yield row.repair_finding(RESTART_PENDING, "etcd runs with other files than those on disk")
     if not facts.is_enabled:
-        yield row.repairable(UNIT_DISABLED, "its systemd unit is disabled: no start at boot")
+        yield row.repair_finding(UNIT_DISABLED, "its systemd unit is disabled: no start at boot")
     if not facts.is_loaded:
         message = "its systemd unit was edited without `systemctl daemon-reload`"
-        yield row.repairable(UNIT_NOT_LOADED, message)
+        yield row.repair_finding(UNIT_NOT_LOADED, message)
     for path in facts.drop_ins:
         message = f"the drop-in {path} changes the systemd unit"
         yield Finding(DROP_IN, message, member=row.name, note=True)
 
 
-def _unit_down(row: Row, facts: Facts, *, has_drift: bool) -> Finding:
+def _unit_down_finding(row: Row, facts: Facts, *, has_drift: bool) -> Finding:
     """Return the finding about a unit that is down.
 
     `has_drift` says whether the files or the binary on the node differ from the stack's.
@@ -134,10 +134,10 @@ def _unit_down(row: Row, facts: Facts, *, has_drift: bool) -> Finding:
         remedy = Remedy(
             "{cure}",
             cure=Manual(Action.OTHER, cure, row.name),
-            then=_start(row, facts),
+            then=_start_step(row, facts),
         )
         if error == _LACKS_ADDRESS:
-            remedy = remedy.otherwise("or, " + NEW_ADDRESS)
+            remedy = remedy.with_alternatives("or, " + NEW_ADDRESS)
         # Do not call this the root cause during a move or removal, which may end the error, or if
         # the probes have found a cause.
         return Finding(
@@ -155,22 +155,22 @@ def _unit_down(row: Row, facts: Facts, *, has_drift: bool) -> Finding:
         row.declared and row.declared.data_dir in crash
     )
     if is_stopped or has_drift or is_denied or _OUR_FILES.search(crash):
-        finding = row.repairable(UNIT_DOWN, problem)
+        finding = row.repair_finding(UNIT_DOWN, problem)
         if line := row.start_command:
             start = Remedy(
                 "{start} on its node starts it, as does a repair", start=Command(line, row.name)
             )
-            finding = replace(finding, remedy=finding.remedy.otherwise(start))
+            finding = replace(finding, remedy=finding.remedy.with_alternatives(start))
         return finding
     remedy = Remedy(
         "its files are those of the stack, and {look}",
         look=row.unknown_cause,
-        then=_start(row, facts),
+        then=_start_step(row, facts),
     )
     return Finding(UNIT_DOWN, problem, remedy, row.name)
 
 
-def _start(row: Row, facts: Facts) -> Command | None:
+def _start_step(row: Row, facts: Facts) -> Command | None:
     """Return the step that starts etcd after a fix, if the unit is stopped and may start."""
     if facts.unit in {"inactive", "failed"} and row.may_start:
         return Command(f"systemctl start --no-block {row.unit}", row.name)

@@ -6,16 +6,16 @@ from etcd_component.shared.space import quota
 from etcd_component.status.results import Row
 
 
-def correction(rows: tuple[Row, ...]) -> Remedy | None:
+def find_correction(rows: tuple[Row, ...]) -> Remedy | None:
     """Return the edit that corrects a version or quota which the nodes refuse, or None.
 
     The state records the version and the quota of the last update even if that update applied
     neither, so the refused values can be compared with the running ones.
     """
-    return _of_version(rows) or _of_quota(rows)
+    return _version_correction(rows) or _quota_correction(rows)
 
 
-def _of_version(rows: tuple[Row, ...]) -> Remedy | None:
+def _version_correction(rows: tuple[Row, ...]) -> Remedy | None:
     voters = [row for row in rows if row.observed.is_voter and row.observed.version]
     survey = version.Survey(tuple(row.observed for row in voters))
     for row in voters:
@@ -29,7 +29,7 @@ def _of_version(rows: tuple[Row, ...]) -> Remedy | None:
     return None
 
 
-def _of_quota(rows: tuple[Row, ...]) -> Remedy | None:
+def _quota_correction(rows: tuple[Row, ...]) -> Remedy | None:
     for row in sorted(rows, key=lambda row: -row.observed.size):
         seen, wanted = row.observed, row.declared.quota if row.declared else 0
         if objection := quota.lowering_objection(row.name, seen.size, seen.quota, wanted):

@@ -38,19 +38,19 @@ def restore_findings(view: ClusterView) -> Iterator[Finding]:
     """Report an unfinished restore, and members that still have the former data."""
     observation = view.observation
     if view.cluster.restoring:
-        yield from former_cluster(observation, [])
-        yield _unfinished(observation)
+        yield from report_former_cluster(observation, [])
+        yield _unfinished_finding(observation)
         return
-    missed = missed_restore(observation)
-    yield from former_cluster(observation, missed)
+    missed = members_missing_restore(observation)
+    yield from report_former_cluster(observation, missed)
     problem = "the cluster was restored without it, and it still has the former data"
     effect = "let it join the restored cluster"
     for row in view.rows:
         if row.declared and row.name in missed:
-            yield row.rejoinable(MISSED_RESTORE, problem, effect)
+            yield row.rejoin_finding(MISSED_RESTORE, problem, effect)
 
 
-def _unfinished(observation: Observation) -> Finding:
+def _unfinished_finding(observation: Observation) -> Finding:
     number, nodes = observation.cluster.restoring, observation.inspected
     stopped = [name for name, facts in nodes.items() if facts.is_stopped_for_restore]
     problem = f"restore {number} was interrupted or has failed"
@@ -68,7 +68,7 @@ def _unfinished(observation: Observation) -> Finding:
     return Finding(UNFINISHED[Operation.RESTORE], problem, remedy, alternative=alternative)
 
 
-def missed_restore(observation: Observation) -> list[str]:
+def members_missing_restore(observation: Observation) -> list[str]:
     """Return the declared members whose data is from before the last restore."""
     nodes = {name: facts for name, facts in observation.inspected.items() if facts.cluster_id}
     last = max((facts.restored for facts in nodes.values()), default=0)
@@ -78,7 +78,7 @@ def missed_restore(observation: Observation) -> list[str]:
     ]
 
 
-def former_cluster(observation: Observation, missed: list[str]) -> Iterator[Finding]:
+def report_former_cluster(observation: Observation, missed: list[str]) -> Iterator[Finding]:
     """Report members that run with the data from before a restore."""
     listed = {member.id for member in observation.status.members or ()}
     running = [

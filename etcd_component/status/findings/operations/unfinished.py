@@ -22,7 +22,7 @@ from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.shared.operations.row import Outcome
 from etcd_component.status.collect.desired import DesiredCluster
-from etcd_component.status.findings.operations.edit_advice import correction
+from etcd_component.status.findings.operations.edit_advice import find_correction
 from etcd_component.status.results import RUN_UPDATE, ClusterView, Finding, RemedyKind, Row
 
 UNFINISHED = {
@@ -70,24 +70,24 @@ def unfinished_findings(view: ClusterView) -> Iterator[Finding]:
         if operation not in situation.under_way or UNFINISHED[operation] in named:
             continue
         if operation is Operation.HAND_BACK:
-            yield _hand_back(view.cluster, rows)
+            yield _hand_back_finding(view.cluster, rows)
         elif operation not in recorded:
-            yield from _on_nodes_only(operation, rows, is_updating=bool(recorded))
+            yield from _node_only_findings(operation, rows, is_updating=bool(recorded))
         elif operation is Operation.DESTROY:
-            yield _destroy(view.cluster, rows)
+            yield _destroy_finding(view.cluster, rows)
         elif not _is_ended_by_hand_back(operation, situation):
-            yield _update(operation, rows, situation, view.findings)
+            yield _update_finding(operation, rows, situation, view.findings)
 
 
 def _is_ended_by_hand_back(operation: Operation, situation: Situation) -> bool:
     """Return whether the operation needs a member that was handed back to the former tool."""
     if operation is Operation.SHRINK:
         return False  # Members that joined after the adoption have to leave first.
-    decision = table.during(Operation.HAND_BACK, operation, is_irreversible=True)
+    decision = table.decide_during(Operation.HAND_BACK, operation, is_irreversible=True)
     return Operation.HAND_BACK in situation.irreversible and decision.is_refused
 
 
-def _update(
+def _update_finding(
     operation: Operation, rows: tuple[Row, ...], situation: Situation, others: tuple[Finding, ...]
 ) -> Finding:
     """Return the finding about an operation that `pulumi up` has begun."""
@@ -104,16 +104,19 @@ def _update(
         )
     elif lost := next((each for each in others if Trait.DATA_LOSS in each.type.traits), None):
         remedy = by_hand(Action.REFER, f"first follow the advice for {lost.member}")
-    elif corrected := correction(rows):
+    elif corrected := find_correction(rows):
         remedy = corrected
     else:
         remedy = Remedy("run {up} to finish it", up=UP)
     return Finding(
-        UNFINISHED[operation], problem, remedy, alternative=_revert(operation, situation, rows)
+        UNFINISHED[operation],
+        problem,
+        remedy,
+        alternative=_revert_remedy(operation, situation, rows),
     )
 
 
-def _revert(operation: Operation, situation: Situation, rows: tuple[Row, ...]) -> Remedy:
+def _revert_remedy(operation: Operation, situation: Situation, rows: tuple[Row, ...]) -> Remedy:
     if operation is Operation.GROW and any(row.is_changing and row.is_up for row in rows):
         # A running member can be removed only after the state has recorded its join.
         return NO_REMEDY
@@ -124,7 +127,7 @@ def _revert(operation: Operation, situation: Situation, rows: tuple[Row, ...]) -
     return Remedy("to take it back, {undo} and run {up}", undo=undo, up=UP)
 
 
-def _destroy(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
+def _destroy_finding(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     """Return the finding about an unfinished destroy.
 
     If the stack has other clusters, its state looks the same after this one was deleted from the
@@ -132,7 +135,8 @@ def _destroy(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     """
     type_, problem = UNFINISHED[Operation.DESTROY], "a destroy was refused or interrupted"
     finish = Remedy(
-        "to finish it, {removal}", removal=erased_members.removal(shares_stack=cluster.shares_stack)
+        "to finish it, {removal}",
+        removal=erased_members.advise_removal(shares_stack=cluster.shares_stack),
     )
     keep = Remedy("to keep the cluster, run {up}", up=UP)
     if cluster.shares_stack:
@@ -143,7 +147,7 @@ def _destroy(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     found, decision = cluster.remains, table.decide(cluster.situation, Operation.REVERT)
     if found and (decision.is_refused or not has_quorum):
         problem += f", and {found.loss}"
-        recovery = erased_members.data_recovery(found, shares_stack=cluster.shares_stack)
+        recovery = erased_members.advise_data_recovery(found, shares_stack=cluster.shares_stack)
         if decision.is_refused:
             # The recovery finishes the destroy too, once the last copy of the data is safe.
             return Finding(type_, problem, recovery)
@@ -183,7 +187,7 @@ def _is_uninstalled(row: Row) -> bool:
     return not row.declared.is_installed or (row.facts is not None and row.facts.data == "none")
 
 
-def _hand_back(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
+def _hand_back_finding(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     done = [row.name for row in rows if row.is_handed_back]
     # Once any member was handed back, a member without the agent also counts as the former tool's.
     theirs = [row for row in rows if done and row.has_lost_agent]
@@ -193,7 +197,7 @@ def _hand_back(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     later = [member.name for member in declared if not member.is_adopted]
     remove = Manual(Action.UNDO_EDIT, f"remove {join_words(later)}, which no former unit can run")
     first = Remedy("{remove}, with {up}; then ", remove=remove, up=UP) if later else ""
-    cures: list[str] = [Remedy("{cure}; then ", cure=_with_former_tool(name)) for name in down]
+    cures: list[str] = [Remedy("{cure}; then ", cure=_former_tool_step(name)) for name in down]
     hand_back = f"etcd-node hand-back --cluster {cluster.name}"
     commands = {
         f"on{index}": Command(f"{hand_back} --name {name} --yes", name)
@@ -205,7 +209,7 @@ def _hand_back(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
         first=join("", [*cures, first]),
         members=join_words(left),
         **commands,
-        removal=erased_members.removal(shares_stack=cluster.shares_stack),
+        removal=erased_members.advise_removal(shares_stack=cluster.shares_stack),
     )
     type_, problem = UNFINISHED[Operation.HAND_BACK], "the hand-back has not finished"
     if not done:
@@ -214,12 +218,12 @@ def _hand_back(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     return Finding(type_, f"{problem}: the former tool has {join_words(done)}", finish)
 
 
-def _with_former_tool(name: str) -> Manual:
+def _former_tool_step(name: str) -> Manual:
     words = f"start {name} with the former tool, or add it again with that if its data is lost"
     return Manual(Action.USE_FORMER_TOOL, words, name)
 
 
-def _on_nodes_only(
+def _node_only_findings(
     operation: Operation, rows: tuple[Row, ...], *, is_updating: bool
 ) -> Iterator[Finding]:
     """Note an operation that only the nodes show, such as a killed step. Give no advice."""

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.status.findings.members.no_answer import not_inspected
+from etcd_component.status.findings.members.no_answer import not_inspected_finding
 from etcd_component.status.findings.operations.unfinished import UNFINISHED
 from etcd_component.status.results import RUN_UPDATE, ClusterView, Finding
 
@@ -17,7 +17,7 @@ def login_findings(view: ClusterView) -> Iterator[Finding]:
         return
     for row in view.rows:
         if isinstance(reason := view.observation.facts.get(row.name), str):
-            yield not_inspected(row, reason)
+            yield not_inspected_finding(row, reason)
 
 
 def bootstrap_findings(view: ClusterView) -> Iterator[Finding]:

@@ -100,6 +100,7 @@ def time_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
             unless=" unless all its members answer" if scope.is_failsafe else "",
         )
         remedy = by_hand(
-            Action.OTHER, f"on a server of {scope.name}, {view.reconfigure(scope, advised.command)}"
+            Action.OTHER,
+            f"on a server of {scope.name}, {view.advise_patronictl(scope, advised.command)}",
         )
         yield Finding(SHORT_TIMES, problem, remedy, scope.name, note=scope.is_failsafe)

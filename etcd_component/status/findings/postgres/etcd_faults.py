@@ -75,12 +75,12 @@ def _quorum_finding(scope: Scope, view: PostgresView) -> Finding:
             " Patroni elects a leader once etcd is back"
         )
     if kind is not DEMOTED:
-        effect += f". {_virtual_ip(view)}"
+        effect += f". {_describe_virtual_ip(view)}"
     check = "`select pg_is_in_recovery()` on each server shows the primary: only that one says f"
     return Finding(kind, f"{when}, Patroni {effect}. {check}", member=scope.name)
 
 
-def _virtual_ip(view: PostgresView) -> str:
+def _describe_virtual_ip(view: PostgresView) -> str:
     if VIP_MANAGER in view.etcd.cluster.client_kinds:
         return "vip-manager 5.0 drops the virtual IP all the same, so use the primary's own address"
     # A vip-manager may share Patroni's login, as it does on Pigsty.

@@ -73,26 +73,26 @@ def leader_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
         choose = f"choose the primary of {scope.name}, and stop PostgreSQL on the other at once"
         problem = f"{join_words(primaries)} each run as the primary"
         yield Finding(TWO_PRIMARIES, problem, by_hand(Action.DECIDE, choose), scope.name)
-    if outage := _outage(scope, view):
+    if outage := _find_outage(scope, view):
         kind, problem = outage
         if kind in CUT_OFF and has_no_client(scope, view):
             remedy = _advise_on_prefix(scope, view)
         else:
             remedy = by_hand(Action.LOOK, _where_to_look(kind, scope, view))
-        retire = _retirement(scope, view) if kind is NO_MEMBERS else NO_REMEDY
+        retire = _advise_on_retirement(scope, view) if kind is NO_MEMBERS else NO_REMEDY
         yield Finding(kind, problem, remedy, scope.name, alternative=retire)
     if scope.has_pause:
         # If Patroni resumes while the primary is cut off, a replica promotes itself to a second
         # primary.
         resume = "once `patronictl list` shows every member and the Leader, "
-        resume += view.reconfigure(scope, "patronictl resume")
+        resume += view.advise_patronictl(scope, "patronictl resume")
         problem = "it is paused, so Patroni neither demotes nor promotes a server"
         yield Finding(PAUSED, problem, by_hand(Action.DECIDE, resume), scope.name, note=True)
 
 
 def is_cut_off(scope: Scope, view: PostgresView) -> bool:
     """Return whether Patroni does not reach etcd. A scope without keys counts as cut off."""
-    outage = _outage(scope, view)
+    outage = _find_outage(scope, view)
     return outage is not None and outage[0] in CUT_OFF
 
 
@@ -118,7 +118,7 @@ def _advise_on_prefix(scope: Scope, view: PostgresView) -> Remedy:
     return by_hand(Action.DECIDE, words)
 
 
-def _outage(scope: Scope, view: PostgresView) -> tuple[FindingType, str] | None:
+def _find_outage(scope: Scope, view: PostgresView) -> tuple[FindingType, str] | None:
     leader = scope.leading
     is_locked = has_no_client(scope, view)
     rights = ", and no client has the right to its keys" if is_locked else ""
@@ -154,7 +154,7 @@ def _where_to_look(kind: FindingType, scope: Scope, view: PostgresView) -> str:
     return look
 
 
-def _retirement(scope: Scope, view: PostgresView) -> Remedy:
+def _advise_on_retirement(scope: Scope, view: PostgresView) -> Remedy:
     """Return the advice for deleting the keys of a retired scope.
 
     It prefers etcdctl, because `patronictl remove` needs a server and a login that may be gone.

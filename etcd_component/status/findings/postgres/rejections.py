@@ -53,15 +53,15 @@ def rejection_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
         return
     writers, is_cut_off = view.access.writers(scope.prefix), leaders.is_cut_off(scope, view)
     own = [each for each in view.rejections if _is_own(each, scope, writers)]
-    found, label = _current(own, scope), "the cause"
+    found, label = _recent_rejections(own, scope), "the cause"
     if is_cut_off and not found:
         others = [each for each in view.rejections if _may_be_own(each, writers, view)]
-        found, label = _current(others, scope) or own or others, "a possible cause"
+        found, label = _recent_rejections(others, scope) or own or others, "a possible cause"
     for kind in dict.fromkeys(each.kind for each in found):
         alike = [each for each in found if each.kind == kind]
         age, leader = alike[0].age, scope.leading
         has_renewed = not is_cut_off and leader is not None and (leader.lease_age or 0) < age
-        problem = f"{_described(alike, scope, view)} (etcd's log, {age:.0f} s ago)"
+        problem = f"{_describe(alike, scope, view)} (etcd's log, {age:.0f} s ago)"
         remedy = _remedy(alike[0], scope, view)
         if is_cut_off:
             problem = f"Patroni is silent, and {label} is that {problem}"
@@ -71,7 +71,7 @@ def rejection_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
         yield Finding(_TYPES[kind], problem, remedy, scope.name, note=has_renewed)
 
 
-def _current(rejections: Sequence[Rejection], scope: Scope) -> list[Rejection]:
+def _recent_rejections(rejections: Sequence[Rejection], scope: Scope) -> list[Rejection]:
     """Return the rejections from Patroni's last cycle.
 
     Patroni retries in each cycle, so an older rejection means that it has since succeeded or
@@ -100,7 +100,7 @@ def _may_be_own(rejection: Rejection, writers: Sequence[str], view: PostgresView
     return roles is None or (ROOT in roles and not writers)
 
 
-def _described(alike: Sequence[Rejection], scope: Scope, view: PostgresView) -> str:
+def _describe(alike: Sequence[Rejection], scope: Scope, view: PostgresView) -> str:
     last = alike[0]
     if last.kind == HANDSHAKE:
         addresses = some_of(sorted({each.client for each in alike if each.detail == last.detail}))

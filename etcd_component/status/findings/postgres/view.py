@@ -11,7 +11,7 @@ from etcd_component.shared.values.parsing import as_number, value_in
 from etcd_component.status.collect.access import UsersAndRoles
 from etcd_component.status.findings.operations.restores import TWO_CLUSTERS
 from etcd_component.status.results import Observation, Report
-from etcd_component.status.triage.fix import runnable
+from etcd_component.status.triage.fix import make_runnable
 
 
 @dataclass(frozen=True)
@@ -75,7 +75,7 @@ class PostgresView:
         declared, scopes = {*self.etcd.cluster.patroni_clients.values()}, self.reading.scopes
         return sorted(p for p in declared if not any(s.prefix.startswith(p) for s in scopes))
 
-    def reconfigure(self, scope: Scope, command: str) -> str:
+    def advise_patronictl(self, scope: Scope, command: str) -> str:
         """Return advice to run a patronictl command that reconfigures a scope or Citus group."""
         if self.needed_prefix(scope) != scope.prefix:
             command += f" --group {scope.prefix.split('/')[-2]}"
@@ -84,4 +84,4 @@ class PostgresView:
 
     def command(self, line: str) -> Step:
         """Return a local command with the options that select this stack and cluster."""
-        return runnable(Command(line), self.etcd.cluster, self.etcd.stack)
+        return make_runnable(Command(line), self.etcd.cluster, self.etcd.stack)

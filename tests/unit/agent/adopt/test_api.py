@@ -19,7 +19,7 @@ __all__ = ["etcd"]
 
 def ask(origin="pigsty", **request):
     unasked = found(origin=origin, cluster_id=0, member_id=0, members=(), access=Access())
-    return api.ask(unasked, InspectionRequest(**request))
+    return api.query(unasked, InspectionRequest(**request))
 
 
 def test_the_password_of_pigstys_file_is_used_and_returned_only_on_request(etcd):
@@ -107,7 +107,7 @@ def test_a_program_that_does_not_answer_as_etcd_gets_no_password(etcd, method, a
 )
 def test_a_port_that_cannot_be_verified_is_not_asked(tmp_path, port, reason):
     files = dict.fromkeys(("ca", "cert", "key"), str(tmp_path / "missing"))
-    assert reason in api.ask(found(peer=files | port), InspectionRequest("word")).unhealthy
+    assert reason in api.query(found(peer=files | port), InspectionRequest("word")).unhealthy
 
 
 def test_a_member_without_a_quorum_is_not_asked_for_users(etcd):
@@ -121,4 +121,4 @@ def test_the_password_of_a_timer_is_tried_only_if_roots_is_lost(
 ):
     monkeypatch.setattr(api.installed, "timer_logins", lambda _: pytest.fail("it is read"))
     ours = found(installed=SimpleNamespace(cluster="etcd"), data_dir=str(tmp_path))
-    assert api._completed(ours, access, etcd) == access
+    assert api._complete_without_root(ours, access, etcd) == access

@@ -52,7 +52,7 @@ def test_a_yaml_file_overrides_flags_and_variables(proc):
     text = "name: etcd-1\ndata-dir: /data/etcd/\nwal-dir:\nclient-cert-auth: true\n"
     words = (proc.config(text), "--name", "ignored")
     proc.add(70, "/usr/bin/etcd (deleted)", *words, environ={"ETCD_SNAPSHOT_COUNT": "5"})
-    (member,) = discover.configured()
+    (member,) = discover.read_configurations()
     assert member.settings == proc.flags | {"name": "etcd-1", "data-dir": "/data/etcd/"}
     assert (member.pid, member.program, member.user) == (70, "/usr/bin/etcd", "root")
     assert (member.data_dir, member.origin) == ("/data/etcd", "other")
@@ -67,7 +67,7 @@ def test_a_yaml_file_overrides_flags_and_variables(proc):
 def test_certificates_are_read_and_a_key_in_the_same_file_is_not(proc, document):
     (proc.pki / "crl").write_bytes(CA.crl(0xFF01, 7))
     proc.add(70, "/usr/bin/etcd", *proc.words(**{"client-crl-file": proc.pki / "crl"}))
-    (member,) = discover.configured()
+    (member,) = discover.read_configurations()
     assert member.client.names == ("db.example.com", "fd00::1")
     assert (member.client.revoked, member.peer.revoked) == (("7", "ff01"), ())
     assert (member.client.ca_pem, member.client.issuers) == (OTHER_CA.pem + CA.pem, (CA.pem,))
@@ -76,21 +76,25 @@ def test_certificates_are_read_and_a_key_in_the_same_file_is_not(proc, document)
 
 def test_a_crl_may_be_pem_empty_or_broken():
     pem = x509.load_der_x509_crl(CA.crl(5)).public_bytes(serialization.Encoding.PEM)
-    assert [certificates.revoked(crl) for crl in (pem, CA.crl(), b"0\x82")] == [("5",), (), ()]
+    assert [certificates.revoked_serials(crl) for crl in (pem, CA.crl(), b"0\x82")] == [
+        ("5",),
+        (),
+        (),
+    ]
 
 
 def test_pigsty_is_known_by_its_three_files(proc, monkeypatch):
     files = tuple(proc.tls[key] for key in ("trusted-ca-file", "cert-file", "key-file"))
     monkeypatch.setattr(discover, "_PIGSTY_FILES", files)
     proc.add(70, "/usr/bin/etcd", proc.config())
-    assert discover.configured()[0].origin == "pigsty"
+    assert discover.read_configurations()[0].origin == "pigsty"
 
 
 def test_an_environment_file_behind_a_shell(proc):
     environ = {f"ETCD_{key.upper().replace('-', '_')}": v for key, v in proc.flags.items()}
     proc.add(69, "/usr/bin/bash", "-c", "GOMAXPROCS=2 /usr/local/bin/etcd")
     proc.add(70, "/usr/local/bin/etcd", parent=69, environ=environ | {"ETCD_ROOT_PASSWORD": "a"})
-    (member,) = discover.configured()
+    (member,) = discover.read_configurations()
     assert (member.unit, member.settings) == ("etcd.service", proc.flags)
     assert (member.name, member.data_dir) == ("default", "/srv/default.etcd")
 
@@ -98,7 +102,7 @@ def test_an_environment_file_behind_a_shell(proc):
 def test_flags_in_all_their_forms(proc):
     proc.add(70, "/opt/etcd-v3.6.16", "--name", "a", "-pre-vote", "--cors=a=b", "--enable-pprof")
     expected = {"name": "a", "pre-vote": "true", "cors": "a=b", "enable-pprof": "true"}
-    assert discover.configured()[0].settings == expected
+    assert discover.read_configurations()[0].settings == expected
 
 
 @pytest.mark.parametrize(
@@ -114,7 +118,7 @@ def test_flags_in_all_their_forms(proc):
 )
 def test_containers_are_obstacles(proc, cgroup, kind):
     proc.add(70, "/usr/local/bin/etcd", *proc.words(), cgroup=cgroup, root=proc.pki)
-    (member,) = discover.configured()
+    (member,) = discover.read_configurations()
     assert (problems(member), member.client.ca_pem) == (
         [Code("adopt-in-container", container=kind)],
         "",
@@ -124,7 +128,7 @@ def test_containers_are_obstacles(proc, cgroup, kind):
 def test_the_machine_itself_may_be_a_container(proc):
     (proc.root / "proc/1/cgroup").write_text("0::/docker/0a1b/init.scope\n")
     proc.add(70, "/usr/bin/etcd", *proc.words(), cgroup="/docker/0a1b/system.slice/etcd.service")
-    assert problems(discover.configured()[0]) == []
+    assert problems(discover.read_configurations()[0]) == []
 
 
 def test_a_process_that_any_user_can_start_is_not_asked_and_its_files_are_not_read(proc):
@@ -154,7 +158,7 @@ def test_separate_cas_and_a_separate_wal(proc):
     (proc.pki / "peer.crt").write_text(OTHER_CA.pem)
     more = {"peer-trusted-ca-file": proc.pki / "peer.crt", "wal-dir": "/wal"}
     proc.add(70, "/usr/bin/etcd", *proc.words(**more))
-    cas, wal = problems(discover.configured()[0])
+    cas, wal = problems(discover.read_configurations()[0])
     assert cas == Code("adopt-separate-cas")
     assert wal == Code("adopt-wal-apart", wal="/wal")
 
@@ -168,7 +172,7 @@ def test_separate_cas_and_a_separate_wal(proc):
 )
 def test_a_file_that_does_not_show_what_runs(proc, text, reason):
     proc.add(70, "/usr/bin/etcd", proc.config(text), database="/old/member/snap/db")
-    assert discover.configured()[0].unreadable.endswith(reason)
+    assert discover.read_configurations()[0].unreadable.endswith(reason)
 
 
 def test_several_etcds_but_no_proxies_or_clients(proc):
@@ -176,7 +180,7 @@ def test_several_etcds_but_no_proxies_or_clients(proc):
     proc.add(9, "/usr/bin/etcd", "--name=main")
     proc.add(81, "/usr/bin/etcd", "grpc-proxy", "start", cgroup="/system.slice/proxy.service")
     proc.add(82, "/usr/bin/etcdctl", "watch", "a", cgroup="/user.slice")
-    assert [(each.name, each.unit) for each in discover.configured()] == [
+    assert [(each.name, each.unit) for each in discover.read_configurations()] == [
         ("main", "etcd.service"),
         ("events", "etcd-events.service"),
     ]
@@ -196,7 +200,7 @@ def scratch(machine, monkeypatch):
     monkeypatch.setattr(scratch_etcd.subprocess, "Popen", start)
     monkeypatch.setattr(scratch_etcd, "user", Mock())
     program, work = machine.paths.current / "bin/etcd", machine.root
-    with scratch_etcd.serving(program, work / "data", "etcd-2", work):
+    with scratch_etcd.serve(program, work / "data", "etcd-2", work):
         return start.call_args.args[0]
 
 
@@ -205,7 +209,7 @@ def test_our_scratch_etcd_is_no_member(machine, proc, scratch, cgroup):
     install(machine, proc)
     proc.add(79, "/usr/bin/python3", cgroup=cgroup)
     proc.add(80, *scratch, cgroup=cgroup, parent=79)
-    assert [each.pid for each in discover.configured()] == [70]
+    assert [each.pid for each in discover.read_configurations()] == [70]
 
 
 def test_an_etcd_that_only_resembles_our_scratch_etcd_is_a_member(proc, scratch):
@@ -215,34 +219,34 @@ def test_an_etcd_that_only_resembles_our_scratch_etcd_is_a_member(proc, scratch)
     proc.add(72, program, *proc.words(), cgroup="/user.slice")
     public = ("--listen-client-urls", "http://127.0.0.1:2379,http://10.0.0.1:2379")
     proc.add(73, program, *words, *public, cgroup="/user.slice")
-    assert [each.pid for each in discover.configured()] == [70, 71, 72, 73]
+    assert [each.pid for each in discover.read_configurations()] == [70, 71, 72, 73]
 
 
 @pytest.mark.parametrize("program", ["etcd", "bin/etcd", "versions/3.6.14/bin/etcd"])
 def test_a_local_etcd_of_others_beside_our_programs_is_a_member(proc, scratch, program):
     proc.add(70, str(processes.paths.SOFTWARE / program), *scratch[1:], cgroup="/user.slice")
-    assert [each.pid for each in discover.configured()] == [70]
+    assert [each.pid for each in discover.read_configurations()] == [70]
 
 
 @pytest.mark.parametrize("word", ["--version", "-version", "--help", "-h"])
 def test_an_etcd_that_only_prints_a_text_is_no_member(proc, word):
     proc.add(70, "/usr/bin/etcd", word, cgroup="/user.slice")
-    assert discover.configured() == []
+    assert discover.read_configurations() == []
 
 
 def test_an_etcd_that_ends_while_it_is_read_does_not_get_the_default_settings(proc, monkeypatch):
     proc.add(70, "/usr/bin/etcd", *proc.words())
-    listed = processes.running()
-    monkeypatch.setattr(processes, "running", lambda: listed)
+    listed = processes.list_running()
+    monkeypatch.setattr(processes, "list_running", lambda: listed)
     (proc.root / "proc/70/cmdline").write_text("")
-    assert discover.configured() == []
+    assert discover.read_configurations() == []
 
 
 def test_a_member_stays_ours_while_roots_password_is_reset(machine, proc):
     machine.write(machine.paths.claim, "owner=abc\nname=etcd-2\n")
     proc.config(file=machine.paths.configuration)
     proc.add(70, "/opt/etcd/bin/etcd", proc.config(), cgroup="/system.slice/etcd_reset.service")
-    assert [each.origin for each in discover.configured()] == ["ours"]
+    assert [each.origin for each in discover.read_configurations()] == ["ours"]
 
 
 def test_our_own_member_has_its_claim_and_its_backups_without_secrets(machine, proc):
@@ -254,7 +258,7 @@ def test_our_own_member_has_its_claim_and_its_backups_without_secrets(machine, p
         "targets": {"t": target | {"secret_key": "a"}},
     }
     machine.write(machine.paths.backup_settings, json.dumps(backup))
-    (member,) = discover.configured()
+    (member,) = discover.read_configurations()
     public = json.dumps({"stack": "s", "targets": {"t": target}})
     assert (member.origin, member.installed) == ("ours", Installed("etcd", "etcd-2", "abc", public))
     declared = {f.name for f in TARGET_FIELDS if not f.type.is_secret}
@@ -274,12 +278,12 @@ def test_our_own_member_has_its_claim_and_its_backups_without_secrets(machine, p
 def test_a_failed_preflight_points_to_inspect(machine, proc, options, is_advised):
     install(machine, proc)
     subject = SimpleNamespace(options=PreflightOptions(**options), is_ours=False)
-    advice = ownership.running_etcd(subject)
+    advice = ownership.advise_on_running_etcd(subject)
     assert ["etcd-cluster inspect" in each.fix for each in advice] == [True] * is_advised
 
 
 def test_the_document_is_read_as_it_was_written(document, monkeypatch):
-    roles = {"a": (RangePermission.of("read", b"\xff", b"\0"),)}
+    roles = {"a": (RangePermission.from_bytes("read", b"\xff", b"\0"),)}
     access = replace(ACCESS, users={"a": ("a",)}, roles=roles, root_password="word")
     member = found(access=access, installed=Installed("etcd", "etcd-1", "a", users=("a",)))
     answer_calls(monkeypatch, lambda *_: document(member))
@@ -293,9 +297,9 @@ def test_a_data_directory_that_holds_other_files_is_an_obstacle(proc):
     for name in ("member", "lost+found", ".ansible", "member.before-restore-1-20260101-000000"):
         (data / name).mkdir(parents=True)
     proc.add(70, "/usr/bin/etcd", *proc.words(**{"data-dir": data}))
-    assert problems(*discover.configured()) == []
+    assert problems(*discover.read_configurations()) == []
     (data / "postgres").mkdir()
-    (problem,) = problems(*discover.configured())
+    (problem,) = problems(*discover.read_configurations())
     assert problem == Code("adopt-data-directory-shared", data_dir=str(data), others="postgres")
 
 
@@ -314,6 +318,6 @@ def test_final_snapshots_are_listed_unless_their_disk_is_missing(
         (tmp_path / name).touch()
     monkeypatch.setattr(discover, "FINAL_SNAPSHOTS", tmp_path)
     monkeypatch.setattr(discover, "members", lambda _: [])
-    monkeypatch.setattr(discover.mounts, "missing", lambda *_, **__: missing)
+    monkeypatch.setattr(discover.mounts, "find_missing", lambda *_, **__: missing)
     discover.run(SimpleNamespace(stdin=""))
     assert json.loads(capsys.readouterr().out)["final_snapshots"] == listed

@@ -54,7 +54,7 @@ ROUNDED = {key: value for key, value in yaml.safe_load(SAMPLE).items() if value 
 )
 def test_the_settings_are_those_that_pyyaml_finds(text):
     expected = {key: value for key, value in yaml.safe_load(text).items() if value is not None}
-    assert settings.of_file(simple_yaml.parse(text)) == settings.of_file(expected)
+    assert settings.from_file(simple_yaml.parse(text)) == settings.from_file(expected)
 
 
 @pytest.mark.parametrize(

@@ -213,7 +213,7 @@ def test_a_lower_retention_is_applied_before_the_trial(machine, tmp_path, monkey
         at_the_trial.extend(int(file.name.split("-")[2][1:]) for file in tmp_path.glob("*/*.db"))
         return []
 
-    monkeypatch.setattr(trial, "faults", faults)
+    monkeypatch.setattr(trial, "find_faults", faults)
     configure(json.dumps(document | {"keep": FEWEST, "every": 7200}))
     assert sorted(at_the_trial) == left
 
@@ -223,7 +223,7 @@ def test_a_retention_alone_is_accepted_by_a_target_that_stays_full(machine, tmp_
     document = json.loads(settings_for(tmp_path / "backups"))
     configure(json.dumps(document))
     machine.unit = replace(machine.unit, active="active", enabled=True)
-    monkeypatch.setattr(trial, "faults", lambda *_: ["No space left on device"])
+    monkeypatch.setattr(trial, "find_faults", lambda *_: ["No space left on device"])
     configure(json.dumps(document | {"keep": FEWEST}))
     assert json.loads(machine.paths.backup_settings.read_text())["keep"] == FEWEST
 
@@ -238,7 +238,7 @@ def test_a_refused_target_leaves_the_backups_that_its_edit_would_prune(
         name = BackupName(taken * 3600, taken, "etcd", document["stack"])
         for end in (".db", ".json"):
             (tmp_path / "backups" / f"{name}{end}").touch()
-    monkeypatch.setattr(trial, "faults", lambda *_: ["target offsite: access denied"])
+    monkeypatch.setattr(trial, "find_faults", lambda *_: ["target offsite: access denied"])
     targets = document["targets"] | {"offsite": {"kind": "s3"}}
     with pytest.raises(Refusal, match="backups were not changed"):
         configure(json.dumps(document | {"keep": FEWEST, "targets": targets}))

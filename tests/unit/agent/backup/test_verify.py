@@ -40,7 +40,7 @@ def test_snapshot_is_verified_in_memory_if_enough_is_free(
     work = tmp_path / "work"
     directory = tmp_path / "run" / f"verify{str(work).replace('/', '-')}"
     directory.mkdir(parents=True)
-    assert verify._in_memory(work, 102 * MIB) == (directory if is_in_memory else None)
+    assert verify._choose_tmpfs_directory(work, 102 * MIB) == (directory if is_in_memory else None)
     assert not directory.exists()
 
 

@@ -80,7 +80,7 @@ def test_other_hosts_the_gateway_and_backups_are_spared(monkeypatch):
     served = [*map(end, (gateway, backup, patroni, ("10.0.0.9", 4)))]
     callers = [end(etcd, gateway, inode=7), end(etcd, backup, uid=0), end(etcd, patroni)]
     monkeypatch.setattr(
-        sockets, "established", lambda **by: served if "local_port" in by else callers
+        sockets, "list_established", lambda **by: served if "local_port" in by else callers
     )
     assert handshakes.connections(2379, {"10.0.0.1"}, {"socket:[7]"}) == [end(patroni)]
 
@@ -89,7 +89,7 @@ def test_the_kernel_lists_only_the_sockets_of_that_port():
     with socket.create_server(("127.0.0.1", 0)) as server:
         address = server.getsockname()
         with socket.create_connection(address) as client, server.accept()[0]:
-            (served,) = sockets.established(local_port=address[1])
-            (caller,) = sockets.established(remote_port=address[1])
+            (served,) = sockets.list_established(local_port=address[1])
+            (caller,) = sockets.list_established(remote_port=address[1])
             assert (served.local, served.remote) == (address, client.getsockname())
             assert (caller.uid, caller.inode) == (os.geteuid(), os.fstat(client.fileno()).st_ino)

@@ -18,8 +18,8 @@ def test_it_resolves_names_and_tells_failures_before_the_change_apart(joined, mo
         socket, "getaddrinfo", lambda name, *_, **__: numeric(names.get(name, name), None)
     )
     log = [(0, line("10.0.0.7")), (0, line("10.0.0.9")), (1e9, line("10.0.0.8"))]
-    monkeypatch.setattr(rejections, "log", lambda *_: log)
-    monkeypatch.setattr(sockets, "established", lambda **_: [])
+    monkeypatch.setattr(rejections, "read_log", lambda *_: log)
+    monkeypatch.setattr(sockets, "list_established", lambda **_: [])
     Paths("etcd").pki.mkdir()
     joined.run("handshakes", json.dumps({"hosts": ["db", "10.0.0.8", "unknown"], "action": "look"}))
     seen = json.loads(capsys.readouterr().out.splitlines()[0])

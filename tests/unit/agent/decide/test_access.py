@@ -10,9 +10,9 @@ from etcd_component.agent.decide.access import (
     AccessStep,
     drop_role,
     drop_user,
+    find_unmanaged,
     removed_by_update,
     role_steps,
-    unmanaged,
     user_steps,
 )
 from etcd_component.etcd_api.errors import AlreadyExists, NotFound, NotGranted
@@ -25,9 +25,9 @@ if TYPE_CHECKING:
 
     from etcd_component.etcd_api.members import Member
 
-READ_A = RangePermission.of("read", b"/a")
-WRITE_A = RangePermission.of("write", b"/a")
-READ_B = RangePermission.of("read", b"/b", b"/c")
+READ_A = RangePermission.from_bytes("read", b"/a")
+WRITE_A = RangePermission.from_bytes("write", b"/a")
+READ_B = RangePermission.from_bytes("read", b"/b", b"/c")
 
 
 @pytest.mark.parametrize("present", [[READ_A, READ_B], [READ_B, READ_A]])
@@ -99,7 +99,7 @@ PRESENT = Names(("root", "app", "by hand"), ("root", "app", "loose"))
 def test_users_and_roles_missing_from_the_inventory_are_unmanaged(
     desired: Names, former: Names, remove: bool, expected: Names
 ) -> None:
-    assert unmanaged(PRESENT, desired, former, remove=remove) == expected
+    assert find_unmanaged(PRESENT, desired, former, remove=remove) == expected
 
 
 @pytest.mark.parametrize(

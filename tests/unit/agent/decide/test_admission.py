@@ -12,10 +12,10 @@ from etcd_component.agent.decide.admission import (
     abandoned_learners,
     decide_admission,
     decide_role,
+    describe_unique_writes,
     initial_cluster,
-    names_corrupt_member,
+    is_declared_corrupt,
     objection_to_removal,
-    writes_only_here,
 )
 from etcd_component.agent.decide.joining import Observed
 from etcd_component.agent.lifecycle.learner import entries_behind
@@ -120,7 +120,7 @@ def test_only_learners_that_should_vote_are_promoted(
     ],
 )
 def test_a_counter_that_a_new_host_inherits_disarms_no_alarm(observed, own, is_named):
-    assert names_corrupt_member(observed, own) == is_named
+    assert is_declared_corrupt(observed, own) == is_named
 
 
 def test_voter_cannot_become_a_learner() -> None:
@@ -221,7 +221,7 @@ def test_objection_to_removal_names_unhealthy_members_and_a_fix() -> None:
 def test_writes_missing_on_other_members_are_reported(
     own: str, highest: int, crash: str, reason: Code | str
 ) -> None:
-    assert writes_only_here(own, "ab", highest, 9, crash) == reason
+    assert describe_unique_writes(own, "ab", highest, 9, crash) == reason
 
 
 @pytest.mark.parametrize(

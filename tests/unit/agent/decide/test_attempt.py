@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from etcd_component.agent.decide.joining import may_be_a_member
+from etcd_component.agent.decide.joining import describe_possible_membership
 from etcd_component.shared.members.peer import Peer
 from tests.unit.helpers.codes import Code
 
@@ -26,7 +26,7 @@ FIRST, SECOND, THIRD = (Peer(f"etcd-{seq}", f"https://10.0.0.{seq}:2380") for se
 def test_instance_is_no_member_if_unreachable_founders_are_no_quorum(
     unreachable: tuple[Peer, ...], voters: int, runs: bool
 ) -> None:
-    assert may_be_a_member((), unreachable, voters, runs=runs) == ""
+    assert describe_possible_membership((), unreachable, voters, runs=runs) == ""
 
 
 @pytest.mark.parametrize(
@@ -67,4 +67,4 @@ def test_instance_is_no_member_if_unreachable_founders_are_no_quorum(
 def test_instance_may_be_a_member_if_others_may_have_formed_a_cluster(
     formed: tuple[Peer, ...], unreachable: tuple[Peer, ...], voters: int, runs: bool, reason: Code
 ) -> None:
-    assert may_be_a_member(formed, unreachable, voters, runs=runs) == reason
+    assert describe_possible_membership(formed, unreachable, voters, runs=runs) == reason

@@ -10,8 +10,8 @@ from etcd_component.agent.decide.claiming import (
     MachineUse,
     authorization,
     data_conflicts,
-    foreign_data,
-    holding,
+    decide_use,
+    foreign_data_finding,
     port_conflicts,
 )
 from etcd_component.shared.machine.finding import MachineFinding
@@ -36,7 +36,7 @@ DESCRIBED = [
 def test_installed_instance_and_its_stack_are_described(
     installed: Held, owner: str, description: str
 ) -> None:
-    assert installed.described(owner) == description
+    assert installed.describe(owner) == description
 
 
 def verdict(installed: Held, instance: str, owner: str, **more: bool) -> Verdict:
@@ -83,7 +83,7 @@ def test_change_of_another_instance_is_refused_with_a_fix(
     result = verdict(installed, instance, owner)
     assert isinstance(result, Refuse)
     wanted = instance or "one of this stack"
-    assert result == Code("wrong-instance", described=installed.described(owner), instance=wanted)
+    assert result == Code("wrong-instance", described=installed.describe(owner), instance=wanted)
     assert [getattr(step, "action", step) for step in steps(result.reason)] == fix
 
 
@@ -116,10 +116,10 @@ def test_words_of_that_refusal_with_each_fix(
                 " removed"
             ),
         ),
-        (HERE, "etcd-1", OTHER, Code("instance-not-here", described=HERE.described(OTHER))),
+        (HERE, "etcd-1", OTHER, Code("instance-not-here", described=HERE.describe(OTHER))),
         (HERE, "", OTHER, Code("instance-not-here", instance="etcd")),
-        (LOST, "etcd-1", MINE, Code("instance-not-here", described=LOST.described(MINE))),
-        (NOTHING, "etcd-1", MINE, Code("instance-not-here", described=NOTHING.described(MINE))),
+        (LOST, "etcd-1", MINE, Code("instance-not-here", described=LOST.describe(MINE))),
+        (NOTHING, "etcd-1", MINE, Code("instance-not-here", described=NOTHING.describe(MINE))),
     ],
 )
 def test_removal_of_another_instance_changes_nothing(
@@ -152,9 +152,9 @@ def test_interrupted_uninstall_finishes_only_on_a_machine_without_instance() -> 
 )
 def test_empty_machine_is_free_and_the_same_instance_is_recognized(occupant: MachineUse) -> None:
     for owner in (MINE, ""):
-        assert holding(NOTHING, "etcd-1", owner, occupant) == MachineUse.FREE
-        assert holding(HERE, "etcd-1", owner, occupant) == MachineUse.OURS
-        assert holding(LOST, "etcd-1", owner, occupant) == MachineUse.OURS
+        assert decide_use(NOTHING, "etcd-1", owner, occupant) == MachineUse.FREE
+        assert decide_use(HERE, "etcd-1", owner, occupant) == MachineUse.OURS
+        assert decide_use(LOST, "etcd-1", owner, occupant) == MachineUse.OURS
 
 
 @pytest.mark.parametrize("name", ["etcd-1", "etcd-2"])
@@ -163,7 +163,7 @@ def test_empty_machine_is_free_and_the_same_instance_is_recognized(occupant: Mac
     [MachineUse.NEVER_JOINED, MachineUse.REMOVED, MachineUse.TAKES_PART, MachineUse.UNKNOWN],
 )
 def test_machine_of_another_stack_is_occupied(name: str, occupant: MachineUse) -> None:
-    result = holding(HERE, name, OTHER, occupant)
+    result = decide_use(HERE, name, OTHER, occupant)
     assert isinstance(result, MachineFinding)
     assert result == Code("state-is-lost", name="etcd-1").worded(
         "etcd-1 belongs to another stack (or the state of this one was lost)"
@@ -173,8 +173,8 @@ def test_machine_of_another_stack_is_occupied(name: str, occupant: MachineUse) -
 
 @pytest.mark.parametrize("installed", [HERE, LOST])
 def test_machine_of_an_unused_or_removed_instance_is_free(installed: Held) -> None:
-    assert holding(installed, "etcd-2", MINE, MachineUse.NEVER_JOINED) == MachineUse.NEVER_JOINED
-    assert holding(installed, "etcd-2", MINE, MachineUse.REMOVED) == MachineUse.REMOVED
+    assert decide_use(installed, "etcd-2", MINE, MachineUse.NEVER_JOINED) == MachineUse.NEVER_JOINED
+    assert decide_use(installed, "etcd-2", MINE, MachineUse.REMOVED) == MachineUse.REMOVED
 
 
 @pytest.mark.parametrize(
@@ -190,7 +190,7 @@ def test_machine_of_an_unused_or_removed_instance_is_free(installed: Held) -> No
 def test_machine_of_a_possible_member_is_occupied(
     owner: str, occupant: MachineUse, *, uninstalls: bool
 ) -> None:
-    result = holding(HERE, "etcd-2", owner, occupant)
+    result = decide_use(HERE, "etcd-2", owner, occupant)
     assert isinstance(result, MachineFinding)
     assert result == Code("machine-occupied").worded(
         "this machine holds etcd-1 of cluster etcd, not etcd-2"
@@ -284,5 +284,5 @@ def data_of(whose: str) -> Code:
 def test_foreign_data_are_reported_with_their_instance(
     record: dict[str, str], problem: Code, owner: str, *, has_member: bool
 ) -> None:
-    result = foreign_data(record, has_member=has_member, real="/r", owner=owner)
+    result = foreign_data_finding(record, has_member=has_member, real="/r", owner=owner)
     assert result == problem

@@ -15,7 +15,7 @@ from etcd_component.agent.decide.joining import (
     Resume,
     SetAside,
     decide,
-    founders_to_come,
+    pending_founders,
 )
 from etcd_component.agent.decide.peer_reports import (
     FORMED,
@@ -263,20 +263,20 @@ def test_join_refusal_explains_the_reason(observed: Observed, expected: Code) ->
 def test_founders_to_come_are_those_not_running(
     reports: PeerReports, names: tuple[str, ...]
 ) -> None:
-    assert founders_to_come(FOUNDERS, reports) == names
+    assert pending_founders(FOUNDERS, reports) == names
 
 
 def test_founders_to_come_exclude_other_peers() -> None:
     founders = ",".join(FOUNDERS.split(",")[:2])
-    assert founders_to_come(founders, peer_reports(NOT_RUNNING, NOT_RUNNING)) == ("etcd-2",)
-    assert founders_to_come(founders, peer_reports(FORMING, NOT_RUNNING)) == ()
+    assert pending_founders(founders, peer_reports(NOT_RUNNING, NOT_RUNNING)) == ("etcd-2",)
+    assert pending_founders(founders, peer_reports(FORMING, NOT_RUNNING)) == ()
 
 
 def test_peer_reports_group_peers_by_state() -> None:
     reports = peer_reports(UNREACHABLE, FORMED)
     assert [hindrance.peer for hindrance in reports.unreachable] == [TWO]
     assert (reports.formed, reports.idle) == ((THREE,), ())
-    assert founders_to_come(FOUNDERS, reports) == ()
+    assert pending_founders(FOUNDERS, reports) == ()
     assert [report.peer for report in IDLE.idle] == [TWO, THREE]
 
 

@@ -14,9 +14,9 @@ from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.members.leaving import (
     LeaveObservation,
     WayOfLeaving,
+    decide_leave,
+    decide_remove_lost,
     how_to_leave,
-    leave,
-    remove_lost,
 )
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.verdict import Proceed, Refuse
@@ -121,12 +121,14 @@ def other_members(healthy: int, unhealthy: int, learners: int = 0) -> list[Obser
 def test_voter_may_leave_only_if_remaining_voters_keep_quorum(
     healthy: int, unhealthy: int, allowed: bool, learners: int
 ) -> None:
-    result = leave(ObservedMember.of(member(1)), other_members(healthy, unhealthy, learners))
+    result = decide_leave(
+        ObservedMember.from_entry(member(1)), other_members(healthy, unhealthy, learners)
+    )
     assert isinstance(result, Proceed if allowed else Refuse)
 
 
 def test_only_voter_must_promote_a_learner_before_it_leaves() -> None:
-    result = leave(ObservedMember.of(member(1)), other_members(0, 0, learners=2))
+    result = decide_leave(ObservedMember.from_entry(member(1)), other_members(0, 0, learners=2))
     assert isinstance(result, Refuse)
     assert result == Code("leave-before-promotion").worded(
         "it is the only voter; promote a learner first"
@@ -134,12 +136,15 @@ def test_only_voter_must_promote_a_learner_before_it_leaves() -> None:
 
 
 def test_learner_may_always_leave() -> None:
-    assert leave(ObservedMember.of(member(1, learner=True)), other_members(0, 2)) == Proceed()
+    assert (
+        decide_leave(ObservedMember.from_entry(member(1, learner=True)), other_members(0, 2))
+        == Proceed()
+    )
 
 
 def test_leave_refusal_names_unhealthy_voters() -> None:
     others = with_health({member(2): True, member(3): False, member(4, started=False): False})
-    result = leave(ObservedMember.of(member(1)), others)
+    result = decide_leave(ObservedMember.from_entry(member(1)), others)
     assert isinstance(result, Refuse)
     assert result == Code("leave-breaks-quorum").worded(
         "2 of the 3 remaining voters must be healthy, but only 1 are (unhealthy: etcd-3 4 (never"
@@ -169,7 +174,9 @@ def test_leave_refusal_names_unhealthy_voters() -> None:
 def test_lost_voter_is_removed_only_if_other_voters_have_quorum(
     healthy: int, unhealthy: int, allowed: bool, learners: int
 ) -> None:
-    result = remove_lost(ObservedMember.of(member(1)), other_members(healthy, unhealthy, learners))
+    result = decide_remove_lost(
+        ObservedMember.from_entry(member(1)), other_members(healthy, unhealthy, learners)
+    )
     assert isinstance(result, Proceed if allowed else Refuse)
 
 
@@ -179,14 +186,14 @@ def test_lost_voter_is_removed_only_if_other_voters_have_quorum(
 def test_lost_learner_does_not_count_for_quorum(
     healthy: int, unhealthy: int, allowed: bool
 ) -> None:
-    result = remove_lost(
-        ObservedMember.of(member(1, learner=True)), other_members(healthy, unhealthy)
+    result = decide_remove_lost(
+        ObservedMember.from_entry(member(1, learner=True)), other_members(healthy, unhealthy)
     )
     assert isinstance(result, Proceed if allowed else Refuse)
 
 
 def test_removal_refusal_states_missing_voters() -> None:
-    result = remove_lost(ObservedMember.of(member(1)), other_members(1, 2))
+    result = decide_remove_lost(ObservedMember.from_entry(member(1)), other_members(1, 2))
     assert isinstance(result, Refuse)
     assert result == Code("removal-without-quorum").worded(
         "3 of 4 voters must be healthy, but only 1 are"

@@ -11,7 +11,7 @@ from etcd_component.agent.rbac.options import _grant
 from etcd_component.etcd_api.errors import UnexpectedAnswer
 from etcd_component.shared.access.permissions import (
     RangePermission,
-    desired,
+    merge_grants,
     parse_permissions,
     prefix_end,
 )
@@ -45,22 +45,28 @@ def granted(access: str, scope: str, keys: tuple[str, ...]) -> RangePermission:
 @pytest.mark.parametrize(
     ("grant", "permission"),
     [
-        (granted("read", "key", ("/a b/ü",)), RangePermission.of("read", "/a b/ü".encode())),
-        (granted("write", "range", ("/c", "/f")), RangePermission.of("write", b"/c", b"/f")),
+        (
+            granted("read", "key", ("/a b/ü",)),
+            RangePermission.from_bytes("read", "/a b/ü".encode()),
+        ),
+        (
+            granted("write", "range", ("/c", "/f")),
+            RangePermission.from_bytes("write", b"/c", b"/f"),
+        ),
         (
             granted("readwrite", "prefix", ("/app/",)),
-            RangePermission.of("readwrite", b"/app/", b"/app0"),
+            RangePermission.from_bytes("readwrite", b"/app/", b"/app0"),
         ),
-        (granted("read", "prefix", ("",)), RangePermission.of("read", b"\0", b"\0")),
+        (granted("read", "prefix", ("",)), RangePermission.from_bytes("read", b"\0", b"\0")),
         # A command-line argument that is not UTF-8.
         (
             granted("read", "prefix", (os.fsdecode(b"/\xff"),)),
-            RangePermission.of("read", b"/\xff", b"0"),
+            RangePermission.from_bytes("read", b"/\xff", b"0"),
         ),
     ],
 )
 def test_grant_becomes_one_permission(grant: RangePermission, permission: RangePermission) -> None:
-    assert desired([grant]) == [permission]
+    assert merge_grants([grant]) == [permission]
 
 
 @pytest.mark.parametrize(
@@ -76,9 +82,9 @@ def test_grant_becomes_one_permission(grant: RangePermission, permission: RangeP
 def test_grants_on_the_same_keys_are_merged(first: str, second: str, access: str) -> None:
     grants = [granted(first, "key", ("/k",)), granted(second, "key", ("/k",))]
     other = granted("read", "prefix", ("/k",))
-    assert desired([*grants, other]) == [
-        RangePermission.of(access, b"/k"),
-        RangePermission.of("read", b"/k", b"/l"),
+    assert merge_grants([*grants, other]) == [
+        RangePermission.from_bytes(access, b"/k"),
+        RangePermission.from_bytes("read", b"/k", b"/l"),
     ]
 
 
@@ -95,9 +101,9 @@ def test_permissions_are_parsed_from_role() -> None:
         ]
     }
     assert parse_permissions(answer) == [
-        RangePermission.of("read", b"/a", b"/b"),
-        RangePermission.of("write", b"/c"),
-        RangePermission.of("readwrite", b"\0", b"\0"),
+        RangePermission.from_bytes("read", b"/a", b"/b"),
+        RangePermission.from_bytes("write", b"/c"),
+        RangePermission.from_bytes("readwrite", b"\0", b"\0"),
     ]
     assert parse_permissions({}) == []
 
@@ -121,14 +127,14 @@ def test_unreadable_role_raises_an_error(records: object) -> None:
     ],
 )
 def test_permission_is_shown_as_readable_text(span: tuple[bytes, ...], text: str) -> None:
-    permission = RangePermission.of("readwrite", *span)
+    permission = RangePermission.from_bytes("readwrite", *span)
     assert permission.described_span == text
     assert str(permission) == f"readwrite on {text}"
 
 
 def test_permission_request_encodes_keys_as_base64() -> None:
     assert RangePermission("read", "/a").span_as_json() == {"key": "L2E="}
-    assert RangePermission.of("read", b"\0", b"\0").as_json() == {
+    assert RangePermission.from_bytes("read", b"\0", b"\0").as_json() == {
         "permType": "READ",
         "key": "AA==",
         "range_end": "AA==",

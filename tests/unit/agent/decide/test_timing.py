@@ -4,7 +4,7 @@ import pytest
 
 from etcd_component import load
 from etcd_component.advice.remedy import steps
-from etcd_component.advice.text import in_argument_terms
+from etcd_component.advice.text import render_for_arguments
 from etcd_component.agent.decide.timing import Timing, objection
 from tests.unit.conftest import PRIVATE_KEY
 from tests.unit.helpers.codes import Code
@@ -25,7 +25,7 @@ def test_warning_names_the_slow_peers_and_advises_for_the_slowest() -> None:
     assert text.startswith("a round trip takes 110.0 ms to etcd-3 and 151.3 ms to etcd-4, but")
     assert "allow at most 100 ms" in text
     assert "etcd_heartbeat_interval: 200 and etcd_election_timeout: 2000" in text
-    assert "`heartbeat_interval=200` and `election_timeout=2000`" in in_argument_terms(text)
+    assert "`heartbeat_interval=200` and `election_timeout=2000`" in render_for_arguments(text)
 
 
 @pytest.mark.parametrize(

@@ -32,7 +32,7 @@ class Recorded(job.DefragJob):
             return {"count": str(self.count(base64.b64decode(body["key"]).decode()))}
         return self.requests.append((method, url))
 
-    def look(self):
+    def observe_own(self):
         return answering("etcd-1", 1, size=1 << 30, revision=20, compacted=10)
 
     def _run(self, _before, *, needs_restart):
@@ -108,7 +108,7 @@ def test_the_rename_of_the_database_is_flushed(monkeypatch, needs_restart, error
     monkeypatch.setattr(job.leader_zone, "take_back", Mock())
     monkeypatch.setattr(DefragRecord, "save", Mock())
     with contextlib.suppress(Refusal):
-        job.DefragJob._run(run, run.look(), needs_restart=needs_restart)
+        job.DefragJob._run(run, run.observe_own(), needs_restart=needs_restart)
     assert [call[0] for call in steps.mock_calls] == ["defragment", "flush"]
     steps.flush.assert_called_with(run.instance.real / "member/snap")
 

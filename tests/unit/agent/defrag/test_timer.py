@@ -36,10 +36,10 @@ class FakeJob(DefragJob):
         self.own, self.members = member(1), [member(1), member(2)]
         self.seen, self.others, self.steps = FRAGMENTED, [answering("etcd-2", 2)], []
 
-    def look(self):
+    def observe_own(self):
         return self.seen
 
-    def look_at_all(self):
+    def observe_all(self):
         return [self.seen, self.others.pop(0) if self.others[1:] else self.others[0]]
 
     def log_in(self):
@@ -76,7 +76,9 @@ def node(machine, monkeypatch):
     monkeypatch.setattr(systemd, "is_active", lambda _: True)
     monkeypatch.setattr(by_rule, "DefragJob", create)
     monkeypatch.setattr(by_rule, "EtcdClient", lambda _: None)
-    monkeypatch.setattr(by_rule, "_update", lambda _: by_rule.decide.Update(999, 999, False, False))
+    monkeypatch.setattr(
+        by_rule, "_observe_update", lambda _: by_rule.decide.Update(999, 999, False, False)
+    )
     return SimpleNamespace(job=job, busy=busy, tick=tick, record=lambda: DefragRecord.load(paths))
 
 

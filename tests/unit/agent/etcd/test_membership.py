@@ -16,7 +16,7 @@ from etcd_component.etcd_api.errors import (
     Passing,
     UnhealthyCluster,
 )
-from etcd_component.shared.io.output import Refusal, being_done, doing
+from etcd_component.shared.io.output import Refusal, current_activity, doing
 from tests.unit.agent.fake_etcd import Answer, Call, FakeClient, instance, member, session
 
 if TYPE_CHECKING:
@@ -88,7 +88,7 @@ def test_membership_change_logs_in_again_after_connection_error(error: ApiError)
     doing("being added")
     membership.change(root, instance(), 9, "add", {})
     assert client.methods[1:] == ["cluster/member/add", "auth/authenticate", "cluster/member/add"]
-    assert being_done() == "being added"
+    assert current_activity() == "being added"
 
 
 @pytest.mark.parametrize(

@@ -143,7 +143,7 @@ def test_settle_retries_temporary_errors_after_a_new_login(
     )
     root = session(client, access=60, login=1)
     root.choose(["https://one:2379"])
-    assert root.settle("kv/put", {}) == {"done": True}
+    assert root.call_with_retries("kv/put", {}) == {"done": True}
     assert client.methods.count("kv/put") == 4
     assert client.methods.count("auth/authenticate") == 4
 
@@ -151,18 +151,18 @@ def test_settle_retries_temporary_errors_after_a_new_login(
 def test_settle_reports_permanent_error_of_etcd() -> None:
     client = FakeClient(failing(EtcdError("etcdserver: permission denied")))
     with pytest.raises(Refusal, match="etcd refuses kv/put: etcdserver: permission denied"):
-        session(client, access=60).settle("kv/put", {})
+        session(client, access=60).call_with_retries("kv/put", {})
     client = FakeClient(failing(Passing("leader changed")))
     with pytest.raises(Refusal, match="leader changed"):
-        session(client, access=0).settle("kv/put", {})
+        session(client, access=0).call_with_retries("kv/put", {})
 
 
 def test_settle_accepts_listed_errors_as_success() -> None:
     client = FakeClient(failing(AlreadyExists("there")))
-    assert session(client).settle("kv/put", {}, AlreadyExists) is None
+    assert session(client).call_with_retries("kv/put", {}, AlreadyExists) is None
     client = FakeClient(failing(AlreadyExists("there")))
     with pytest.raises(Refusal, match="there"):
-        session(client).settle("kv/put", {})
+        session(client).call_with_retries("kv/put", {})
 
 
 def test_rejected_token_is_reported_if_the_member_accepts_no_login():

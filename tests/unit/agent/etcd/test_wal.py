@@ -68,7 +68,7 @@ def test_invalid_wal_has_no_identity(data: Path, content: bytes) -> None:
 
 def test_missing_wal_has_no_identity_and_no_entries(tmp_path: Path) -> None:
     assert wal.identity_in(tmp_path / "member") == ""
-    assert wal.log(tmp_path).last == 0
+    assert wal.read_outline(tmp_path).last == 0
     assert wal.highest_entry(tmp_path) == 0
 
 
@@ -91,7 +91,7 @@ def test_missing_wal_has_no_identity_and_no_entries(tmp_path: Path) -> None:
 )
 def test_last_entry_of_wal_segment(data: Path, content: bytes, last: int) -> None:
     write(data, content)
-    assert wal.log(data).last == last
+    assert wal.read_outline(data).last == last
 
 
 def test_highest_entry_comes_from_last_segment_or_snapshot(data: Path) -> None:
@@ -127,15 +127,15 @@ def test_data_of_another_member_of_the_same_cluster_is_detected(
     write(data, metadata())
     if recorded:
         paths.identity.write_text(" ".join(map(dotted, recorded)) + "\n")
-    assert wal.data_of_another(node_state.read(paths), data) is is_another
+    assert wal.is_data_of_another_member(node_state.read(paths), data) is is_another
 
 
 def test_data_without_wal_belongs_to_no_other_member(data: Path, paths: Paths) -> None:
     paths.identity.write_text(f"{dotted(5)} {dotted(CLUSTER)}\n")
-    assert not wal.data_of_another(node_state.read(paths), data)
+    assert not wal.is_data_of_another_member(node_state.read(paths), data)
 
 
 def test_a_wal_without_files_cannot_be_replayed(data: Path) -> None:
-    assert not wal.has_all_after(data / "member", 0)
+    assert not wal.can_replay_from(data / "member", 0)
     write(data, metadata(MEMBER, CLUSTER) + STATE)
-    assert wal.has_all_after(data / "member", 0)
+    assert wal.can_replay_from(data / "member", 0)

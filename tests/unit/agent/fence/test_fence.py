@@ -8,7 +8,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from etcd_component.agent.decide.lineage import REACH, Lineage, cluster_id, later_restore
+from etcd_component.agent.decide.lineage import REACH, Lineage, cluster_id, find_later_restore
 from etcd_component.agent.decide.node_state import Replaced
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.fence import callers, check, record, returning, unit, watch
@@ -50,7 +50,10 @@ def test_cluster_ids_are_those_that_etcd_and_released_agents_compute():
     ],
 )
 def test_only_a_later_restore_of_the_same_cluster_counts(done, own, theirs, number):
-    assert later_restore(Lineage("etcd", "ours", done), own, theirs, frozenset({url(3)})) == number
+    assert (
+        find_later_restore(Lineage("etcd", "ours", done), own, theirs, frozenset({url(3)}))
+        == number
+    )
 
 
 def starts(machine, member):
@@ -130,7 +133,7 @@ def test_an_update_lets_a_returning_member_join_the_restored_side_only(member, n
     with pytest.raises(Refusal, match="Set etcd_rejoin on this host to 1"):
         returning.stop_for_rejoin(member, node_state.read(member.paths), UPDATE)
     returning.stop_for_rejoin(member, node_state.read(member.paths), REJOIN)
-    assert record.fenced(member, node_state.read(member.paths))
+    assert record.known_replacement(member, node_state.read(member.paths))
     assert [
         peer.name
         for peer in returning.peers_to_join(member, node_state.read(member.paths), UPDATE.peers)
@@ -195,7 +198,7 @@ def test_a_survivor_with_a_new_address_is_found_by_its_connection(
 
 def test_only_unknown_machines_on_the_peer_port_are_called_back(machine, member):
     def asked(own=member.peer_url):
-        return [peer.url for peer in callers.unknown(own, [Peer("etcd-2", url(2))])]
+        return [peer.url for peer in callers.find_unknown(own, [Peer("etcd-2", url(2))])]
 
     for other in ({"port": 2379}, {"state": "06"}):
         connect(machine, "tcp", "0900000A", **other)

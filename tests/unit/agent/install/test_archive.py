@@ -196,7 +196,7 @@ def test_link_to_preinstalled_programs_is_replaced_atomically(
     monkeypatch.setattr(binary, "VERSIONS", tmp_path)
     monkeypatch.setattr(software, "system_program", lambda name: f"/usr/bin/{name}")
     monkeypatch.setattr(software, "reported_version", lambda program: "3.6.16")
-    binary._adopt("preinstalled", "3.6.16")
+    binary._link_system_programs("preinstalled", "3.6.16")
     replace = files.replace_link
 
     def replace_existing(path: Path, target: str) -> None:
@@ -204,7 +204,7 @@ def test_link_to_preinstalled_programs_is_replaced_atomically(
         replace(path, target)
 
     monkeypatch.setattr(files, "replace_link", replace_existing)
-    binary._adopt("preinstalled", "3.6.16")
+    binary._link_system_programs("preinstalled", "3.6.16")
     assert str((tmp_path / "3.6.16").readlink()) == "preinstalled"
 
 

@@ -194,7 +194,7 @@ def test_member_without_a_link_to_its_version_is_not_started(joined, etcd):
 
 def test_member_that_fails_during_the_download_keeps_its_minor_version(joined, etcd, monkeypatch):
     joined.install_etcd(paths.VERSIONS / "3.7.1/bin", "3.7.1")
-    monkeypatch.setattr(snapshot, "before_upgrade", lambda *_: etcd.running.clear())
+    monkeypatch.setattr(snapshot, "take_if_leader", lambda *_: etcd.running.clear())
     joined.run(upload(joined, "3.7.1"))
     assert (software.linked_version(joined.paths), etcd.changes) == (VERSION, [])
 

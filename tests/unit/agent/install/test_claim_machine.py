@@ -180,7 +180,7 @@ def test_data_of_another_cluster_is_recognized_through_a_link(system):
 
 
 def test_advice_to_adopt_a_running_etcd_precedes_the_advice_to_stop_it(system, found, monkeypatch):
-    monkeypatch.setattr(discover, "configured", lambda: found)
+    monkeypatch.setattr(discover, "read_configurations", lambda: found)
     system.ports[2379] = ""
     first, second = findings(system)
     assert "leave it running" in first
@@ -383,13 +383,13 @@ def served(joined):
 @pytest.mark.parametrize("name", NAMES)
 def test_claim_prunes_only_the_named_service(served, etcd, name):
     served.run(claim(served, f"--prune {name}"))
-    assert {*NAMES} - {*services.installed(served.paths)} == {name}
+    assert {*NAMES} - {*services.list_installed(served.paths)} == {name}
     assert UNIT in etcd.running
 
 
 def test_timer_of_somebody_else_is_no_service_to_prune(joined, capsys):
     joined.write(timer := paths.UNITS / f"{BACKUP.unit(joined.paths)}.timer", THEIR_UNIT)
-    assert services.installed(joined.paths) == ()
+    assert services.list_installed(joined.paths) == ()
     joined.run(claim(joined, "--prune backup"))
     assert timer.exists()
     assert "removed" not in capsys.readouterr().out
@@ -406,7 +406,7 @@ def test_unfinished_takeover_prunes_nothing(served, found):
     for options in (ADOPT, ""):
         served.run(claim(served, f"{options} --owner new --prune backup"))
     # The preference of the former stack has no effect.
-    assert {*NAMES} - {*services.installed(served.paths)} == {"leader-zone"}
+    assert {*NAMES} - {*services.list_installed(served.paths)} == {"leader-zone"}
 
 
 # ---- what a claim leaves alone

@@ -21,7 +21,7 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.members.version import VersionChange
 from etcd_component.shared.pki.certificates import LOGIN_UNIT
-from etcd_component.shared.protocol.sections import join_sections, sections
+from etcd_component.shared.protocol.sections import join_sections, split_sections
 from tests.unit.agent.fake_cluster import UNIT
 from tests.unit.agent.fake_machine import Machine
 from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
@@ -32,7 +32,7 @@ from tests.unit.helpers.etcd import databases
 
 def test_configuration_before_joining_lists_only_the_instance_itself(machine: Machine) -> None:
     machine.configure()
-    assert config_file.composition(machine.paths, node_state.read(machine.paths)) == (
+    assert config_file.render(machine.paths, node_state.read(machine.paths)) == (
         machine.paths.settings.read_text()
         + "# Not joined. Without data etcd refuses to start with this.\n"
         "initial-cluster-state: existing\ninitial-cluster: etcd-1=https://10.0.0.1:2380\n"
@@ -136,7 +136,7 @@ def test_systemd_reloads_only_after_a_unit_change(machine: Machine) -> None:
 def test_changed_and_deleted_files_are_drift(machine: Machine) -> None:
     machine.configure()
     installed = [machine.paths.settings, machine.paths.configuration]
-    drift.note_as_put(machine.paths, "config", installed)
+    drift.record_checksums(machine.paths, "config", installed)
     assert drift.changed_files(machine.paths) == []
     machine.write(installed[0], "changed: true\n")
     assert drift.changed_files(machine.paths) == [str(installed[0])]
@@ -232,7 +232,7 @@ def test_unit_that_appeared_after_the_preflight_is_not_replaced(joined, etcd):
 
 @pytest.mark.parametrize("name", ["etcd.yaml", UNIT])
 def test_empty_file_is_not_installed(joined, name):
-    incomplete = join_sections(sections(declared(joined)) | {name: ""})
+    incomplete = join_sections(split_sections(declared(joined)) | {name: ""})
     joined.refuses("config", f"no section `--- {name}`", incomplete)
 
 

@@ -147,7 +147,7 @@ def test_environment_variable_selects_the_cluster(
 _CALL = (
     # SIGHUP may be ignored if the tests run under nohup.
     f"{IMPORT_AGENT}import signal; signal.signal(signal.SIGHUP, signal.SIG_DFL);"
-    "from etcd_component.agent.install.etcdctl import _run_to_its_end as run;"
+    "from etcd_component.agent.install.etcdctl import _run_forwarding_signals as run;"
     "sys.exit(run(sys.argv[1:], {'PATH': '/usr/bin:/bin'}))"
 )
 
@@ -214,7 +214,7 @@ def test_wrapper_does_not_hide_the_etcdctl_of_an_etcd_under_any_unit(
     monkeypatch.setattr(etcdctl, "ETCDCTL", wrapper)
     monkeypatch.setattr(etcdctl, "system_program", lambda name: f"/usr/bin/{name}")
     monkeypatch.setattr(etcdctl.unit_names, "other_etcd", lambda: None)
-    monkeypatch.setattr(etcdctl.discover, "configured", lambda: [running])
+    monkeypatch.setattr(etcdctl.discover, "read_configurations", lambda: [running])
     etcdctl.install()
     assert wrapper.exists() is is_ours
 

@@ -97,7 +97,7 @@ def test_resumed_uninstall_does_not_call_a_former_copy_the_final_snapshot(node, 
 @pytest.mark.parametrize("deleted", ["data/member/snap", "data"])
 def test_deleted_database_is_saved_with_its_last_writes(node, monkeypatch, deleted):
     monkeypatch.setattr(host, "PROC", Path("/proc"))
-    monkeypatch.setattr(next_start, "_serving", lambda _: os.getpid())
+    monkeypatch.setattr(next_start, "_ready_pid", lambda _: os.getpid())
     with (node.root / "data/member/snap/db").open("ab") as database:
         database.write(b", flushed at the stop")
         monkeypatch.setattr(uninstall, "_remove_unit", lambda _: database.close())
@@ -214,7 +214,7 @@ def test_member_may_leave_once_its_adoption_has_finished(node, capsys):
     markers.note_adoption(node.paths, NodeAdoption("ab", unit="former.service"))
     with pytest.raises(Refusal, match=r"still belongs to its former unit former\.service"):
         run("adopted")
-    markers.note_adoption(node.paths, NodeAdoption("ab").at(SWITCHED))
+    markers.note_adoption(node.paths, NodeAdoption("ab").with_stage(SWITCHED))
     assert "cannot leave while the adoption has not finished" in refusal("leave")
     run("adopted")
     assert refusal("leave") == ""

@@ -274,7 +274,7 @@ def test_package_that_another_one_needs_is_not_removed(system, manager, trial, c
 def test_users_exclusion_of_etcd_is_passed_over_and_stays(system, manager, theirs):
     manager.use_dnf(theirs)
     system.run(INSTALL)
-    dnf._without_hold(system.home)
+    dnf._config_without_hold(system.home)
     assert (system.home / "dnf.conf").read_text().split() == ["[main]", "exclude=kernel*"]
     package.release()
     assert "etcd stayed" in package.remove()

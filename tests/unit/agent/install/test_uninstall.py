@@ -213,7 +213,7 @@ def test_files_whose_names_only_resemble_ours_are_kept(joined):
         home / f".etcd-node/{label}-restore-1.db",
         own.snapshots / "before-adoption.db.part",
         own.backup_trial / "request",
-        verify._memory_for(own.backup_work / "restored") / "db",
+        verify._tmpfs_path(own.backup_work / "restored") / "db",
         own.etc / "pki-0123456789abcdef/server.key",
     ]
     theirs = [

@@ -167,7 +167,7 @@ def test_a_promotion_whose_answer_was_lost_restarts_no_voter(new):
 
 
 def test_a_voter_whose_role_is_unknown_is_not_hidden_by_a_failed_promotion(etcd, monkeypatch):
-    monkeypatch.setattr(bootstrap, "role", lambda *_: "unknown")
+    monkeypatch.setattr(bootstrap, "query_role", lambda *_: "unknown")
     etcd.leader = 0
     etcd.run("join", peers=PEERS)
     assert etcd.changes == []

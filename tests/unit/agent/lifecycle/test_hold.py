@@ -66,7 +66,7 @@ def revoked(node):
 @pytest.mark.parametrize("count", [1, 2, 12, 300])
 def test_a_list_of_any_length_stays_readable(count):
     numbers = [(1 << 127) + number for number in range(count)]
-    crl = certificates.sparing(Authority().crl(*numbers), [f"{numbers[0]:x}"], b"")
+    crl = certificates.without_serials(Authority().crl(*numbers), [f"{numbers[0]:x}"], b"")
     assert serials(crl) == numbers[1:]
 
 

@@ -43,11 +43,11 @@ def cluster(machine, monkeypatch):
     seen = SimpleNamespace(lists={"https://y:2380": PRESENT}, announced=[], waited=[])
     client = SimpleNamespace(members_or_none=seen.lists.get, takes_part="https://y:2379".__eq__)
     session = SimpleNamespace(client=client, choose=lambda _: None, members=lambda: PRESENT)
-    monkeypatch.setattr(move.Session, "of", lambda _: session)
+    monkeypatch.setattr(move.Session, "from_run", lambda _: session)
     monkeypatch.setattr(membership, "change", lambda *given: seen.announced.append(given[-1]))
     monkeypatch.setattr(readiness, "start_member", lambda *_: seen.waited.append("ready"))
-    monkeypatch.setattr(readiness, "takes_part_within", lambda *_: seen.waited.append("tried"))
-    monkeypatch.setattr(readiness, "break_off", lambda *given: refuse(given[-1]))
+    monkeypatch.setattr(readiness, "wait_and_explain", lambda *_: seen.waited.append("tried"))
+    monkeypatch.setattr(readiness, "fail_with_diagnosis", lambda *given: refuse(given[-1]))
     return seen
 
 
@@ -153,7 +153,7 @@ def test_a_copy_is_disabled_and_the_next_one_gets_its_owner(machine, cluster, mo
 )
 def test_a_lost_member_is_found_by_either_address(host, declared, found):
     lost = Peer("etcd-3", f"https://{host}:2380")
-    assert remove_member.listed_as(lost, FORMER, declared) == found
+    assert remove_member.find_lost_member(lost, FORMER, declared) == found
 
 
 # ---- the whole commands

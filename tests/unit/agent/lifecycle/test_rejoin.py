@@ -100,7 +100,7 @@ def test_rejoin_keeps_former_data_and_records_the_copy(
     instance: Instance, capsys: pytest.CaptureFixture[str]
 ) -> None:
     set_aside(instance, Others())
-    copy = rejoin.copy_kept(node_state.read(instance.paths), 1)
+    copy = rejoin.find_kept_copy(node_state.read(instance.paths), 1)
     assert copy is not None
     assert copy.name.startswith("member.before-rejoin-")
     assert (copy / "wal").is_dir()
@@ -119,18 +119,18 @@ def test_rejoin_keeps_former_data_and_records_the_copy(
 
 
 def test_kept_copy_belongs_to_one_rejoin_generation(instance: Instance) -> None:
-    assert rejoin.copy_kept(node_state.read(instance.paths), 1) is None
+    assert rejoin.find_kept_copy(node_state.read(instance.paths), 1) is None
     record = instance.paths.rejoin_begun
     record.write_text(f"1 {instance.data}/member.before-rejoin-x\n")
-    assert rejoin.copy_kept(node_state.read(instance.paths), 1) is None
+    assert rejoin.find_kept_copy(node_state.read(instance.paths), 1) is None
     (instance.data / "member.before-rejoin-x").mkdir()
     assert (
-        rejoin.copy_kept(node_state.read(instance.paths), 1)
+        rejoin.find_kept_copy(node_state.read(instance.paths), 1)
         == instance.data / "member.before-rejoin-x"
     )
-    assert rejoin.copy_kept(node_state.read(instance.paths), 2) is None
+    assert rejoin.find_kept_copy(node_state.read(instance.paths), 2) is None
     record.write_text("1\n")
-    assert rejoin.copy_kept(node_state.read(instance.paths), 1) is None
+    assert rejoin.find_kept_copy(node_state.read(instance.paths), 1) is None
 
 
 def test_rejoin_is_refused_when_the_machine_is_the_cause(
@@ -268,12 +268,12 @@ def test_a_member_that_becomes_ready_meanwhile_is_not_stopped(etcd):
 
 def test_a_member_that_is_down_has_crashed_no_leader_to_wait_for(etcd):
     etcd.running, etcd.down = set(), {3}
-    assert (divergence.look_before_rejoin(etcd.instance), etcd.now) == ("", 0)
+    assert (divergence.find_evidence_before_rejoin(etcd.instance), etcd.now) == ("", 0)
 
 
 def test_a_member_with_diverged_data_is_not_started_with_it(etcd, monkeypatch):
     etcd.running.clear()
-    monkeypatch.setattr(divergence, "look_before_rejoin", lambda _: "it is ahead")
+    monkeypatch.setattr(divergence, "find_evidence_before_rejoin", lambda _: "it is ahead")
     etcd.run("join", rejoin=1)
     assert etcd.changes[:2] == ["remove 1", "add 1"]
 

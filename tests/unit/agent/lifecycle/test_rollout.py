@@ -102,10 +102,10 @@ def steps(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Steps:
         "upgrade.version_change.own_version": lambda *_: result.current_version,
         "upgrade.version_change.confirm": result.recorder("confirm"),
         "upgrade.version_switch.switch": result.recorder("switch"),
-        "upgrade.old_entries.must_be_left_behind": lambda *_: result.old_entries,
-        "upgrade.old_entries.leave_behind": result.recorder("leave behind"),
+        "upgrade.old_entries.needs_raft_snapshot": lambda *_: result.old_entries,
+        "upgrade.old_entries.snapshot_to_leave_behind": result.recorder("leave behind"),
         "upgrade.downgrade.begin": lambda *_: result.recorder("downgrade")() or result.took_a_while,
-        "upgrade.downgrade.call_off": result.recorder("call off"),
+        "upgrade.downgrade.cancel": result.recorder("call off"),
         "upgrade.snapshot.ensure": lambda *_: result.recorder("snapshot")() or result.took_a_while,
         "member.process.readiness.restart_member": result.recorder("restart"),
         "member.process.readiness.await_member": result.recorder("await"),
@@ -365,7 +365,7 @@ def test_rollout_is_refused_if_its_files_were_not_delivered(steps: Steps) -> Non
     target = instance()
     target.paths.settings.write_text("name: etcd-1\n")
     for step in ("config", "tls"):
-        drift.note_as_put(target.paths, step, [target.paths.settings])
+        drift.record_checksums(target.paths, step, [target.paths.settings])
     with pytest.raises(Refusal, match="etcd-1-config or etcd-1-tls was left out"):
         steps.do(of=target, to="ba9876543210")
     assert steps.performed == []

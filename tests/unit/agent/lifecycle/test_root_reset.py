@@ -100,7 +100,9 @@ def test_no_member_restarts_for_it_while_another_is_down(ensure, machine, backup
 @pytest.mark.parametrize("token", ["", "auth-token: jwt,pub-key=/old\n"])
 def test_the_restarted_member_has_one_listener_and_one_key_for_tokens(token):
     text = f"name: etcd-1\nlisten-client-urls: https://10.0.0.1:2379\n{token}log-level: info\n"
-    assert private_start.configuration(text, "https://127.0.0.1:1", Path("/k")).splitlines() == [
+    assert private_start.adapt_configuration(
+        text, "https://127.0.0.1:1", Path("/k")
+    ).splitlines() == [
         "listen-client-urls: https://127.0.0.1:1",
         "auth-token: jwt,priv-key=/k,sign-method=HS256",
         "name: etcd-1",

@@ -185,7 +185,7 @@ def test_no_member_is_switched_without_room_for_the_snapshot(claimed):
 
 @pytest.mark.parametrize(("stage", "unit"), [(SWITCHING, FORMER), (RETURNING, UNIT)])
 def test_an_interrupted_exchange_stops_no_member_while_another_is_down(claimed, stage, unit):
-    markers.note_adoption(claimed.paths, RECORD.at(stage))
+    markers.note_adoption(claimed.paths, RECORD.with_stage(stage))
     claimed.running, claimed.down = {unit}, {3}
     claimed.refuses("join", Code("voter-is-down"))
 
@@ -211,7 +211,7 @@ def test_the_adoption_ends_if_the_others_do_not_see_the_switched_member(claimed)
 
 
 def test_a_member_that_our_unit_serves_already_is_not_restarted(claimed):
-    markers.note_adoption(claimed.paths, RECORD.at(SWITCHING))
+    markers.note_adoption(claimed.paths, RECORD.with_stage(SWITCHING))
     claimed.running = {UNIT}
     claimed.run("join")
     assert claimed.changes == []
@@ -233,7 +233,7 @@ def test_a_switch_keeps_a_snapshot_only_on_request(claimed, snapshot):
 
 
 def test_a_member_that_an_interrupted_switch_has_stopped_starts_without_a_quorum(claimed):
-    markers.note_adoption(claimed.paths, RECORD.at(SWITCHING))
+    markers.note_adoption(claimed.paths, RECORD.with_stage(SWITCHING))
     claimed.running, claimed.down = set(), {2, 3}
     claimed.after("start", claimed.down.clear)
     claimed.run("join")

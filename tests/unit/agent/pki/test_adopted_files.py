@@ -115,7 +115,7 @@ def test_pigstys_files_follow_a_renewal_and_go_with_the_setting(machine: Machine
     assert shared() == {"ca.crt": CA.pem, "server.crt": certificate, "server.key": key}
     assert (paths.CONFIGURATIONS / "server.key").stat().st_mode & 0o777 == 0o600
     assert (machine.root / "etcdctl").readlink() == paths.ETCDCTL
-    assert pigsty_paths.outdated(machine.paths) == ()
+    assert pigsty_paths.find_outdated_files(machine.paths) == ()
     provide(remove=True)
     assert shared() == {}
     assert not (machine.root / "etcdctl").is_symlink()
@@ -129,9 +129,9 @@ def test_originals_come_back_whatever_was_written_since(machine: Machine) -> Non
     provide()
     replaced = paths.CONFIGURATIONS / "server.crt"
     replaced.write_text("of another run of the playbook")
-    assert pigsty_paths.outdated(machine.paths) == (str(replaced),)
+    assert pigsty_paths.find_outdated_files(machine.paths) == (str(replaced),)
     provide()
-    assert pigsty_paths.outdated(machine.paths) == ()
+    assert pigsty_paths.find_outdated_files(machine.paths) == ()
     for _ in range(2):
         provide(remove=True)
         assert shared() == ORIGINALS
@@ -214,7 +214,7 @@ def test_originals_that_an_interrupted_run_has_kept_are_not_overwritten(machine)
     install(CA.issue_client())
     adopt(machine, FINISHED)
     with (
-        mock.patch.object(pigsty_paths, "note_as_put", side_effect=KeyboardInterrupt),
+        mock.patch.object(pigsty_paths, "record_checksums", side_effect=KeyboardInterrupt),
         pytest.raises(KeyboardInterrupt),
     ):
         provide()

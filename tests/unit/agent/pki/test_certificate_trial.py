@@ -76,7 +76,7 @@ def cluster(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> Cluster:
         return fake.members
 
     monkeypatch.setattr(EtcdClient, "members", members)
-    monkeypatch.setattr(certificate_trial, "_attempt", fake.attempt)
+    monkeypatch.setattr(certificate_trial, "_connect", fake.attempt)
     monkeypatch.setattr(certificate_trial, "_PAUSE", 0)
     return fake
 
@@ -102,7 +102,7 @@ def test_member_whose_clock_is_a_little_behind_is_waited_for(
     def attempt(pki: Path, _: str) -> ApiError | None:
         return errors.pop() if errors and pki.name == "new" else None
 
-    monkeypatch.setattr(certificate_trial, "_attempt", attempt)
+    monkeypatch.setattr(certificate_trial, "_connect", attempt)
     cluster.try_certificate()
     assert errors == []
 
@@ -115,7 +115,7 @@ def test_member_whose_clock_is_far_behind_is_not_reported_as_a_ca_error(
         is_early = pki.name == "new" and url == OTHER
         return CertificateRefused("certificate expired") if is_early else None
 
-    monkeypatch.setattr(certificate_trial, "_attempt", attempt)
+    monkeypatch.setattr(certificate_trial, "_connect", attempt)
     monkeypatch.setattr(certificate_trial, "CLOCK_SECONDS", 0)
     with pytest.raises(Refusal, match=r"not valid by the clock of member-2 .* chrony"):
         cluster.try_certificate(bundle)

@@ -45,7 +45,7 @@ def started_with(machine, install_tls, monkeypatch):
         machine.unit = replace(machine.unit, active="active")
         calls = mock.Mock()
         monkeypatch.setattr(shutdown, "begin", calls.restart)
-        monkeypatch.setattr(readiness, "takes_part_within", calls.wait)
+        monkeypatch.setattr(readiness, "wait_and_explain", calls.wait)
         monkeypatch.setattr(certificate_trial, "check_new_certificate", calls.trial)
         return calls
 
@@ -138,7 +138,7 @@ def test_member_that_has_left_is_not_restarted_for_a_new_ca(started_with, instal
 
 def test_member_that_could_not_start_again_keeps_running(started_with, install_tls, doomed):
     calls = started_with(-1)
-    with mock.patch.object(expired_ca.next_start, "in_data", doomed):
+    with mock.patch.object(expired_ca.next_start, "find_data_obstacles", doomed):
         install_tls(**files_of(OWN, 30))
     doomed.assert_called()
     calls.restart.assert_not_called()

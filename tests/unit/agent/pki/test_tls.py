@@ -125,7 +125,7 @@ def test_new_certificate_is_rejected_only_if_it_is_the_cause(
     def attempt(pki: Path, url: str) -> ApiError | None:
         return next(answers[pki])
 
-    monkeypatch.setattr(certificate_trial, "_attempt", attempt)
+    monkeypatch.setattr(certificate_trial, "_connect", attempt)
     assert str(rejection_reason(PRESENT, NEW, "https://a", drops=drops) or "") == expected
     assert [list(remaining) for remaining in answers.values()] == [[], []]
 
@@ -319,6 +319,6 @@ def test_directory_behind_a_link_with_a_name_like_ours_is_not_deleted(machine, i
 
 def test_only_files_that_were_installed_are_recorded(install_tls, monkeypatch):
     noted = []
-    monkeypatch.setattr(tls, "note_as_put", lambda _paths, _step, put: noted.extend(put))
+    monkeypatch.setattr(tls, "record_checksums", lambda _paths, _step, put: noted.extend(put))
     install_tls(**new_files())
     assert {file.exists() for file in noted} == {True}

@@ -22,7 +22,7 @@ def waits(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
         with monkeypatch.context() as patch:
             patch.setattr(time, "time", lambda: begin - seconds)
             patch.setattr(time, "sleep", slept.append)
-            certificate_trial.await_begin(tmp_path)
+            certificate_trial.await_validity(tmp_path)
         return slept
 
     return run

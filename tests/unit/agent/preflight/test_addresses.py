@@ -86,8 +86,8 @@ def test_the_agent_reaches_a_forwarded_member_locally(advertised, listen, asked,
         f"listen-peer-urls: https://{listen}:2380\n"
         f"initial-advertise-peer-urls: https://{advertised}:2380\n"
     )
-    assert own_address.instead(text, asked, 2380) == local
-    assert not own_address.instead(text, asked, 2480)
+    assert own_address.local_substitute(text, asked, 2380) == local
+    assert not own_address.local_substitute(text, asked, 2480)
 
 
 @pytest.mark.parametrize("claimed", [None, CLAIM])

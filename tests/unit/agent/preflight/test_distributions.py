@@ -45,10 +45,10 @@ def test_age_must_be_installed_or_in_a_repository(tmp_path, monkeypatch, program
     for name, script in programs.items():
         (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
         (tmp_path / name).chmod(0o755)
-    found = results(machine.age, needs_age=True)
+    found = results(machine.age_program, needs_age=True)
     assert [*map(type, found)] == expected
     assert all("EPEL" in str(each) and "age/releases" in str(each) for each in found)
-    assert results(machine.age) == []
+    assert results(machine.age_program) == []
 
 
 @pytest.mark.parametrize(

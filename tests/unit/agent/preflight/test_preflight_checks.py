@@ -97,16 +97,16 @@ def test_missing_preflight_options_default_to_the_claims(monkeypatch: pytest.Mon
     monkeypatch.setattr(
         claim_file, "read", lambda instance_paths: claims.get(instance_paths.cluster)
     )
-    assert command.subjects(OPTIONS) == [OPTIONS]
-    all_subjects = command.subjects(PreflightOptions())
+    assert command.list_subjects(OPTIONS) == [OPTIONS]
+    all_subjects = command.list_subjects(PreflightOptions())
     assert [(subject.cluster, subject.name, subject.client_port) for subject in all_subjects] == [
         ("etcd", "etcd-1", 2379),
         ("other", "other-1", 2479),
     ]
-    (changed,) = command.subjects(PreflightOptions(data="/srv", client_port=1))
+    (changed,) = command.list_subjects(PreflightOptions(data="/srv", client_port=1))
     assert (changed.name, changed.data, changed.client_port) == ("etcd-1", "/srv", 1)
     claims.clear()
-    (default,) = command.subjects(PreflightOptions())
+    (default,) = command.list_subjects(PreflightOptions())
     assert (default.name, default.data) == ("", "/data/etcd")
 
 
@@ -234,7 +234,7 @@ def test_instance_that_occupies_machine_is_reported_once(
     ],
 )
 def test_data_directory_hidden_by_systemd_is_reported(data: str, setting: str) -> None:
-    result = problems(file_access.hidden(subject(data)))
+    result = problems(file_access.hidden_data_directory(subject(data)))
     assert len(result) == bool(setting)
     assert all(problem.endswith(setting) for problem in result)
 
@@ -250,13 +250,13 @@ def test_visited_paths_include_links_and_their_targets(tmp_path: Path) -> None:
     (tmp_path / "real").mkdir()
     (tmp_path / "way").symlink_to(tmp_path / "real")
     (tmp_path / "data").symlink_to("way/../way/etcd")
-    visited = host.visited(tmp_path / "data/member")
+    visited = host.visited_paths(tmp_path / "data/member")
     assert visited[:2] == ["/", f"/{tmp_path.parts[1]}"]
     for name in ("data", "way", "real", "real/etcd", "real/etcd/member"):
         assert f"{tmp_path}/{name}" in visited
     (tmp_path / "a").symlink_to("b")
     (tmp_path / "b").symlink_to("a")
-    assert len(host.visited(tmp_path / "a")) < 1000
+    assert len(host.visited_paths(tmp_path / "a")) < 1000
 
 
 def deny_access(monkeypatch: pytest.MonkeyPatch, *denied: Path) -> None:
@@ -277,16 +277,16 @@ def test_first_inaccessible_directory_is_reported_with_fix(
     # A directory that the unit cannot see is reported by another check.
     assert not any(
         "on the path to /home" in problem
-        for problem in problems(file_access.reachable(subject("/home/x")))
+        for problem in problems(file_access.path_permissions(subject("/home/x")))
     )
     monkeypatch.setattr(file_access, "_HIDDEN", {})
     deny_access(monkeypatch)
-    assert problems(file_access.reachable(instance)) == []
+    assert problems(file_access.path_permissions(instance)) == []
     # The data directory itself gets its owner later.
     deny_access(monkeypatch, tmp_path / "a/b/etcd")
-    assert problems(file_access.reachable(instance)) == []
+    assert problems(file_access.path_permissions(instance)) == []
     deny_access(monkeypatch, tmp_path / "a", tmp_path / "a/b")
-    (result,) = file_access.reachable(instance)
+    (result,) = file_access.path_permissions(instance)
     assert result.problem.startswith(f"the user etcd cannot enter {tmp_path}/a (mode ")
     assert result.problem.endswith(f"which is on the path to {tmp_path}/a/b/etcd")
     assert result.fix == f"run `chmod o+x {tmp_path}/a`, or set etcd_data to another directory"
@@ -310,7 +310,7 @@ def test_noexec_mount_for_programs_is_reported(
     mounts.append(Mount(point, "ext4", frozenset({"noexec"})))
     monkeypatch.setattr(host, "mounts", lambda: mounts)
     monkeypatch.setattr(host, "free_mib", lambda _: 9000)
-    output = problems(file_access.programs(subject(method=method)))
+    output = problems(file_access.program_directories(subject(method=method)))
     assert len(output) == count
     assert all("is mounted with noexec" in problem for problem in output)
 
@@ -321,19 +321,19 @@ def test_space_for_programs_is_checked_before_join(
     set_joined(True)
     monkeypatch.setattr(host, "free_mib", lambda _: 149)
     monkeypatch.setattr(host, "mounts", list)
-    assert problems(file_access.programs(subject(version="9.9.9"))) == []
+    assert problems(file_access.program_directories(subject(version="9.9.9"))) == []
     set_joined(False)
     monkeypatch.setattr(host, "mounts", list)
     free_in = host.existing_parent(paths.VERSIONS)
-    assert problems(file_access.programs(subject(version="9.9.9"))) == [
+    assert problems(file_access.program_directories(subject(version="9.9.9"))) == [
         f"only 149 MiB are free in {free_in}, where etcd's programs are installed"
     ]
     monkeypatch.setattr(host, "has_inodes", lambda _: False)
-    assert "out of inodes" in problems(file_access.programs(subject(version="9.9.9")))[0]
+    assert "out of inodes" in problems(file_access.program_directories(subject(version="9.9.9")))[0]
     monkeypatch.setattr(host, "has_inodes", lambda _: True)
-    assert problems(file_access.programs(subject(method="package"))) == []
+    assert problems(file_access.program_directories(subject(method="package"))) == []
     monkeypatch.setattr(host, "free_mib", lambda _: 150)
-    assert problems(file_access.programs(subject(version="9.9.9"))) == []
+    assert problems(file_access.program_directories(subject(version="9.9.9"))) == []
 
 
 # ---- the disk
@@ -391,7 +391,7 @@ def test_data_directory_in_memory_is_refused_before_join(
 ) -> None:
     set_joined(has_joined)
     monkeypatch.setattr(host, "file_system_type", lambda _: file_system)
-    result = list(disk.kind(subject()))
+    result = list(disk.persistence(subject()))
     assert len(result) == (file_system in {"tmpfs", "ramfs"})
     assert all(isinstance(finding, Remark if has_joined else MachineFinding) for finding in result)
 
@@ -415,7 +415,7 @@ def test_low_disk_space_is_reported(
 ) -> None:
     set_joined(has_joined)
     monkeypatch.setattr(host, "free_mib", lambda _: free)
-    result = problems(disk.room(subject(tmp_path)))
+    result = problems(disk.free_space(subject(tmp_path)))
     assert [
         problem[: len(text)] for problem, text in zip(result, expected, strict=True)
     ] == expected
@@ -424,13 +424,13 @@ def test_low_disk_space_is_reported(
 def test_slow_disk_is_a_remark_and_read_only_disk_a_problem(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    survey.PROBES["trial_write"], real = data_disk.trial_write, data_disk.synchronous_write
-    monkeypatch.setattr(data_disk, "synchronous_write", lambda _: 10.0)
+    survey.PROBES["trial_write"], real = data_disk.trial_write, data_disk.time_synchronous_write
+    monkeypatch.setattr(data_disk, "time_synchronous_write", lambda _: 10.0)
     assert problems(diagnosis.causes(subject(tmp_path))) == []
-    monkeypatch.setattr(data_disk, "synchronous_write", lambda _: 10.1)
+    monkeypatch.setattr(data_disk, "time_synchronous_write", lambda _: 10.1)
     (slow,) = problems(diagnosis.causes(subject(tmp_path)))
     assert slow.startswith(f"(the disk under {tmp_path} needs 10.1 ms for a synchronous write")
-    monkeypatch.setattr(data_disk, "synchronous_write", real)
+    monkeypatch.setattr(data_disk, "time_synchronous_write", real)
     assert real(tmp_path) > 0
     assert list(tmp_path.iterdir()) == []
     monkeypatch.setattr(tempfile, "mkdtemp", lambda **_: open("/missing/x"))  # noqa: PTH123, SIM115

@@ -30,7 +30,7 @@ def server(tmp_path, monkeypatch):
 
 
 def outcome(url, tls=None):
-    return link.to_peer_port(Peer("etcd-2", url), tls).outcome
+    return link.probe_peer_port(Peer("etcd-2", url), tls).outcome
 
 
 def test_each_stage_has_its_outcome(server):
@@ -57,7 +57,7 @@ def test_each_stage_has_its_outcome(server):
 )
 def test_only_a_repeated_loss_beside_small_packets_counts(server, monkeypatch, answers, is_lost):
     monkeypatch.setattr(link, "_ask", Mock(side_effect=[(each, "") for each in answers.split()]))
-    found = link.to_peer_port(Peer("etcd-2", server.url), server.client())
+    found = link.probe_peer_port(Peer("etcd-2", server.url), server.client())
     assert found.loses_large_packets is is_lost
 
 
@@ -96,31 +96,33 @@ def test_refused_port_beside_an_open_one_is_tried_again(etcd, monkeypatch, no_li
     monkeypatch.setattr(link, "packets", Mock(hidden_mtu=lambda *_: 0, is_forbidden=lambda *_: 0))
     monkeypatch.setattr(network, "_OWN_SECONDS", 30)
     ports = ([Peer("etcd-2", f"http://127.0.0.1:{port}")] for port in answers)
-    assert [each.outcome for each in no_links.links_to(etcd.instance.paths, *ports)] == ["open"] * 2
+    assert [each.outcome for each in no_links.probe_links(etcd.instance.paths, *ports)] == [
+        "open"
+    ] * 2
 
 
 def test_member_that_could_not_connect_again_is_not_restarted(etcd, monkeypatch):
-    monkeypatch.setattr(network, "links_to", lambda *_: REJECTED_LINKS)
+    monkeypatch.setattr(network, "probe_links", lambda *_: REJECTED_LINKS)
     etcd.refuses("rollout", "etcd-1 is not restarted. Fix: open port 2380 on etcd-2")
     assert etcd.is_turn_released
 
 
 def test_member_that_could_not_connect_again_is_not_handed_back(adopted, monkeypatch):
-    monkeypatch.setattr(network, "links_to", lambda *_: REJECTED_LINKS)
+    monkeypatch.setattr(network, "probe_links", lambda *_: REJECTED_LINKS)
     with pytest.raises(Refusal, match="open port 2380 on etcd-2"):
         adopted.run(HAND_BACK)
 
 
 def test_one_failed_connection_keeps_no_member_from_its_restart(etcd, monkeypatch):
     probe = Mock(side_effect=[REJECTED_LINKS, ()])
-    monkeypatch.setattr(network, "links_to", probe)
+    monkeypatch.setattr(network, "probe_links", probe)
     etcd.run("rollout")
     assert probe.call_count == 2
 
 
 def test_failed_login_of_a_member_that_is_cut_off_names_the_cut(etcd, monkeypatch):
     dropped = tuple(links.Link(f"etcd-{n}", f"10.0.0.{n}", 2380, links.DROPPED) for n in (2, 3))
-    monkeypatch.setattr(network, "links_to", lambda *_: dropped)
+    monkeypatch.setattr(network, "probe_links", lambda *_: dropped)
     monkeypatch.setattr(network, "_age", lambda _: 0)
     monkeypatch.setattr(network.host, "own_addresses", lambda: ["10.0.0.1"])
     monkeypatch.setattr(client.EtcdClient, "metrics", lambda *_: "")
@@ -139,6 +141,8 @@ def test_own_address_behind_a_nat_is_not_dialled_on_any_port(etcd, monkeypatch, 
         "listen-peer-urls: https://0.0.0.0:2390\n"
     )
     monkeypatch.setattr(client.own_address, "_is_here", lambda _: False)
-    monkeypatch.setattr(link, "to_peer_port", lambda peer, _: links.Link(peer.name, "", port, ""))
+    monkeypatch.setattr(
+        link, "probe_peer_port", lambda peer, _: links.Link(peer.name, "", port, "")
+    )
     peers = [Peer(f"etcd-{n}", f"https://10.0.0.{n}:{port}") for n in (1, 2)]
-    assert [each.name for each in no_links.links_to(etcd.paths, peers)] == ["etcd-2"]
+    assert [each.name for each in no_links.probe_links(etcd.paths, peers)] == ["etcd-2"]

@@ -104,14 +104,14 @@ def test_the_status_of_a_node_names_the_cause_and_what_is_unknown(joined, monkey
 
 
 def test_the_frame_reads_no_data_on_a_disk_that_hangs(start, monkeypatch):
-    monkeypatch.setattr(data_disk, "_listing", lambda _: DataDisk("/d", silence=5))
+    monkeypatch.setattr(data_disk, "_probe_listing", lambda _: DataDisk("/d", silence=5))
     monkeypatch.setattr(formats, "require_known_data", None)
     assert start("etcd-node facts --data /d") == (0, "")
     assert "its data disk hangs" in start("etcd-node preflight --data /d")[1]
 
 
 def test_the_facts_need_a_state_and_a_known_format(target, monkeypatch):
-    monkeypatch.setattr(data_disk, "_listing", lambda _: DataDisk("/d", silence=5))
+    monkeypatch.setattr(data_disk, "_probe_listing", lambda _: DataDisk("/d", silence=5))
     monkeypatch.setattr(facts.node_state, "read", Mock(side_effect=OSError))
     with pytest.raises(Refusal, match="its data disk hangs"):
         facts.collect(target.paths, "")
@@ -122,7 +122,7 @@ def test_the_facts_need_a_state_and_a_known_format(target, monkeypatch):
 
 def test_only_a_preflight_writes_and_only_to_a_mounted_disk(joined, monkeypatch):
     write = Mock(return_value=2)
-    monkeypatch.setattr(data_disk, "synchronous_write", write)
+    monkeypatch.setattr(data_disk, "time_synchronous_write", write)
     member = ProbeTarget.find(joined.paths)
     preflight = replace(member, is_preflight=True)
     assert data_disk.trial_write(preflight) == TrialWrite(str(member.data), 2)
@@ -233,7 +233,7 @@ def test_a_disk_that_hangs_fails_or_is_read_only_is_seen(target, machine, monkey
 
 @pytest.mark.parametrize("command", ["preflight", "rollout"])
 def test_a_step_is_refused_before_it_touches_a_disk_that_hangs(joined, monkeypatch, command):
-    monkeypatch.setattr(data_disk, "_listing", lambda _: DataDisk("/data/etcd", silence=5))
+    monkeypatch.setattr(data_disk, "_probe_listing", lambda _: DataDisk("/data/etcd", silence=5))
     joined.refuses(command, "its data disk hangs")
 
 

@@ -64,5 +64,5 @@ def test_a_firewall_does_not_explain_a_crash_on_the_machine(etcd, words, is_blam
     survey.PROBES.update(ending=lambda _: ending, network=lambda _: Network(REJECTED_LINKS))
     run = Mock(options=Mock(peers=""))
     with pytest.raises(Refusal, match="does not become ready") as raised:
-        readiness.break_off(run, etcd.instance, EtcdClient(etcd.paths.pki), "it fails")
+        readiness.fail_with_diagnosis(run, etcd.instance, EtcdClient(etcd.paths.pki), "it fails")
     assert ("open port 2380" in str(raised.value)) is is_blamed

@@ -89,7 +89,7 @@ def test_users_with_a_role_are_listed() -> None:
     etcd = Etcd(
         dict.fromkeys(["a", "b", "c", "gone"], "p"), {"a": ["x", "app"], "b": ["apps"], "c": []}
     )
-    assert roles_and_users._holders(session(FakeClient(etcd)), "app") == ["a"]
+    assert roles_and_users._users_with_role(session(FakeClient(etcd)), "app") == ["a"]
 
 
 def test_password_is_not_changed_if_it_cannot_be_checked() -> None:

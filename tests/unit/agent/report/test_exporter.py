@@ -170,17 +170,17 @@ def test_removing_the_exporter_deletes_its_units_and_metrics(
 
 
 def test_units_have_a_checksum_while_they_are_active(machine: Machine) -> None:
-    assert exporter.units_in_use(Paths("etcd")) == ""
+    assert exporter.fingerprint_units(Paths("etcd")) == ""
     machine.install(
         service="[Service]", timer="[Timer]", socket=listening(2381), answer="[Service]"
     )
     content = f"{OURS}[Service]\n{OURS}[Timer]\n{OURS}{listening(2381)}\n{OURS}[Service]\n"
-    assert exporter.units_in_use(Paths("etcd")) == hashlib.sha256(content.encode()).hexdigest()
+    assert exporter.fingerprint_units(Paths("etcd")) == hashlib.sha256(content.encode()).hexdigest()
     machine.active.remove(SOCKET)
-    assert exporter.units_in_use(Paths("etcd")) == "stopped"
+    assert exporter.fingerprint_units(Paths("etcd")) == "stopped"
     for name in (TIMER, SOCKET):
         (machine.units / name).unlink()
-    assert exporter.units_in_use(Paths("etcd")) == "stopped"
+    assert exporter.fingerprint_units(Paths("etcd")) == "stopped"
 
 
 def test_an_adoption_that_is_given_up_leaves_the_former_stack_its_exporter(machine):

@@ -96,6 +96,6 @@ def test_a_missing_automount_is_not_read_because_it_blocks(
     machine, monkeypatch, is_automount, data
 ):
     missing = Missing(str(machine / "data"), is_automount=is_automount)
-    monkeypatch.setattr(mounts, "missing", lambda *_, **__: missing)
+    monkeypatch.setattr(mounts, "find_missing", lambda *_, **__: missing)
     document = facts.collect(Paths("etcd"), missing.point)
     assert (document["missing_mount"], document["data"]) == (missing.point, data)

@@ -22,7 +22,9 @@ RUNS = PeerState(FORMED)
 
 
 def looked_at(member, state, leads):
-    return status._look(SimpleNamespace(probe=lambda _: state, is_leader=lambda _: leads), member)
+    return status._observe_member(
+        SimpleNamespace(probe=lambda _: state, is_leader=lambda _: leads), member
+    )
 
 
 def member_state(
@@ -59,12 +61,12 @@ def member_state(
 def test_member_row_shows_id_role_and_state(
     state: ObservedMember, is_own: bool, expected: str
 ) -> None:
-    assert status.row(state, is_own=is_own) == expected
+    assert status.format_row(state, is_own=is_own) == expected
 
 
 def test_unstarted_member_is_shown_without_a_name() -> None:
     member = Member(255, "", ("https://10.0.0.9:2380",), ())
-    line = status.row(looked_at(member, PeerState(NOT_RUNNING), leads=False), is_own=False)
+    line = status.format_row(looked_at(member, PeerState(NOT_RUNNING), leads=False), is_own=False)
     assert line == "  -       00000000000000ff voter   not-running at https://10.0.0.9:2380"
 
 
@@ -100,7 +102,7 @@ def test_unstarted_member_is_shown_without_a_name() -> None:
 def test_summary_shows_quorum_leader_and_missing_members(
     members: list[ObservedMember], follows: bool, expected: str
 ) -> None:
-    assert status.summary(members, follows=follows) == expected
+    assert status.describe_quorum(members, follows=follows) == expected
 
 
 def unit(active: str = "active", **changes: Any) -> UnitState:
@@ -140,8 +142,8 @@ def test_unit_line_shows_state_restarts_and_drop_ins(state: UnitState, expected:
 
 def test_unit_line_does_not_list_the_agents_own_drop_ins(machine) -> None:
     paths = machine.paths
-    pinned = unit_pin.file_of(paths, paths.unit)
-    machine.write(pinned, unit_pin.text_of(paths, paths.unit))
+    pinned = unit_pin.drop_in(paths, paths.unit)
+    machine.write(pinned, unit_pin.render(paths, paths.unit))
     own = map(str, (pinned, boot_drop_in.drop_in(paths), user_namespaces.drop_in(paths)))
     state = UnitState("active", "running", 0, True, 1, False, (*own, "/a"), "", False)
     assert describe.unit(paths, state).partition("; changed by ")[2] == "/a"
@@ -162,7 +164,7 @@ def test_status_suggests_the_next_step(
     stage: str, state: UnitState, has_crashed: bool, expected: str
 ) -> None:
     instance: Any = SimpleNamespace(paths=SimpleNamespace(unit="etcd.service"))
-    result = describe.to_do(instance, stage, state, has_crashed=has_crashed)
+    result = describe.next_step(instance, stage, state, has_crashed=has_crashed)
     assert expected in result
     assert bool(result) == bool(expected)
 

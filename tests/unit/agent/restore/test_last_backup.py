@@ -33,7 +33,9 @@ def back_up(member, monkeypatch):
     paths.backup_settings.unlink()
     databases.write_member(Instance.load(paths).real / "member")
     monkeypatch.setattr(last_backup, "EtcdClient", lambda *_: member)
-    monkeypatch.setattr(former_cluster, "running", lambda *_: [Member(2, "etcd-2", ("p",), ("c",))])
+    monkeypatch.setattr(
+        former_cluster, "find_running_members", lambda *_: [Member(2, "etcd-2", ("p",), ("c",))]
+    )
     monkeypatch.setattr("time.sleep", lambda seconds: setattr(member, "now", member.now + seconds))
 
     def run(seed="etcd-1"):

@@ -18,7 +18,7 @@ from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.members import Member
 from etcd_component.shared.io import output
 from etcd_component.shared.io.output import Refusal
-from etcd_component.shared.restore.restoring import first_revision, over_quota
+from etcd_component.shared.restore.restoring import find_quota_problem, first_revision
 from tests.unit.agent.fake_cluster import PEERS
 from tests.unit.agent.fake_machine import machine
 from tests.unit.agent.fake_programs import programs
@@ -71,8 +71,8 @@ def test_the_highest_counter_is_that_of_any_member_or_kept_copy(instance):
 
 
 def test_a_database_must_leave_room_below_the_quota():
-    assert over_quota("it", 15 * MIB, 16 * MIB) is None
-    assert "set etcd_quota: 20MiB" in over_quota("it", 15 * MIB + 1, 16 * MIB).fix
+    assert find_quota_problem("it", 15 * MIB, 16 * MIB) is None
+    assert "set etcd_quota: 20MiB" in find_quota_problem("it", 15 * MIB + 1, 16 * MIB).fix
 
 
 @pytest.mark.parametrize(
@@ -191,7 +191,7 @@ def test_a_program_with_arguments_is_told_the_quota_in_its_own_words(node):
     with pytest.raises(Refusal) as refused:
         node.run(f"{FROM_FILE} --quota {MIB}", SECRETS)
     output.use_terms("arguments")
-    assert "quota=" in output.rendered(str(refused.value))
+    assert "quota=" in output.render_for_reader(str(refused.value))
 
 
 @pytest.mark.parametrize("step", ["snapshot status", "verification", "--bump-revision", "passwd"])
@@ -218,7 +218,7 @@ def test_data_without_root_is_prepared_without_a_login(node, etcd):
 def test_a_backup_keeps_an_interim_user_only_for_an_open_rotation(node, etcd, monkeypatch, held):
     node.run("hold", json.dumps({"users": [held], "roles": [], "serials": []}))
     monkeypatch.setattr(prepare.logins.accounts, "users", lambda _: ["pg", "pg+interim-1"])
-    monkeypatch.setattr(prepare.root, "session", session := MagicMock())
+    monkeypatch.setattr(prepare.root, "open_session", session := MagicMock())
     node.run(FROM_FILE, SECRETS)
     calls = [each.args[:2] for each in session().__enter__().settle.call_args_list]
     assert calls == [("auth/user/delete", {"name": "pg+interim-1"})] * (held != "pg")

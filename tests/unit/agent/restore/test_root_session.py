@@ -15,8 +15,8 @@ from tests.unit.agent.fake_etcd import ROOT
 @pytest.fixture
 def session(etcd, monkeypatch):
     """A session that is not opened yet. The fake etcd-1 answers for the temporary etcd."""
-    monkeypatch.setattr(root, "serving", lambda *_: nullcontext(Mock(port=2379)))
-    return root.session(etcd.instance, etcd.data, Credentials(ROOT), Waits(start=5))
+    monkeypatch.setattr(root, "serve", lambda *_: nullcontext(Mock(port=2379)))
+    return root.open_session(etcd.instance, etcd.data, Credentials(ROOT), Waits(start=5))
 
 
 def test_the_session_begins_once_root_has_logged_in(etcd, session):

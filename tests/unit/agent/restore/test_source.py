@@ -19,10 +19,10 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import CatalogOptions
 from etcd_component.agent.system.waits import Waits
 from etcd_component.shared.backups.backup_names import BackupName, StoredBackup, stack_of
-from etcd_component.shared.backups.manifest import Manifest, verification
+from etcd_component.shared.backups.manifest import Manifest, render_verification
 from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.io.output import Refusal
-from etcd_component.shared.restore.sources import Entry, unreadable
+from etcd_component.shared.restore.sources import Entry, explain_unreadable
 from tests.unit.agent.fake_machine import Machine, machine
 from tests.unit.agent.memory_store import MemoryStore
 from tests.unit.helpers.codes import refuses
@@ -131,7 +131,7 @@ def test_preview_describes_the_backup_to_restore(stores, capsys):
         NAME, "target far (a bucket)", 7, NOW, size=9, version="3.6.14", recipients=["age1own"]
     )
     assert search(capsys)[0] == [expected]
-    stores["far"].contents[f"{NAME}.tested.json"] = verification("etcd-1", 1204).encode()
+    stores["far"].contents[f"{NAME}.tested.json"] = render_verification("etcd-1", 1204).encode()
     assert search(capsys)[0] == [replace(expected, keys=1204)]
     stores["far"].contents[f"{NAME}.tested.json"] = b"{}"
     assert search(capsys)[0] == [expected]
@@ -157,7 +157,7 @@ def test_a_node_reports_the_data_that_it_has_kept(tmp_path, capsys):
 def test_backup_is_unreadable_for_an_older_minor_version(
     backup_version: str, version: str, is_readable: bool
 ) -> None:
-    assert (unreadable("a backup", backup_version, version) == "") is is_readable
+    assert (explain_unreadable("a backup", backup_version, version) == "") is is_readable
 
 
 def test_missing_backup_error_names_the_targets(
@@ -190,9 +190,9 @@ def test_encrypted_backup_requires_its_key(stores: dict[str, MemoryStore], tmp_p
     copied = tmp_path / "copied.db"
     copied.write_bytes(b"age-encryption.org/v1")
     with refuses("backup-key-missing"):
-        source.uploaded(copied, SECRETS, tmp_path)
+        source.load_upload(copied, SECRETS, tmp_path)
     copied.write_bytes(b"a snapshot")
-    assert source.uploaded(copied, SECRETS, tmp_path).file == copied
+    assert source.load_upload(copied, SECRETS, tmp_path).file == copied
 
 
 # ---- progress of a restore

@@ -76,7 +76,7 @@ def edits(joined, database, monkeypatch):
         members=[{"id": n, "name": f"etcd-{n}", "peerURLs": ["a"]} for n in (1, 2)],
     )
     session = MagicMock()
-    monkeypatch.setattr(root, "session", lambda *_: contextlib.nullcontext(session))
+    monkeypatch.setattr(root, "open_session", lambda *_: contextlib.nullcontext(session))
     return session.call
 
 
@@ -184,11 +184,11 @@ def test_a_scope_stays_that_the_source_lacks(joined, edits):
 def test_data_whose_keys_cannot_be_read_is_not_restorable(system):
     system.write(system.data / "restore-1/member/snap/db", "damaged")
     with pytest.raises(NotRestorable):
-        patroni.note_old_keys(system.data / "restore-1")
+        patroni.save_old_keys(system.data / "restore-1")
 
 
 def test_only_a_repeated_switch_scans_the_restored_data(joined, edits, database, monkeypatch):
-    patroni.note_old_keys(joined.data / "restore-1")
+    patroni.save_old_keys(joined.data / "restore-1")
     assert (joined.data / "restore-1/old-keys.json").stat().st_mode & 0o777 == 0o600
     scan = MagicMock(wraps=patroni_keys.read)
     monkeypatch.setattr(patroni_keys, "read", scan)

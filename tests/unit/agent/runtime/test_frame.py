@@ -86,7 +86,7 @@ def test_read_only_command_takes_no_lock_and_adds_nothing_to_its_output(start, e
 def step(start, machine, monkeypatch):
     """Runs a command that raises an error, or none. Returns the refusal that the node has then."""
     machine.paths.last_refusal.parent.mkdir(exist_ok=True)
-    monkeypatch.setattr(frame, "_with_cause", lambda *_: "")
+    monkeypatch.setattr(frame, "_explain_failure", lambda *_: "")
 
     def run(line, error=None):
         monkeypatch.setattr(frame.Subcommand, "load", lambda _: Mock(side_effect=error))

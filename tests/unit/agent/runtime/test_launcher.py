@@ -39,7 +39,7 @@ def program(tmp_path, monkeypatch):
     monkeypatch.setattr(paths, "SEARCH_PATH", f"{tmp_path}/empty:{tmp_path}")
     with zipfile.ZipFile(packed := io.BytesIO(), "w") as archive:
         archive.writestr("__main__.py", ECHO)
-    content = install_program.installed(packed.getvalue(), f"{tmp_path}/python3.12")
+    content = install_program.build_content(packed.getvalue(), f"{tmp_path}/python3.12")
     return executable(tmp_path / "etcd-node", content)
 
 
@@ -71,8 +71,8 @@ def test_program_without_any_python_says_what_to_install(program):
 @pytest.mark.parametrize("loss", LOSSES)
 def test_lost_python_of_an_earlier_release_is_named(program, tmp_path, loss):
     LOSSES[loss](python := tmp_path / "python3.12")
-    assert launcher.lost_python(program) == ""
+    assert launcher.find_broken_python(program) == ""
     program.write_text(f"#!{python} -ISXutf8\nPK")
-    assert launcher.lost_python(program) == str(python)
+    assert launcher.find_broken_python(program) == str(python)
     program.write_text(f"#!{sys.executable} -ISXutf8\nPK")
-    assert launcher.lost_python(program) == ""
+    assert launcher.find_broken_python(program) == ""

@@ -74,7 +74,7 @@ def test_a_mistake_is_one_refusal(line, message, capsys):
 def test_help_explains_the_options_without_root(program, word, capsys, monkeypatch):
     monkeypatch.setattr("os.geteuid", lambda: 1000)
     with pytest.raises(SystemExit, match="0"):
-        frame._read(program, [word, "--help"])
+        frame._parse_command_line(program, [word, "--help"])
     text = " ".join(capsys.readouterr().out.split())
     assert f"{program.name} {word}" in text
     assert "--owner TEXT the ID of the stack" in text

@@ -10,7 +10,7 @@ from etcd_component.agent.runtime import claim_file, preferred_leaders
 @pytest.mark.usefixtures("machine")
 def test_an_adopting_stack_does_not_inherit_them(tmp_path, monkeypatch):
     paths, claim = SimpleNamespace(preferred_leaders=tmp_path / "file"), SimpleNamespace(owner="a")
-    monkeypatch.setattr(claim_file, "held", lambda _: claim)
+    monkeypatch.setattr(claim_file, "read_holder", lambda _: claim)
     assert preferred_leaders.read(paths) == ()
     preferred_leaders.write(paths, ["etcd-2", "etcd-3"])
     assert preferred_leaders.read(paths) == ("etcd-2", "etcd-3")

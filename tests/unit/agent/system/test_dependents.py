@@ -23,7 +23,7 @@ def test_dependents_are_followed_through_targets_and_circles(machine):
         "db.target": r'ConsistsOf="pg@a\\x2db.service"',
         r"pg@a\x2db.service": f"ActiveState=active\nBoundBy=db.target vip.service {ETCD}",
     }
-    (found,) = dependents.of(ETCD)
+    (found,) = dependents.find(ETCD)
     assert (found.name, found.runs) == ("db.target", True)
     assert found.affected == (r"pg@a\x2db.service", "vip.service")
 
@@ -37,7 +37,7 @@ def test_the_fix_names_each_file_and_the_name_that_it_uses(machine):
         ETCD: f"Names={ETCD} etcd2.service\nPropagatesStopTo=patroni.service\nDropInPaths={own}",
         "patroni.service": f"Names=patroni.service\nFragmentPath={unit}\nDropInPaths={drop_in}",
     }
-    assert dependents.of(ETCD)[0].edit.split("; ") == [
+    assert dependents.find(ETCD)[0].edit.split("; ") == [
         f"delete etcd2.service from StopPropagatedFrom= in {drop_in}",
         f"delete patroni.service from PropagatesStopTo= in {own}",
     ]

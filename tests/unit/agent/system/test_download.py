@@ -160,7 +160,7 @@ def test_proxy_settings_are_ignored(
 def test_nothing_is_read_after_the_end_of_the_answer(get: Get, monkeypatch) -> None:
     pieces = [b"content", b"", AssertionError("it reads on")]
     response = SimpleNamespace(read1=Mock(side_effect=pieces), length=None)
-    monkeypatch.setattr(mirror, "opened", lambda *_: contextlib.nullcontext(response))
+    monkeypatch.setattr(mirror, "open_url", lambda *_: contextlib.nullcontext(response))
     assert get() == b"content"
 
 
@@ -339,10 +339,10 @@ def test_interrupted_first_bytes_are_not_taken_for_a_short_file(server: Mirror) 
         answer.send(CONTENT[:1])
 
     address = Address.parse(server.url)
-    assert mirror.first_bytes(address, len(CONTENT) + 1, NEVER) == CONTENT
+    assert mirror.fetch_first_bytes(address, len(CONTENT) + 1, NEVER) == CONTENT
     server.answer = short
     with pytest.raises(DownloadFailed, match="the transfer was interrupted"):
-        mirror.first_bytes(address, 2, NEVER)
+        mirror.fetch_first_bytes(address, 2, NEVER)
 
 
 @pytest.mark.parametrize("sent", [None, 0, 1000])

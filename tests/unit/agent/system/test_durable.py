@@ -164,7 +164,7 @@ def test_tree_is_flushed_without_following_links(tmp_path: Path, operations: lis
 
 
 def test_upload_is_flushed_with_its_directory(tmp_path: Path, operations: list[str]) -> None:
-    files.keep_upload(new_release(tmp_path) / "bin/etcd")
+    files.flush_upload(new_release(tmp_path) / "bin/etcd")
     assert operations == ["sync new/bin/etcd", "sync new/bin", "sync new"]
 
 
@@ -225,7 +225,7 @@ def test_temporary_file_of_a_power_cut_is_no_drift_and_is_uninstalled(machine: M
     with pytest.MonkeyPatch.context() as patch:
         cut_power_at_rename(patch, 1)
         with pytest.raises(PowerCut):
-            drift.note_as_put(machine.paths, "config", [machine.paths.settings])
+            drift.record_checksums(machine.paths, "config", [machine.paths.settings])
     machine.paths.settings.write_text("changed by the next run")
     assert drift.changed_files(machine.paths) == []
     own_files.remove_configuration(machine.paths)

@@ -64,8 +64,8 @@ def test_mount_of_path_is_deepest_and_most_recent_mount(proc: Path) -> None:
     result = host.mount_of(Path("/database"))
     assert result is not None
     assert result.point == "/"
-    assert host.mounts_below(Path("/data disk")) == "/data disk/etcd"
-    assert host.mounts_below(Path("/data")) == ""
+    assert host.first_mount_below(Path("/data disk")) == "/data disk/etcd"
+    assert host.first_mount_below(Path("/data")) == ""
 
 
 @needs_proc

@@ -83,9 +83,9 @@ def test_byte_code_is_used_only_by_the_python_that_made_it(run, magic, used):
 
 
 def test_module_is_compiled_once_for_each_source():
-    code = importer.compiled("one.py", b"value = 1")
-    assert importer.compiled("one.py", b"value = 1") is code
-    assert importer.compiled("one.py", b"value = 2") != code
+    code = importer.compile_module("one.py", b"value = 1")
+    assert importer.compile_module("one.py", b"value = 1") is code
+    assert importer.compile_module("one.py", b"value = 2") != code
 
 
 def test_module_runs_once_and_keeps_other_threads_out_meanwhile(monkeypatch):

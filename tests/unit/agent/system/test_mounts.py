@@ -110,16 +110,16 @@ def refused():
 )
 def test_a_disk_is_missing_until_it_is_mounted(tmp_path, table, listed, point):
     declare(listed)
-    assert mounts.missing_for_data(tmp_path / "data").point == str(tmp_path / point)
+    assert mounts.find_missing_for_data(tmp_path / "data").point == str(tmp_path / point)
     table.append(mount(tmp_path / point))
-    assert mounts.missing_for_data(tmp_path / "data") is None
+    assert mounts.find_missing_for_data(tmp_path / "data") is None
 
 
 def test_comments_other_disks_and_circular_links_do_not_count(tmp_path):
     declare("link", source="#/dev/vdb")
     declare("a")
     (tmp_path / "loop").symlink_to("loop")
-    assert mounts.missing(tmp_path / "data", tmp_path / "loop") is None
+    assert mounts.find_missing(tmp_path / "data", tmp_path / "loop") is None
 
 
 def test_a_bind_mount_needs_the_disk_of_its_source_and_must_show_it(tmp_path, table):
@@ -128,31 +128,33 @@ def test_a_bind_mount_needs_the_disk_of_its_source_and_must_show_it(tmp_path, ta
     declare("link", tmp_path / "big/part", "bind")
     declare("big")
     table.append(mount(tmp_path / "a disk"))
-    assert mounts.missing(tmp_path / "data").point == str(tmp_path / "big")
+    assert mounts.find_missing(tmp_path / "data").point == str(tmp_path / "big")
     table.append(mount(tmp_path / "big"))
-    assert "run `umount " in str(mounts.missing(tmp_path / "data"))
+    assert "run `umount " in str(mounts.find_missing(tmp_path / "data"))
 
 
 def test_a_mount_of_the_sandbox_is_not_the_disk(tmp_path, table, monkeypatch):
     declare("backups")
     views = {"1": table, "self": [*table, mount(tmp_path / "backups")]}
     monkeypatch.setattr(host, "mounts", lambda process="self": views[process])
-    assert mounts.missing(tmp_path / "backups")
+    assert mounts.find_missing(tmp_path / "backups")
 
 
 def test_an_automount_is_tried(tmp_path, table, monkeypatch):
     declare("link")
     table.append(mount(tmp_path / "a disk", "autofs"))
-    assert mounts.missing(tmp_path / "data").is_automount
+    assert mounts.find_missing(tmp_path / "data").is_automount
     monkeypatch.setattr(process, "run", lambda *_, **__: table.append(mount(tmp_path / "a disk")))
-    assert mounts.missing(tmp_path / "data") is None
+    assert mounts.find_missing(tmp_path / "data") is None
 
 
 def test_the_advice_does_not_hide_data(tmp_path, machine):
     declare("link")
-    assert "not mounted; run `mkdir -p " in str(mounts.missing_for_data(tmp_path / "data"))
+    assert "not mounted; run `mkdir -p " in str(mounts.find_missing_for_data(tmp_path / "data"))
     machine.write(tmp_path / "a disk/etcd/member/wal/0.wal", "")
-    assert f"move {tmp_path}/data/member out" in str(mounts.missing_for_data(tmp_path / "data"))
+    assert f"move {tmp_path}/data/member out" in str(
+        mounts.find_missing_for_data(tmp_path / "data")
+    )
 
 
 @pytest.mark.parametrize(
@@ -212,7 +214,7 @@ def test_no_path_beside_the_frame_uses_the_disk_below(instance, execute, monkeyp
     ):
         with refused():
             attempt()
-    monkeypatch.setattr(schedule, "_problem", lambda _: "")
+    monkeypatch.setattr(schedule, "_directory_problem", lambda _: "")
     monkeypatch.setattr(data_owner.privileges, "run_as", lambda *_: pytest.fail("it is written"))
     data_owner.write(instance)
     list(schedule._prepare_directories(SimpleNamespace(directories={"a": instance.real})))
@@ -231,16 +233,18 @@ def test_the_start_waits_for_the_disk(instance, table, tmp_path, monkeypatch, ca
     declare("link")
     monkeypatch.setattr(start.time, "sleep", lambda _: table.append(mount(tmp_path / "a disk")))
     start.stamp(run_of("stamp"))
-    assert mounts.missing(instance.data) is None
+    assert mounts.find_missing(instance.data) is None
     assert "etcd is not started yet" in capsys.readouterr().out
 
 
 def test_the_facts_and_the_preflight_name_the_disk(machine):
     declare("link")
     data = machine.root / "data"
-    missing = mounts.missing(data)
+    missing = mounts.find_missing(data)
     assert facts_in(json.dumps(facts.collect(machine.paths, str(data)))).missing_disk == missing
-    (finding,) = disk.mounted(Subject.of(PreflightOptions(name="etcd-1", data=str(data))))
+    (finding,) = disk.required_mounts(
+        Subject.from_options(PreflightOptions(name="etcd-1", data=str(data)))
+    )
     assert finding.problem == missing.problem
     machine.configure()
     assert crash.observe(Instance.load(machine.paths), machine.unit).kind == crash.MACHINE
@@ -266,15 +270,17 @@ def test_a_restore_with_a_mounted_wal_is_refused_before_any_member_stops(
 
 
 def test_a_bind_mount_into_the_data_is_seen_through(instance, table, tmp_path, monkeypatch):
-    other = Subject.of(PreflightOptions(cluster="b", name="b-1", data=str(tmp_path / "bound")))
+    other = Subject.from_options(
+        PreflightOptions(cluster="b", name="b-1", data=str(tmp_path / "bound"))
+    )
     assert not list(ownership.other_claims(other))
     table.append(mount(tmp_path / "bound", device="8:1", root=instance.real / "sub"))
     (finding,) = ownership.other_claims(other)
     assert "holds the data of etcd-1" in finding.problem
     monkeypatch.setattr(schedule.backup_directory, "UNUSABLE", {})
-    assert "the data directory of etcd-1" in schedule._problem(other.data)
+    assert "the data directory of etcd-1" in schedule._directory_problem(other.data)
     place = run_of("preflight", MONITOR, data=str(other.data)).options
-    (finding,) = monitor_preflight._data(place, other.real, ours=False)
+    (finding,) = monitor_preflight._data_findings(place, other.real, ours=False)
     assert "overlaps with the data of etcd-1" in finding.problem
 
 
@@ -292,7 +298,7 @@ def test_facts_report_data_under_a_mount(instance, monkeypatch):
 
 def test_monitor_says_that_data_on_a_missing_disk_remains(tmp_path, monkeypatch):
     declare(r"a\040disk")
-    monkeypatch.setattr(monitor_uninstall, "recorded", lambda _: str(tmp_path / "data"))
+    monkeypatch.setattr(monitor_uninstall, "read_value", lambda _: str(tmp_path / "data"))
     assert "a disk is not mounted" in monitor_uninstall._remove_data(remove=False)
 
 

@@ -45,5 +45,5 @@ def test_a_scratch_etcd_gets_the_standard_path(monkeypatch, tmp_path):
     start = Mock()
     monkeypatch.setattr(scratch_etcd.subprocess, "Popen", start)
     monkeypatch.setattr(scratch_etcd, "user", lambda _: SimpleNamespace(uid=1, gid=1, groups=()))
-    with scratch_etcd.serving(tmp_path / "etcd", tmp_path / "data", "etcd-1", tmp_path):
+    with scratch_etcd.serve(tmp_path / "etcd", tmp_path / "data", "etcd-1", tmp_path):
         assert start.call_args.kwargs["env"] == {"PATH": SEARCH_PATH}

@@ -53,7 +53,7 @@ def test_probe_gives_up_on_a_slow_name_server_and_a_step_waits(tmp_path, monkeyp
 
 
 def test_only_member_reports_its_name_server(machine, monkeypatch, no_links):
-    monkeypatch.setattr(network, "links_to", no_links.links_to)
+    monkeypatch.setattr(network, "probe_links", no_links.probe_links)
     urls = "https://m1.test:2380", "https://m1.test:2379"
     seen = network.observe(ProbeTarget(machine.paths, "etcd-1", machine.root, *urls, ()))
     (cause,) = causes_in({"etcd-1": seen})

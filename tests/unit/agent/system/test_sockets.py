@@ -38,4 +38,4 @@ def test_an_error_of_the_kernel_is_neither_a_reset_nor_an_empty_list(answer):
         sockets.reset(END)
     answer(errno.EOPNOTSUPP)
     with pytest.raises(OSError, match="not supported"):
-        sockets.established(local_port=2379)
+        sockets.list_established(local_port=2379)

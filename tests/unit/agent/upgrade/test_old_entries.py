@@ -6,12 +6,12 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_component.agent.etcd.wal import read_from
+from etcd_component.agent.etcd.wal import first_replayed_file
 from etcd_component.agent.member.installation import software
 from etcd_component.agent.upgrade import old_entries
 from etcd_component.agent.upgrade.old_entries import (
     log_has_old_entries,
-    must_be_left_behind,
+    needs_raft_snapshot,
     newest_raft_snapshot,
 )
 from tests.unit.agent.fake_cluster import VERSION
@@ -40,7 +40,7 @@ OLD = b"junk\n\0/0/members/8211f1d0f64f3269/attributes\0"
 def test_wal_is_read_from_segment_of_newest_snapshot(
     first_entries: list[int], covered: int, expected: int
 ) -> None:
-    assert read_from(first_entries, covered) == expected
+    assert first_replayed_file(first_entries, covered) == expected
 
 
 def write_segment(member: Path, number: int, first: int, content: bytes) -> None:
@@ -128,7 +128,7 @@ def test_only_upgrade_to_3_7_requires_wal_without_old_entries(
     monkeypatch.setattr(
         "etcd_component.agent.upgrade.old_entries.log_has_old_entries", lambda _: True
     )
-    assert must_be_left_behind(instance(), current, version) is expected
+    assert needs_raft_snapshot(instance(), current, version) is expected
 
 
 # ---- the rollout

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from etcd_component.agent.decide.snapshot import LeaderSeen, is_due, outdated
+from etcd_component.agent.decide.snapshot import LeaderSeen, is_due, list_outdated
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.snapshot_file import receive
 from etcd_component.agent.runtime import markers
@@ -63,8 +63,8 @@ def test_unreadable_leader_record_is_ignored(text: str) -> None:
 
 
 def test_newest_three_snapshots_are_kept() -> None:
-    assert outdated([(1, "a"), (4, "d"), (2, "b"), (3, "c"), (5, "e")]) == ["b", "a"]
-    assert outdated([(1, "a"), (2, "b"), (3, "c")]) == []
+    assert list_outdated([(1, "a"), (4, "d"), (2, "b"), (3, "c"), (5, "e")]) == ["b", "a"]
+    assert list_outdated([(1, "a"), (2, "b"), (3, "c")]) == []
 
 
 # ---- the file

@@ -472,7 +472,7 @@ def test_cancelling_a_finished_downgrade_is_no_error(machine: Machine) -> None:
 
     def call_off(refused: EtcdError) -> None:
         fake: Any = FakeSession(CLIENT, error=refused, client=machine.client)
-        downgrade.call_off(machine.instance, fake)
+        downgrade.cancel(machine.instance, fake)
 
     call_off(NoDowngrade("no inflight downgrade"))
     with pytest.raises(Refusal, match="cancelling the downgrade failed: something"):
@@ -484,7 +484,7 @@ def test_unknown_downgrade_state_is_an_error(machine: Machine) -> None:
     del machine.client.texts[ENABLED]
     fake: Any = FakeSession(CLIENT, client=machine.client)
     with pytest.raises(Refusal, match="does not report whether a downgrade is in progress"):
-        downgrade.call_off(machine.instance, fake)
+        downgrade.cancel(machine.instance, fake)
     with refuses("cluster-version-unchanged"):
         downgrade.await_cluster_minor(machine.run(), machine.instance, machine.fake, "3.6", "all")
 
@@ -535,7 +535,7 @@ def test_downgrade_and_upgrade_in_progress_take_no_snapshot(machine: Machine) ->
         VersionChange("etcd-1", "3.7.3", "3.6.16"),
         VersionChange("etcd-1", "3.6.16", "3.7.3", survey),
     ):
-        snapshot.before_upgrade(machine.run(), machine.instance, change)
+        snapshot.take_if_leader(machine.run(), machine.instance, change)
 
 
 @pytest.mark.parametrize("cluster", ["", "3.5.0"])

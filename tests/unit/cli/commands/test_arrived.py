@@ -146,4 +146,4 @@ def test_a_half_created_or_half_restored_cluster_is_refused(monkeypatch, half_do
     cluster = DesiredCluster("dcs", (), "", "", "", (), **half_done)
     monkeypatch.setattr(arrived.desired, "read", lambda *_: (cluster,))
     with pytest.raises(ReportedError, match="dcs is half done"):
-        arrived._cluster(SimpleNamespace(name="prod", exported={"deployment": {}}), None)
+        arrived._select_cluster(SimpleNamespace(name="prod", exported={"deployment": {}}), None)

@@ -19,7 +19,7 @@ from etcd_component.inventory import Configuration
 from etcd_component.model import AgeKey, Backup, BackupTarget
 from etcd_component.model.errors import ReportedError
 from etcd_component.shared.backups.backup_names import BackupName, StoredBackup, stack_of
-from etcd_component.shared.backups.manifest import Manifest, verification
+from etcd_component.shared.backups.manifest import Manifest, render_verification
 from etcd_component.shared.io.output import AskAnother
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
@@ -82,7 +82,7 @@ class FakeTargets:
             return 0, f"{BANNER}{json.dumps({'files': self.node_files})}\n", ""
         if "backup-verify" in line:
             self.received = stdin.rest.read()
-            note = verification("etcd-1", 5)
+            note = render_verification("etcd-1", 5)
             waiting = "waiting for another etcd-node, which takes a backup\n"
             return 0, f"{BANNER}{waiting}{note}{note.strip()} [etcd-node backup-verify done]\n", ""
         return 0, f"{ssh_client}: etcd-x is stored in local [etcd-node backup done]\n", ""

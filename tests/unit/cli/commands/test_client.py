@@ -36,7 +36,9 @@ def stack(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
         for client in clients:
             by_cluster.setdefault(client.cluster, {})[client.user] = client.output
         outputs = json.loads(json.dumps({"clients": by_cluster}))
-        monkeypatch.setattr("etcd_component.cli.commands.outputs.of_stack", lambda stack: outputs)
+        monkeypatch.setattr(
+            "etcd_component.cli.commands.outputs.read_revealed", lambda stack: outputs
+        )
 
     return offer
 

@@ -8,7 +8,7 @@ from etcd_component.cli.commands import preflight, relogin
 from etcd_component.model import Delivery, Login, Node, resource_types, stored_servers
 from etcd_component.ssh import client
 from etcd_component.state.records.stack import StackRecord
-from etcd_component.state.values import as_secret, revealed
+from etcd_component.state.values import as_secret, reveal
 
 A, B = (
     Node(name, Login(name, 22, "root", host_key="pinned")) for name in ("a.invalid", "b.invalid")
@@ -33,7 +33,7 @@ def test_preflight_names_a_server_that_is_not_ready_and_passes(monkeypatch, caps
 
 
 def test_relogin_records_only_logins_that_can_be_used(monkeypatch):
-    outputs = {"deliveries": as_secret(stored_servers.encoded({"pg": Delivery((A, B))}))}
+    outputs = {"deliveries": as_secret(stored_servers.encode({"pg": Delivery((A, B))}))}
     record = {"type": resource_types.SERVERS, "urn": "::etcd-servers", "outputs": outputs}
     stack = mock.Mock(exported={"deployment": {"resources": [record]}}, previous=StackRecord())
     changed = replace(A, login=replace(A.login, user="dba", sudo=True))
@@ -43,4 +43,4 @@ def test_relogin_records_only_logins_that_can_be_used(monkeypatch):
     monkeypatch.setattr(relogin.backend, "import_state", imported := mock.Mock())
     relogin.run("prod")
     imported.assert_called_once()
-    assert stored_servers.decoded(revealed(outputs["deliveries"]))["pg"].servers == (changed, B)
+    assert stored_servers.decode(reveal(outputs["deliveries"]))["pg"].servers == (changed, B)

@@ -44,7 +44,7 @@ class Desk:
         self.has_person = True
         self.offered, self.preflight = mock.Mock(return_value=KEY), mock.Mock(return_value=0)
         settings = LoginSettings(home=home)
-        logins = [settings.as_given({"host": f"{name}.invalid"}) for name in "ab"]
+        logins = [settings.declared_login({"host": f"{name}.invalid"}) for name in "ab"]
         (home / "pulumi").touch(0o755)
         patch.chdir(home)
         patch.setenv("HOME", str(home))
@@ -53,7 +53,7 @@ class Desk:
         patch.setattr("getpass.getpass", self._answer)
         patch.setattr(dialog, "has_person", lambda: self.has_person)
         patch.setattr(environment, "install", lambda: None)
-        patch.setattr(backend, "summaries", self._list)
+        patch.setattr(backend, "list_stacks", self._list)
         patch.setattr(backend, "select_stack", self._select)
         patch.setattr(backend, "check_passphrase", self._check)
         patch.setattr(Stack, "declared_logins", lambda _: (settings, logins, []))
@@ -325,7 +325,7 @@ def test_an_installation_is_repeated_until_it_succeeds_and_after_an_edit(tmp_pat
     for name in ("venv/bin/python", "venv/bin/pip", "requirements.txt"):
         Path(name).touch()
     results = [subprocess.CompletedProcess([], status, "", "no index") for status in (1, 0, 0)]
-    monkeypatch.setattr(virtualenv, "has", lambda *_: True)
+    monkeypatch.setattr(virtualenv, "has_packages", lambda *_: True)
     monkeypatch.setattr(installation, "installer", lambda: "pip")
     monkeypatch.setattr(subprocess, "run", lambda *_, **__: results.pop(0))
     with pytest.raises(ReportedError, match="no index"):
@@ -497,7 +497,7 @@ def test_a_typed_program_is_checked_with_its_transport(desk):
 
 def test_a_server_of_a_client_gets_its_key_recorded_but_fails_nothing(desk, monkeypatch, capsys):
     settings = LoginSettings(home=desk.home)
-    member, *servers = (settings.as_given({"host": f"{name}.invalid"}) for name in "abc")
+    member, *servers = (settings.declared_login({"host": f"{name}.invalid"}) for name in "abc")
     monkeypatch.setattr(Stack, "declared_logins", lambda _: (settings, [member], servers))
     desk.offered.side_effect = [KEY, InspectionError("no answer"), OTHER]
     assert desk.init(*UNTIL_KEYS, "y", "y") == 0

@@ -216,7 +216,9 @@ def command(monkeypatch, tmp_path, capsys):
     monkeypatch.chdir(tmp_path)
     for name in ("ETCD_SITE", "SSH_AUTH_SOCK"):
         monkeypatch.delenv(name, raising=False)
-    monkeypatch.setattr(LoginSettings, "login", lambda own, host: own.as_given({"host": host}))
+    monkeypatch.setattr(
+        LoginSettings, "login", lambda own, host: own.declared_login({"host": host})
+    )
     monkeypatch.setattr(getpass, "getpass", lambda _: "typed")
     (tmp_path / "password").write_text("from a file\n")
     (tmp_path / "empty").touch()

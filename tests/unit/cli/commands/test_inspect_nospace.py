@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.agent.adopt import api
-from etcd_component.plan.adoption.wanted_member import wanted
-from etcd_component.preview.changes.adoption import former_stack
+from etcd_component.plan.adoption.wanted_member import from_instance
+from etcd_component.preview.changes.adoption import describe_takeover
 from etcd_component.shared.adoption.adoption import mismatches, obstacles
 from etcd_component.shared.adoption.found import OURS, Access, InspectionRequest, Installed
 from etcd_component.shared.values.sizes import MIB
@@ -34,12 +34,12 @@ def test_the_printed_quota_has_room_for_the_largest_database(largest, quota):
     text, cluster = adopting(lambda seq: full(seq, largest if seq == 2 else 50))
     assert cluster.settings.quota_bytes == quota * MIB
     assert "the adoption brings writes back" in text
-    assert "NOSPACE is disarmed" in " ".join(former_stack(cluster, {"etcd-1": full()}))
+    assert "NOSPACE is disarmed" in " ".join(describe_takeover(cluster, {"etcd-1": full()}))
 
 
 def test_a_quota_that_would_keep_the_alarm_is_refused():
     cluster = declared(etcd_quota="105MiB")
-    wish = wanted(cluster, cluster.instances[0])
+    wish = from_instance(cluster, cluster.instances[0])
     assert [each.fix for each in mismatches(full(), wish)] == ["set etcd_quota: 127MiB or more"]
     assert mismatches(replace(full(), alarms=()), wish) == []
 
@@ -49,6 +49,6 @@ def test_the_alarm_hides_no_other_fault(etcd, fault):
     etcd.health, usual = {"reason": "ALARM NOSPACE"}, etcd.get_json
     rest = {"health": "false" if fault else "true", "reason": fault}
     etcd.get_json = lambda path, seconds: rest if "exclude=" in path else usual(path, seconds)
-    problems = [each.problem for each in obstacles(api.ask(full(), InspectionRequest()))]
+    problems = [each.problem for each in obstacles(api.query(full(), InspectionRequest()))]
     unhealthy = [each for each in problems if "unhealthy" in each]
     assert [fault in each for each in unhealthy] == ([True] if fault else [])

@@ -49,7 +49,7 @@ def run(
 
     def etcdctl(stack_outputs: dict[str, Any], *arguments: str) -> tuple[int, str, str]:
         monkeypatch.setattr(
-            "etcd_component.cli.commands.outputs.of_stack", lambda stack: stack_outputs
+            "etcd_component.cli.commands.outputs.read_revealed", lambda stack: stack_outputs
         )
         monkeypatch.setattr("sys.argv", ["etcd_component", "etcdctl", *arguments, "prod"])
         status = command_line.main()

@@ -323,8 +323,8 @@ def test_a_node_that_takes_no_upload_has_not_passed(stack, capsys):
     ],
 )
 def test_the_result_that_the_agent_prints_is_shown(stack, monkeypatch, capsys, findings, expected):
-    monkeypatch.setattr(on_node, "_facts", lambda _: "amd64")
-    monkeypatch.setattr(on_node.ownership, "running_etcd", lambda _: ())
+    monkeypatch.setattr(on_node, "_describe_machine", lambda _: "amd64")
+    monkeypatch.setattr(on_node.ownership, "advise_on_running_etcd", lambda _: ())
     with suppress(Refusal):
         on_node.conclude(Mock(), findings, with_json=True)
     stack.answer("10.0.0.1", capsys.readouterr().out + PROOF, status=len(findings))

@@ -6,13 +6,13 @@ from typing import Any
 
 import pytest
 
-from etcd_component.cli.commands.relogin import logins_in
+from etcd_component.cli.commands.relogin import declared_login_lookup
 from etcd_component.inventory import Configuration
 from etcd_component.model import User
 from etcd_component.state import editing, last_update
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.steps import login_of
-from etcd_component.state.values import revealed
+from etcd_component.state.values import reveal
 from tests.unit.cli.stacks import state_of
 from tests.unit.helpers.program.recording import Recording, cluster
 from tests.unit.helpers.state.ssh_logins import (
@@ -49,7 +49,7 @@ def logins_of(recording: Recording, deployment: Any) -> dict[str, Any]:
 def inputs_of(recording: Recording, deployment: Any) -> dict[str, Any]:
     """The inputs of all Commands that connect to a node, in plain text, but for ignored ones."""
     return {
-        resource["urn"]: revealed(resource["inputs"])
+        resource["urn"]: reveal(resource["inputs"])
         | dict.fromkeys(recording.resources[resource["type"], name].ignore_changes)
         for resource in deployment["resources"]
         if (name := resource["urn"].rpartition("::")[2]) in dialling(recording)
@@ -93,7 +93,9 @@ def test_a_host_that_is_not_in_the_inventory_is_reported() -> None:
     model = cluster(2)
     deployment = deployment_of(again(model, LastUpdate()))
     before = json.dumps(deployment)
-    done = editing.rewrite_logins(deployment, logins_in(Configuration((cluster(1),), ())))
+    done = editing.rewrite_logins(
+        deployment, declared_login_lookup(Configuration((cluster(1),), ()))
+    )
     assert done == (0, ["10.10.10.11"])
     assert json.dumps(deployment) == before
 

@@ -10,7 +10,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.cli.stack import Stack
 from etcd_component.model import Monitor
 from etcd_component.model.login import Transport
-from etcd_component.plan.engine.transport_switch import of_component
+from etcd_component.plan.engine.transport_switch import check_component
 from etcd_component.remote_agent import agent_file
 from etcd_component.ssh import client
 from etcd_component.ssh.settings import config
@@ -34,7 +34,7 @@ def test_the_advice_converts_only_what_was_refused(component, monkeypatch, tmp_p
     other = updated(cluster(1, name="renamed"), monitor=MODELS[""])
     state = json.loads(json.dumps(other).replace("renamed", "monitor"))
     wanted = replace(with_openssh(MODELS[component]), terms=Terms.ARGUMENTS)
-    refusal = str(of_component(from_export(state), wanted, "prod"))
+    refusal = str(check_component(from_export(state), wanted, "prod"))
     words = re.search(r"`etcd-cluster (switch-transport .*?)`", refusal)[1].split()
     status, (imported,) = run(*words, state=state)
     expected = {name: {Transport.BUILTIN} for name in MODELS} | {component: {Transport.OPENSSH}}

@@ -21,7 +21,7 @@ from etcd_component.ssh.settings import config
 from etcd_component.state import formats, integrity, steps
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.switching import StateConversion
-from etcd_component.state.values import as_secret, revealed
+from etcd_component.state.values import as_secret, reveal
 from tests.support.servers.sshd import make_key
 from tests.unit.cli.stacks import run
 from tests.unit.helpers.program.recording import cluster, node
@@ -86,7 +86,7 @@ def in_program(model):
 
 
 def by_urn(state):
-    return {each["urn"]: revealed(each) for each in state["deployment"]["resources"]}
+    return {each["urn"]: reveal(each) for each in state["deployment"]["resources"]}
 
 
 @pytest.mark.parametrize(("former", "wanted"), [(AS_ROOT, OPENSSH), (OPENSSH, AS_ROOT)])
@@ -237,7 +237,7 @@ def test_pending_operations_and_a_concurrent_update_are_refused(monkeypatch, cap
         state["deployment"]["manifest"] = "later"
         return switched_logins.Comparison()
 
-    monkeypatch.setattr(switched_logins, "compared", updating)
+    monkeypatch.setattr(switched_logins, "compare", updating)
     assert switch(state, OPENSSH) == (1, [])
     assert "has changed meanwhile" in capsys.readouterr().err
 
@@ -363,7 +363,7 @@ def test_the_state_of_a_release_goes_there_and_back(release):
 
     def converted(deployment, wanted, change):
         pending = StateConversion(deployment, ["etcd", ""], wanted)
-        return {"resources": pending.converted({e: change(e.login) for e in pending.machines})}
+        return {"resources": pending.convert({e: change(e.login) for e in pending.machines})}
 
     there = converted(state["deployment"], Transport.OPENSSH, openssh_login)
     integrity.require(there, "test")
@@ -372,7 +372,7 @@ def test_the_state_of_a_release_goes_there_and_back(release):
     back = converted(
         there, Transport.BUILTIN, lambda own: Login(own.host, 22, "root", host_key=own.host_key)
     )
-    assert revealed(back["resources"]) == revealed(state["deployment"]["resources"])
+    assert reveal(back["resources"]) == reveal(state["deployment"]["resources"])
 
 
 def test_relogin_converts_nothing(capsys):

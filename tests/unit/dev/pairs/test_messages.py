@@ -7,7 +7,7 @@ import pytest
 from dev.pairs import messages
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Edit, EditKind
 from etcd_component.etcd_api.minors import SUPPORTED
-from etcd_component.shared.machine.finding import in_sentences
+from etcd_component.shared.machine.finding import format_sentences
 from etcd_component.shared.members import version
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Situation, Trouble
@@ -74,7 +74,7 @@ def test_warnings_are_no_part_of_a_refusal():
 @pytest.mark.parametrize(
     ("error", "release"),
     [
-        (in_sentences(version.skip_objection("3.7", "3.5")), SUPPORTED["3.6"].tested_release),
+        (format_sentences(version.skip_objection("3.7", "3.5")), SUPPORTED["3.6"].tested_release),
         (version.restore_objection("etcd-1", "3.6.14", "3.5.35"), "3.6.14"),
     ],
 )

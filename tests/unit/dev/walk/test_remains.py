@@ -9,8 +9,8 @@ from dev.walk import remains
 from dev.walk.invariants import Violation
 from dev.walk.model import Cluster
 from dev.walk.walker import Walker
-from etcd_component.agent.decide.claiming import foreign_data
-from etcd_component.shared.machine.finding import listed
+from etcd_component.agent.decide.claiming import foreign_data_finding
+from etcd_component.shared.machine.finding import format_list
 
 CLUSTER = Cluster({}, {"etcd_cluster": "etcd"}).adding(0, 3)
 DATA = {
@@ -29,8 +29,10 @@ def site_with(*occupied):
 
 def refused(name, *, has_member=True):
     record = {"name": "etcd-9", "cluster": "etcd", "owner": "former", "left": "2026-01-01"}
-    finding = foreign_data(record, has_member=has_member, real="/data/etcd", owner="new")
-    return f"etcd-node: preflight failed for {name}; no changes were made:{listed([finding])}\n"
+    finding = foreign_data_finding(record, has_member=has_member, real="/data/etcd", owner="new")
+    return (
+        f"etcd-node: preflight failed for {name}; no changes were made:{format_list([finding])}\n"
+    )
 
 
 @pytest.mark.parametrize("file", sorted(KEPT))

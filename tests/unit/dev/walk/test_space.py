@@ -75,7 +75,7 @@ def test_the_cure_is_read_from_the_message_of_the_command(history, raises_quota,
     text = usage.advice(counted, answering("etcd-1", size=2**24, quota=2**24))
     assert advice.for_space(text, raises_quota=raises_quota) == cure
     with advised_commands.with_arguments("walk-1", asks_sudo=False):
-        printed = advised_commands.of_node(text)
+        printed = advised_commands.render_node_output(text)
     assert advice.for_space(printed, raises_quota=raises_quota) == cure
 
 

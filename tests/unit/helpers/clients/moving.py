@@ -36,7 +36,11 @@ def keys(members="", *, prefix=MAIN, pause=True, primary="db-1", **others):
 
 
 def store(values, api="v3", **fields):
-    usual = {"cluster_id": 1, "scopes": tuple(parser.scopes(values, api)), "others": {"v3": 0}}
+    usual = {
+        "cluster_id": 1,
+        "scopes": tuple(parser.parse_scopes(values, api)),
+        "others": {"v3": 0},
+    }
     return ClusterKeys(700, **usual | fields)
 
 

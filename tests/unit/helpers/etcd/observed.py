@@ -15,4 +15,6 @@ def answering(*identity, **values):
 
 def with_health(health):
     """The members for a mapping from entries of the member list to their health."""
-    return [replace(ObservedMember.of(entry), healthy=is_up) for entry, is_up in health.items()]
+    return [
+        replace(ObservedMember.from_entry(entry), healthy=is_up) for entry, is_up in health.items()
+    ]

@@ -2,14 +2,14 @@
 
 from dataclasses import replace
 
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from tests.unit.helpers.plan.plans import stack_plan_of
 
 
 def refused(state, *models, stage=None):
     """Return the refusals of one stage, or else those with which a review of the edit ends."""
     stages = [stage] if stage else [CheckStage.PRECONDITION, CheckStage.EDIT]
-    return [*checked(stack_plan_of(state, *models), *stages).refusals]
+    return [*run_stages(stack_plan_of(state, *models), *stages).refusals]
 
 
 def in_run(plan, **values):

@@ -58,14 +58,14 @@ def planned(before, after, *scopes, in_etcd=None, previous=None, **reading):
         return stack
     view = PatroniView(ScopesReading(scopes or (scope(),), **reading))
     if logins.may_change(plan):
-        actual = access.declared(cluster_document(in_etcd or before))
+        actual = access.parse_declared(cluster_document(in_etcd or before))
         view = replace(view, users=actual.users, roles=actual.roles)
     return having_seen(stack, patroni={"etcd": view})
 
 
 def problems(stack):
     """Return the refusals, or else the warnings."""
-    return [*demotions.certain(stack)] or [*demotions.possible(stack)]
+    return [*demotions.refuse_certain(stack)] or [*demotions.warn_of_possible(stack)]
 
 
 def said(stack):
@@ -73,6 +73,6 @@ def said(stack):
 
 
 def verdict(stack):
-    if any(demotions.certain(stack)):
+    if any(demotions.refuse_certain(stack)):
         return CERTAIN
     return POSSIBLE if said(stack) else HARMLESS

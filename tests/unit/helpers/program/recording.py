@@ -322,7 +322,7 @@ def record(
 
     # The mocked CAs and keys are not PEM, so they cannot sign.
     with (
-        mock.patch.object(crl, "signed", crl.signed if can_sign else signed_crl),
+        mock.patch.object(crl, "sign", crl.sign if can_sign else signed_crl),
         mock.patch.object(csr, "request", csr.request if can_sign else signing_request),
         mock.patch.object(
             random_values, "identifier", lambda random: random.apply(lambda _: owner)

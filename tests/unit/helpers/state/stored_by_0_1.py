@@ -46,7 +46,7 @@ def former():
 
 
 def after(deployment):
-    return last_update.parse({"deployment": release_0_1.converted(deployment)})
+    return last_update.parse({"deployment": release_0_1.convert(deployment)})
 
 
 @pytest.fixture(scope="module")

@@ -8,7 +8,7 @@ from etcd_component.model.login import OWN_PORT, OWN_USER, Transport
 from etcd_component.remote_agent import mock_run
 from etcd_component.state import steps
 from etcd_component.state.last_update import LastUpdate, parse
-from etcd_component.state.values import revealed
+from etcd_component.state.values import reveal
 from tests.unit.helpers.program.recording import recorded
 from tests.unit.helpers.state.exported import export
 
@@ -123,11 +123,11 @@ def changed_steps(before, after):
 
 def _compared(inputs):
     """Pulumi compares an asset by its hash."""
-    return revealed(inputs) | {"source": inputs.get("source", {}).get("hash")}
+    return reveal(inputs) | {"source": inputs.get("source", {}).get("hash")}
 
 
 def _marks(step):
-    return {name for name, value in step["inputs"].items() if revealed(value) != value}
+    return {name for name, value in step["inputs"].items() if reveal(value) != value}
 
 
 def interrupted(state, *names):

@@ -7,7 +7,7 @@ import pytest
 from etcd_component.advice.remedy import steps
 from etcd_component.model import Backup, Login
 from etcd_component.observe.connections import logins, outdated_logins
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.ssh.diagnosis.failures import Kind, failure
 from etcd_component.state import last_update
 from etcd_component.state.steps import login_of
@@ -44,8 +44,8 @@ def refusal(exported, model, clusters=None):
     if clusters:
         own = tuple(replace(model, name=name) for name in clusters)
         plan = replace(plan, configuration=replace(plan.configuration, clusters=own))
-    plan = having_seen(plan, outdated_logins=outdated_logins.of_deletions(plan))
-    return next(map(str, checked(plan, CheckStage.DELETIONS).refusals), "")
+    plan = having_seen(plan, outdated_logins=outdated_logins.find_for_deletions(plan))
+    return next(map(str, run_stages(plan, CheckStage.DELETIONS).refusals), "")
 
 
 def test_a_deleted_line_names_relogin_and_passes_after_it(change):

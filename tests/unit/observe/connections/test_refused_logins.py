@@ -9,7 +9,7 @@ import pytest
 
 from etcd_component.inventory import Configuration
 from etcd_component.observe.connections import logins, refused_logins
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.plan.observations import OutdatedLogin
 from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.review import observation, phases
@@ -39,7 +39,7 @@ def edited(seq, **values):
 def outcome(model, previous, *, may_refuse=True):
     plan = in_run(stack_plan_of(previous, model), needs_all_steps=may_refuse)
     plan = refused_logins.observe(plan, ["etcd-1"])
-    found = checked(plan, CheckStage.LOGINS)
+    found = run_stages(plan, CheckStage.LOGINS)
     return "error" * len(found.refusals) + "warning" * len(found.warnings)
 
 
@@ -47,8 +47,8 @@ def of_deletions(previous, login):
     """Return the refusal of an update that has this login, and registers no Command."""
     (first,) = cluster(1).instances
     model = replace(cluster(1), instances=(replace(first, node=replace(first.node, login=login)),))
-    plan = observation.deletions(stack_plan_of(previous, model))
-    (refusal,) = checked(plan, CheckStage.DELETIONS).refusals
+    plan = observation.inspect_deletions(stack_plan_of(previous, model))
+    (refusal,) = run_stages(plan, CheckStage.DELETIONS).refusals
     return str(refusal)
 
 
@@ -127,6 +127,6 @@ def test_a_deletion_that_would_fail_lets_a_recovery_run_first(
 
 
 def test_a_slow_sudo_holds_up_no_update(monkeypatch, previous):
-    slow = client._stalled(cluster(1).instances[0].node.login, 9, has_sudo=True, starts=1)
+    slow = client._timeout_failure(cluster(1).instances[0].node.login, 9, has_sudo=True, starts=1)
     monkeypatch.setattr(logins, "problem", lambda _: slow)
     assert outcome(cluster(3, log_level="warn"), previous) == ""

@@ -15,7 +15,7 @@ from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, Monitor, Node
 from etcd_component.observe.connections import ssh_banner
 from etcd_component.observe.connections.ssh_banner import silent_ports
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.ssh import dial
 from tests.support.running.waiting import NEVER
 from tests.support.servers.listeners import stop_listening
@@ -70,7 +70,7 @@ def serve(monkeypatch: pytest.MonkeyPatch) -> Iterator[Serve]:
 
 def refusals(configuration):
     plan = having_seen(stack_plan_of(None), silent_ports=silent_ports(configuration))
-    return map(str, checked(plan, CheckStage.CONNECTIONS).refusals)
+    return map(str, run_stages(plan, CheckStage.CONNECTIONS).refusals)
 
 
 def plan_for(ports: list[int], bastion: int | None = None, *, lost: bool = False) -> Configuration:

@@ -37,9 +37,11 @@ from tests.unit.helpers.state.exported import record_of, state_after
 )
 def test_only_a_failed_trial_of_sftp_counts(monkeypatch, greeting, sftp, trial, fault):
     seen = json.dumps({"home": "", "sftp": sftp, "source": "~/.bashrc"})
-    monkeypatch.setattr(client, "session", lambda *_: client.SshSession(0, seen, "", greeting))
+    monkeypatch.setattr(client, "run_session", lambda *_: client.SshSession(0, seen, "", greeting))
     monkeypatch.setattr(client, "try_sftp", lambda *_: trial)
-    found = connections.of_upload(uploads.trial(uploads.Upload(Login("node", 22, "root"), 1)))
+    found = connections.upload_problems(
+        uploads.try_upload(uploads.Upload(Login("node", 22, "root"), 1))
+    )
     assert [fault in str(each) for each in found] == [True] * bool(fault)
 
 
@@ -63,7 +65,7 @@ def test_the_update_is_refused_before_any_step(monkeypatch):
     monkeypatch.setattr(run, "current", EngineRun)
     monkeypatch.setattr(sdk, "is_mocked", lambda: False)
     monkeypatch.setattr(observation, "silent_ports", lambda _: [])
-    monkeypatch.setattr(uploads, "trial", lambda _: UploadTrial("it is full"))
+    monkeypatch.setattr(uploads, "try_upload", lambda _: UploadTrial("it is full"))
     with pytest.raises(
         pulumi.RunError, match=r"etcd-1 \(10.10.10.10\): .*it is full.*\nNo changes"
     ):
@@ -72,16 +74,16 @@ def test_the_update_is_refused_before_any_step(monkeypatch):
 
 @pytest.mark.parametrize(("is_preview", "count"), [(False, 1), (True, 0)])
 def test_a_new_monitor_is_checked_by_the_update(monkeypatch, is_preview, count):
-    monkeypatch.setattr(uploads, "trial", lambda _: UploadTrial("it is full"))
+    monkeypatch.setattr(uploads, "try_upload", lambda _: UploadTrial("it is full"))
     plan = stack_plan_of(EngineRun().previous, monitor=Monitor(cluster(1).instances[0].node))
     assert len(uploads.observe(in_run(plan, is_preview=is_preview))) == count
 
 
 def test_openssh_needs_only_roots_home(monkeypatch):
     seen = json.dumps({"home": "/root is full", "cure": "", "sftp": "none", "source": ""})
-    monkeypatch.setattr(client, "session", lambda *_: client.SshSession(0, seen, "", "Ahoy"))
+    monkeypatch.setattr(client, "run_session", lambda *_: client.SshSession(0, seen, "", "Ahoy"))
     login = Login("node", 0, "", transport=Transport.OPENSSH)
-    (problem,) = connections.of_upload(uploads.trial(uploads.Upload(login, 1)))
+    (problem,) = connections.upload_problems(uploads.try_upload(uploads.Upload(login, 1)))
     assert str(problem).endswith("/root is full. Fix: give root a home on a local disk")
 
 
@@ -90,6 +92,8 @@ def test_the_home_is_not_blamed_if_sudo_gives_no_root(monkeypatch, uid, fault):
     answers = iter(
         [json.dumps({"home": "it is closed", "cure": "", "sftp": ""}), f"etcd-uid: {uid}"]
     )
-    monkeypatch.setattr(client, "session", lambda *_, **__: client.SshSession(0, next(answers), ""))
+    monkeypatch.setattr(
+        client, "run_session", lambda *_, **__: client.SshSession(0, next(answers), "")
+    )
     login = Login("node", 22, "admin", sudo=True)
-    assert uploads.trial(uploads.Upload(login, 1)).home_fault == fault
+    assert uploads.try_upload(uploads.Upload(login, 1)).home_fault == fault

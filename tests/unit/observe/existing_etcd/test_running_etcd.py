@@ -6,7 +6,7 @@ import socket
 import pytest
 
 from etcd_component.observe.existing_etcd import running_etcd
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.resources.review import observation
 from etcd_component.state import last_update
 from etcd_component.status.discovery.inspection import Inspection
@@ -45,9 +45,9 @@ def test_a_first_preview(monkeypatch, variables, errors, logins, warns):
 
     monkeypatch.setattr(socket, "create_connection", connect)
     monkeypatch.setattr(running_etcd, "inspect", inspect)
-    plan = observation.other_etcd(
+    plan = observation.find_other_etcd(
         in_run(stack_plan_of(FIRST, declared(**variables)), is_preview=True)
     )
-    warning = "".join(map(str, checked(plan, CheckStage.OBSERVED).warnings))
+    warning = "".join(map(str, run_stages(plan, CheckStage.OBSERVED).warnings))
     assert (len(asked), bool(warning)) == (logins, warns)
     assert ("`etcd-cluster inspect 10.0.0.1 10.0.0.2 10.0.0.3`" in warning) == warns

@@ -8,8 +8,8 @@ import pytest
 from etcd_component import InvalidInventory
 from etcd_component.inventory import Configuration
 from etcd_component.observe.nodes import installed_instances
-from etcd_component.plan.members.removals import unsafe
-from etcd_component.preview.removals import replaced
+from etcd_component.plan.members.removals import refuse_unsafe
+from etcd_component.preview.removals import describe_replaced
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import run
 from etcd_component.resources.messages import display
@@ -42,7 +42,7 @@ def update(previous, monkeypatch):
     monkeypatch.setattr(run, "current", lambda: run.EngineRun(previous))
     monkeypatch.setattr(sdk, "is_mocked", lambda: False)
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
-    monkeypatch.setattr(phases.UpdateReview, "_observed_for", lambda _, _stage, plan: plan)
+    monkeypatch.setattr(phases.UpdateReview, "_observe_for", lambda _, _stage, plan: plan)
     monkeypatch.setattr(display, "show", lambda message: warnings.append(str(message)))
 
     def perform(answer):
@@ -81,7 +81,7 @@ def test_no_machine_is_asked_without_a_contest(previous, monkeypatch, members):
 
 def test_the_protection_of_a_replaced_member_is_lifted_in_the_state():
     guarded = stack_of(after_update_to(etcd(THREE, safeguard=True)))
-    (error,) = unsafe(
+    (error,) = refuse_unsafe(
         having_seen(
             stack_plan_of(guarded, RENUMBERED), occupants={("etcd", "10.10.10.12"): "etcd-5"}
         )
@@ -90,8 +90,8 @@ def test_the_protection_of_a_replaced_member_is_lifted_in_the_state():
 
 
 def test_a_destroy_names_the_member_that_it_leaves(previous):
-    seen = installed_instances.among(
+    seen = installed_instances.from_facts(
         previous, {"etcd-2": holding("etcd-2"), "etcd-3": holding("etcd-5")}
     )
-    (text,) = replaced(previous.instances.values(), seen)
+    (text,) = describe_replaced(previous.instances.values(), seen)
     assert text.startswith("etcd-3 (10.10.10.12) is removed from the state only")

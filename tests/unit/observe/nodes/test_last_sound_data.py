@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.observe.nodes import last_sound_data
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.shared.members.next_start import DATA, MACHINE, StartObstacle
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.state.last_update import parse
@@ -43,5 +43,5 @@ def previous():
 def test_only_the_last_sound_members_must_stay(monkeypatch, previous, model, answers, kept):
     hosts = [each.node.login.host for each in cluster(3).instances]
     monkeypatch.setattr(nodes, "inspect", lambda *args, **_: answers[hosts.index(args[2].host)])
-    plan = checked(last_sound_data.observe(stack_plan_of(previous, model)), CheckStage.DELETIONS)
+    plan = run_stages(last_sound_data.observe(stack_plan_of(previous, model)), CheckStage.DELETIONS)
     assert "".join(map(str, plan.refusals)).partition(" cannot leave")[0] == kept

@@ -24,5 +24,5 @@ def test_a_machine_that_is_down_keeps_its_preference(monkeypatch, before, after,
     monkeypatch.setattr(unreachable, "_is_up", lambda instance: instance.seq not in down)
     previous = state_after(recorded(zoned("abc", before)))
     plan = plan_of(previous, zoned("abc", after))
-    marked = unreachable.with_kept_preferences(plan, plan.cluster)
+    marked = unreachable.mark_kept_preferences(plan, plan.cluster)
     assert [each.seq for each in marked.instances if each.keeps_preference] == kept

@@ -6,7 +6,7 @@ import pytest
 
 from etcd_component.model import resource_types
 from etcd_component.observe.nodes import machines
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.resources.engine import rerun_triggers
 from etcd_component.ssh.connections.probe import Answer
 from etcd_component.state.decoding.stack import from_export
@@ -43,9 +43,9 @@ def previous():
 
 def judged(previous, model, *answers, is_preview=False):
     plan = in_run(stack_plan_of(previous, model), is_preview=is_preview)
-    asked = zip(machines.to_ask(plan), answers, strict=False)
+    asked = zip(machines.list_to_ask(plan), answers, strict=False)
     answered = {each: Answer(each.node.login, **answer) for each, answer in asked}
-    return checked(having_seen(plan, machines=answered), CheckStage.MACHINES)
+    return run_stages(having_seen(plan, machines=answered), CheckStage.MACHINES)
 
 
 def assert_says(messages, expected):
@@ -67,7 +67,7 @@ def assert_says(messages, expected):
     ],
 )
 def test_a_preview_foresees_replacements(previous, model, warning, error):
-    found = checked(stack_plan_of(previous, model), CheckStage.EDIT)
+    found = run_stages(stack_plan_of(previous, model), CheckStage.EDIT)
     assert_says(found.warnings, warning)
     assert_says(found.refusals, error)
 
@@ -113,7 +113,7 @@ def test_only_a_rejoin_drops_the_pinned_key(previous, change, pinned):
 def test_a_key_that_the_program_gives_replaces_the_recorded_one(previous, is_personal):
     command = previous.step("etcd-1", "node")
     today = replace(command.login, private_key="another", is_personal=is_personal)
-    assert bool(rerun_triggers.interchangeable(command.login, today)) is is_personal
+    assert bool(rerun_triggers.interchangeable_login(command.login, today)) is is_personal
 
 
 def test_encrypted_pins_allow_no_first_use():

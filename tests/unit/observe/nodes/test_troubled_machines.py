@@ -27,7 +27,7 @@ from tests.unit.helpers.program.recording import cluster
 def test_only_the_removal_of_a_client_goes_on_without_it(monkeypatch, edited, down, left_out):
     previous = parse(up(declared(3)))
     monkeypatch.setattr(unreachable, "_is_up", lambda instance: instance.name != down)
-    assert marked(unreachable.with_absent_marked(plan_of(previous, edited))[0]) == left_out
+    assert marked(unreachable.mark_absent(plan_of(previous, edited))[0]) == left_out
 
 
 @pytest.mark.parametrize(("stopped", "left_out"), [((2,), ["etcd-2"]), ((2, 3), [])])
@@ -38,6 +38,6 @@ def test_a_higher_quota_does_not_wait_for_a_disk(monkeypatch, stopped, left_out)
 
     previous = parse(up(cluster(5, quota_bytes=LOW)))
     monkeypatch.setattr(unreachable, "_is_up", lambda _: True)
-    monkeypatch.setattr(unreachable, "_members", lambda *_: members(*stopped))
+    monkeypatch.setattr(unreachable, "_query_members", lambda *_: members(*stopped))
     monkeypatch.setattr(unreachable.nodes, "inspect", inspect)
-    assert marked(unreachable.with_absent_marked(plan_of(previous, RAISED))[0]) == left_out
+    assert marked(unreachable.mark_absent(plan_of(previous, RAISED))[0]) == left_out

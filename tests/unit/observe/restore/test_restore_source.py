@@ -10,7 +10,7 @@ import pytest
 from etcd_component.model import AgeKey, Backup, BackupTarget, Restore
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.observe.restore.restore_source import FoundBackup, locate
-from etcd_component.preview.changes.restore import replacement
+from etcd_component.preview.changes.restore import describe_replacement
 from etcd_component.shared.backups.backup_names import BackupName, stack_of
 from etcd_component.shared.restore.sources import Entry
 from etcd_component.ssh import client
@@ -196,7 +196,7 @@ def test_the_preview_of_an_interrupted_restore_describes_the_backup_that_it_bega
     begun = state_after(recorded(model, before=formed(), owner="ours"), without="etcd-restored")
     model = cluster(3, backup=Backup(), restore=LATEST)
     plan = plan_of(begun, model)
-    assert "at revision 77" in replacement(plan, plan.restore, ())
+    assert "at revision 77" in describe_replacement(plan, plan.restore, ())
 
 
 @pytest.mark.parametrize("revision", [50, 51])

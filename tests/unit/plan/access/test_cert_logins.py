@@ -157,7 +157,9 @@ def test_the_ca_of_a_failed_creation_is_not_reused():
 )
 def test_prepare_names_the_next_step(done, step, words):
     model = cluster(3, **ROTATION[done], cert_logins="prepare")
-    (warning,) = cert_logins.only_prepared(plan_of(parse(exported(**ROTATION[done])), model))
+    (warning,) = cert_logins.warn_if_only_prepared(
+        plan_of(parse(exported(**ROTATION[done])), model)
+    )
     assert warning == Code("cert-logins-only-prepared")
     assert advice_of(warning) == [step]
     assert words in warning.remedy

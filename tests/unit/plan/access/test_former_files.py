@@ -52,11 +52,11 @@ def outputs(state):
 
 
 def warnings(state, model, now=None):
-    return [*former_files.about_to_fail(stack_plan_of(parse(state), model, now=now))]
+    return [*former_files.warn_of_failing_files(stack_plan_of(parse(state), model, now=now))]
 
 
 def notes(state, now=None):
-    outdated = former_files.recorded(record_of(parse(state)))
+    outdated = former_files.find_outdated(record_of(parse(state)))
     cluster = DesiredCluster("etcd", (), "", "", "", (), outdated_files=outdated)
     return {each.key: each.message for each in copy_findings(cluster, "prod", now or time.time())}
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.state.states import after_update_to
@@ -39,7 +39,7 @@ def warnings(read):
 
     def of_edit(before, now):
         plan = stack_plan_of(after_update_to(model(before)), model(now))
-        found = checked(plan, CheckStage.ADVICE).warnings
+        found = run_stages(plan, CheckStage.ADVICE).warnings
         return [each for each in found if each == Code("generation-lowered")]
 
     return of_edit

@@ -25,13 +25,13 @@ def test_the_next_preview_names_the_removal_again():
     assert plan.access.removed == (AccessEntry("role", "writer"), AccessEntry("user", "app"))
     shown = notices(plan, is_preview=True)
     assert any("users are removed (app)" in each.text for each in shown)
-    assert [*conflicts.must_wait(plan)] == []
+    assert [*conflicts.refuse_conflicts(plan)] == []
 
 
 def test_a_new_password_for_root_waits_for_the_removal():
     state = before_the_deletions(WITH_USER, cluster(1))
     plan = plan_of(state, cluster(1, root_password=None, root_password_generation=2))
-    assert [*conflicts.must_wait(plan)] == [Code("access-with-password-change")]
+    assert [*conflicts.refuse_conflicts(plan)] == [Code("access-with-password-change")]
 
 
 def test_a_removal_that_is_taken_back_removes_nothing():

@@ -8,9 +8,9 @@ from etcd_component.advice.remedy import UP, Edit, EditKind
 from etcd_component.model import User
 from etcd_component.plan import conflicts
 from etcd_component.plan.access.root_password import (
-    unannounced_change,
-    unknown_former,
-    unknown_password,
+    check_against_current,
+    refuse_unknown_password,
+    unknown_former_problem,
 )
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.records.stack import StackRecord
@@ -33,7 +33,9 @@ def test_the_root_password_generation_can_only_be_raised_by_one(
     before: int, desired: int, refused: bool
 ) -> None:
     errors = [
-        *unknown_password(plan_of(after(before), cluster(1, root_password_generation=desired)))
+        *refuse_unknown_password(
+            plan_of(after(before), cluster(1, root_password_generation=desired))
+        )
     ]
     assert [error.place for error in errors] == (["cluster etcd"] if refused else [])
     assert errors == [Code("root-generation-skipped", former=desired - 1, number=desired)] * refused
@@ -41,20 +43,22 @@ def test_the_root_password_generation_can_only_be_raised_by_one(
 
 def test_the_remedies_have_their_edits_as_steps() -> None:
     name, model = "etcd_root_password_generation", cluster(1, root_password_generation=3)
-    assert unannounced_change(model, "another").remedy.steps == (Edit(name, 4),)
+    assert check_against_current(model, "another").remedy.steps == (Edit(name, 4),)
     back, raised = Edit(name, EditKind.REVERT), Edit(name, EditKind.RAISE)
-    assert unknown_former(model).remedy.steps == (back, UP, raised)
+    assert unknown_former_problem(model).remedy.steps == (back, UP, raised)
 
 
 def test_a_new_cluster_can_start_with_any_root_password_generation() -> None:
     desired = [cluster(1, root_password_generation=5)]
-    assert [*unknown_password(plan_of(StackRecord(), *desired))] == []
+    assert [*refuse_unknown_password(plan_of(StackRecord(), *desired))] == []
 
 
 def test_no_user_is_removed_in_the_update_that_changes_the_password() -> None:
     previous = state_after(recorded(cluster(1, users=(User("app", ()),))))
-    assert [*conflicts.must_wait(plan_of(previous, cluster(1)))] == []
-    (problem,) = conflicts.must_wait(plan_of(previous, cluster(1, root_password_generation=2)))
+    assert [*conflicts.refuse_conflicts(plan_of(previous, cluster(1)))] == []
+    (problem,) = conflicts.refuse_conflicts(
+        plan_of(previous, cluster(1, root_password_generation=2))
+    )
     assert problem == Code("access-with-password-change")
     assert problem.text == (
         "user app cannot be removed in an update that changes root's password, because their"

@@ -31,7 +31,7 @@ def test_a_member_of_pigsty_gets_checks_and_a_stricter_peer_port():
 def test_a_member_with_our_configuration_changes_nothing(version):
     variables = {"etcd_version": version, "etcd_options": {"grpc-keepalive-timeout": "30s"}}
     cluster = declared(**variables)
-    own = settings.of_file(yaml_text.load(etcd_config(cluster, cluster.instances[0])))
+    own = settings.from_file(yaml_text.load(etcd_config(cluster, cluster.instances[0])))
     assert listed(found(settings=own, version=version), **variables) == []
 
 

@@ -6,7 +6,7 @@ from functools import cache
 
 from dev.authority import Authority
 from etcd_component.model import Permission
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.plan.delivery import early_edits
 from etcd_component.shared.protocol.delivery import CERTIFICATE, TRUST
 from etcd_component.state.last_update import parse
@@ -54,7 +54,7 @@ def review(after, *scopes, second=None, clients=(HOSTED,), **before):
     previous = parse(_export(clients, tuple(before.items())))
     in_etcd = used(clients=clients, users=before.get("users", ()))
     stack = planned(in_etcd, after, *(scopes or [served()]), previous=previous)
-    if not early_edits.needs_look(*stack.clusters) and second is None:
+    if not early_edits.needs_inspection(*stack.clusters) and second is None:
         return stack
     reports = {FIRST: running("db1", READY), SECOND: second or running("db2", READY)}
     return having_seen(stack, servers={"etcd": dict.fromkeys(after.settings.deliveries, reports)})
@@ -80,7 +80,7 @@ def rotation(before, after, *scopes, second=None, others=(), has_begun=False):
 
 
 def refusals(stack):
-    return checked(stack, CheckStage.EDIT).refusals
+    return run_stages(stack, CheckStage.EDIT).refusals
 
 
 def refusal(stack):

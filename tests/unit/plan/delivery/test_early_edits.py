@@ -15,7 +15,7 @@ from etcd_component.observe.clients import client_servers
 from etcd_component.plan.delivery import early_edits, invalidations
 from etcd_component.plan.patroni import known_members
 from etcd_component.preview.changes import deliveries, summary
-from etcd_component.preview.changes.clients import connection_resets, notices
+from etcd_component.preview.changes.clients import announce_connection_resets, notices
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import LOOK, PASSWORD, USER
 from etcd_component.ssh.diagnosis.failures import Kind, failure
@@ -77,7 +77,9 @@ def test_verified_servers_need_no_reset_and_no_check(before, after):
     assert not refusal(stack)
     assert not advice(stack)
     assert proven(stack) == {"/pg/main/"}
-    assert not connection_resets(*stack.clusters, stack.observed.patroni["etcd"], proven(stack))
+    assert not announce_connection_resets(
+        *stack.clusters, stack.observed.patroni["etcd"], proven(stack)
+    )
 
 
 @STEPS
@@ -307,7 +309,7 @@ def test_a_delivery_shortens_no_wait():
     def seconds(client):
         model = used(6, clients=(client,))
         (plan,) = review(replace(model, instances=model.instances[3:]), clients=(client,)).clusters
-        scopes = known_members.exposed(plan, ScopesReading((served(),)))
+        scopes = known_members.scopes_to_wait_for(plan, ScopesReading((served(),)))
         return known_members.longest_wait(plan.departures, scopes, {}).seconds
 
     assert seconds(HOSTED) == seconds(PG) >= 300
@@ -336,15 +338,17 @@ def test_the_preview_finds_an_overwritten_file_on_a_recorded_server(monkeypatch)
 
     monkeypatch.setattr(client_servers, "visit", visit)
     stack = review(edited(delivery=replace(SERVERS, is_complete=False)))
-    text = deliveries.catching_up(*stack.clusters, client_servers.PreviewLook(stack).seen()["etcd"])
+    text = deliveries.describe_catch_up(
+        *stack.clusters, client_servers.PreviewLook(stack).wait_for_reports()["etcd"]
+    )
     assert FIRST not in text
     assert f"to correct /p.yml; Patroni is reloaded on {SECOND}, which also applies" in text
 
 
 def test_the_preview_of_a_recovery_looks_at_no_server(monkeypatch):
     monkeypatch.setattr(client_servers, "visit", lambda *_: [DOWN])
-    assert client_servers.PreviewLook(review(hosted())).seen()
-    assert not client_servers.PreviewLook(review(hosted(quota_bytes=1 << 36))).seen()
+    assert client_servers.PreviewLook(review(hosted())).wait_for_reports()
+    assert not client_servers.PreviewLook(review(hosted(quota_bytes=1 << 36))).wait_for_reports()
 
 
 def test_a_preview_ends_although_a_server_hangs():
@@ -365,7 +369,9 @@ assert asked.wait(60)
 def of_servers(report, client=HOSTED):
     (plan,) = review(used(clients=(client, replace(client, name="twin")))).clusters
     seen = {name: {SECOND: report} for name in ("pg", "twin")}
-    return "\n".join([deliveries.catching_up(plan, seen), *deliveries.unreached(plan, seen)])
+    return "\n".join(
+        [deliveries.describe_catch_up(plan, seen), *deliveries.warn_of_unreached(plan, seen)]
+    )
 
 
 @pytest.mark.parametrize("report", [DOWN, replace(DOWN, has_answered=True)])

@@ -52,17 +52,19 @@ def evidence(stack, **servers):
 
 def test_only_clients_of_patroni_with_hosts_deliver_to_a_scope():
     wide = replace(HOSTED, name="wide", permission=Permission("readwrite", "prefix", "/pg/"))
-    assert coverage.delivering(plan_for(hosted(APP, replace(PG, name="spare"))), MAIN) == [HOSTED]
-    assert not coverage.delivering(plan_for(used(clients=(wide, PG))), MAIN)
+    assert coverage.delivering_clients(plan_for(hosted(APP, replace(PG, name="spare"))), MAIN) == [
+        HOSTED
+    ]
+    assert not coverage.delivering_clients(plan_for(used(clients=(wide, PG))), MAIN)
 
 
 def test_the_certificate_of_a_removed_client_is_revoked_at_once():
     plan = plan_for(used(clients=()))
-    assert coverage.revoked_at_once(plan) == {plan.previous.pki.issued("pg").current: "pg"}
+    assert coverage.serials_revoked_at_once(plan) == {plan.previous.pki.issued("pg").current: "pg"}
 
 
 def test_the_end_of_a_login_needs_a_look_only_at_servers_of_patroni():
-    assert not early_edits.needs_look(
+    assert not early_edits.needs_inspection(
         plan_for(used(clients=(PG, APP), **NEW_ROOT), clients=(PG, APP))
     )
     assert not invalidations.may_wait(plan_for(used()))
@@ -73,8 +75,8 @@ def test_the_end_of_a_login_needs_a_look_only_at_servers_of_patroni():
 )
 def test_a_rescue_or_an_adoption_waits_for_no_server(stage):
     plan = plan_for(hosted(**NEW_ROOT))
-    assert early_edits.needs_look(plan)
-    assert not early_edits.needs_look(replace(plan, **stage))
+    assert early_edits.needs_inspection(plan)
+    assert not early_edits.needs_inspection(replace(plan, **stage))
 
 
 def test_an_edit_that_skips_a_step_of_a_ca_rotation_is_left_to_its_own_refusal():
@@ -136,7 +138,7 @@ def test_another_client_counts_only_if_it_is_seen_to_be_cut_off(certificate, ser
         SIGNED, REMOVED, second=running(settings=replace(GOOD, certificate=certificate))
     )
     seen = evidence(stack)
-    found = seen.endangered(replace(*seen.invalidations, suspects=()))
+    found = seen.find_obstacles(replace(*seen.invalidations, suspects=()))
     assert [each.server for each in found] == servers
 
 
@@ -151,7 +153,7 @@ def test_the_logins_of_a_scope_are_judged_only_by_its_own_patronis():
     assert not seen.unverified_logins("/pg/other/")
     assert not seen.logins_in_use("/pg/other/")
     seen = evidence(stack, pg={FIRST: running("db1"), SECOND: running()}, vip={SECOND: DOWN})
-    assert seen.with_own_login() == {MAIN}
+    assert seen.scopes_with_own_login() == {MAIN}
 
 
 def test_unreadable_keys_ask_for_a_delivery_only_if_a_certificate_is_missing():

@@ -31,7 +31,7 @@ REVOKED = {"cert_generation": 2, "revoked": (1,)}
 def locked_out(second, before=HOSTED, accepted="main", **edit):
     after = used(clients=(replace(before, **edit),), accept_demotion=(accepted,))
     stack = review(after, second=second, clients=(before,))
-    assert early_edits.needs_look(*stack.clusters)
+    assert early_edits.needs_inspection(*stack.clusters)
     assert "stay valid" not in "".join(deliveries.changes(*stack.clusters))
     return "\n".join(map(str, lockouts.warnings(stack)))
 
@@ -73,8 +73,8 @@ def warned(stack, **servers):
 
 def test_no_lockout_is_looked_for_in_a_recovery_or_without_a_rotation():
     rotated = replace(HOSTED, password_generation=2)
-    assert not lockouts.are_foreseen(*review(accepting(rotated, quota_bytes=1 << 36)).clusters)
-    assert not lockouts.are_foreseen(*review(accepting(HOSTED)).clusters)
+    assert not lockouts.are_predicted(*review(accepting(rotated, quota_bytes=1 << 36)).clusters)
+    assert not lockouts.are_predicted(*review(accepting(HOSTED)).clusters)
 
 
 def test_no_lockout_is_claimed_without_the_keys_or_the_reports():

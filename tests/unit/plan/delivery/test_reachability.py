@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.observe.clients import stored_logins as observer
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.plan.delivery.reachability import find_guarded_removal
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.types import UnfinishedDestroy
@@ -41,15 +41,15 @@ def world(monkeypatch):
     # The mocks export no private keys.
     monkeypatch.setattr(CertificateRecord, "identity", property(lambda own: (own.pem, own.pem)))
     monkeypatch.setattr(observer, "ScopeReader", reader)
-    monkeypatch.setattr(observer.scopes, "view", lambda *_, **__: PatroniView(made.read()))
+    monkeypatch.setattr(observer.scopes, "read_view", lambda *_, **__: PatroniView(made.read()))
     monkeypatch.setattr(nodes, "inspect", lambda *_, **__: "no answer")
     return made
 
 
 def review(stack, **run):
     """Return the refusals and warnings that concern the firewall."""
-    stack = observation.patroni_logins(in_run(stack, **{"is_preview": True, **run}))
-    stack = checked(stack, CheckStage.STORED_LOGINS, CheckStage.ADVICE)
+    stack = observation.try_patroni_logins(in_run(stack, **{"is_preview": True, **run}))
+    stack = run_stages(stack, CheckStage.STORED_LOGINS, CheckStage.ADVICE)
     codes = {REMOVAL, STOPS, REPLACEMENT, UNCHECKED}
     return [each for each in (*stack.refusals, *stack.warnings) if each.code in codes]
 

@@ -144,7 +144,7 @@ def test_no_edit_drops_a_rotation(declared, successors, is_killed):
 
 def test_the_summary_does_not_call_a_held_client_removed():
     def summary(declared):
-        return update_summary.done(plan_of(parse(first()), declared), {}, is_over=True)
+        return update_summary.build(plan_of(parse(first()), declared), {}, is_over=True)
 
     assert "client tool was removed" in summary(cluster(1))
     assert summary(model(name="next")) == ""
@@ -201,6 +201,6 @@ def test_the_command_line_gives_the_password_that_etcd_accepts(monkeypatch, in_e
             raise ReportedError("no member answers")
         return (user, password) == ("tool", in_etcd)
 
-    monkeypatch.setattr(desired, "formed", lambda record: record)
+    monkeypatch.setattr(desired, "build_if_formed", lambda record: record)
     monkeypatch.setattr(ScopeReader, "accepts", accepts)
-    assert passwords.accepted(record_of(parse(held(password=NEW)))) == {"tool": shown}
+    assert passwords.find_accepted(record_of(parse(held(password=NEW)))) == {"tool": shown}

@@ -8,11 +8,11 @@ from etcd_component.model import Client, Delivery, Permission
 from etcd_component.plan.delivery.verification import (
     Reason,
     Successor,
+    all_obstacles,
     obstacles,
     scopes_of,
-    unverified,
+    uncovered_scopes,
     with_recorded_servers,
-    without_successor,
 )
 from etcd_component.shared.access.hold import Hold
 from etcd_component.shared.patroni.scope import ScopesReading, Server
@@ -71,7 +71,7 @@ def test_each_reason_holds_unless_the_scope_is_accepted(report, reason):
 def test_patroni_is_restarted_only_after_its_files_were_seen_to_work():
     def advice(**program):
         reports = {FIRST: running("db1"), SECOND: running(needs_restart=True, **program)}
-        return str(*unverified(HOSTED, reports, ScopesReading((served(),)), Successor.LOGIN))
+        return str(*all_obstacles(HOSTED, reports, ScopesReading((served(),)), Successor.LOGIN))
 
     steps = advice(config="/etc/p.yml")
     assert steps.index("-u postgres -- patronictl -c /etc/p.yml list`") < steps.index("pause --w")
@@ -157,32 +157,32 @@ def test_a_scope_that_no_successor_covers_keeps_the_former_client():
         CredentialRotation("all", "patroni", "/pg/", Hold()),
         ScopesReading((served(), served("b"))),
     )
-    (found,) = without_successor(rotation, [HOSTED], reading, ())
+    (found,) = uncovered_scopes(rotation, [HOSTED], reading, ())
     assert found.prefixes == ("/pg/b/",)
-    assert not without_successor(rotation, [HOSTED], reading, ["b"])
+    assert not uncovered_scopes(rotation, [HOSTED], reading, ["b"])
     for paused in (False, True):
         stopped = ScopesReading((served("b", servers=(), paused=paused),))
-        assert bool(without_successor(rotation, [HOSTED], stopped, ())) == paused
-    assert without_successor(rotation, [], ScopesReading(error="timed out"), ())
+        assert bool(uncovered_scopes(rotation, [HOSTED], stopped, ())) == paused
+    assert uncovered_scopes(rotation, [], ScopesReading(error="timed out"), ())
 
 
 def found_on(second, *scopes, client=HOSTED, **doubt):
     reports, reading = {FIRST: running("db1"), SECOND: second}, ScopesReading(scopes, **doubt)
-    return unverified(client, reports, reading, Successor.LOGIN)
+    return all_obstacles(client, reports, reading, Successor.LOGIN)
 
 
 def test_only_a_client_of_patroni_needs_a_successor_for_all_its_keys():
     rotation = CredentialRotation("old", "patroni", "/pg/main/", Hold())
     unread = ScopesReading(error="timed out")
-    assert not without_successor(rotation, [HOSTED], unread, ())
-    assert not without_successor(replace(rotation, kind="generic"), [], unread, ())
-    (found,) = without_successor(rotation, [], ScopesReading((ALONE,)), ())
+    assert not uncovered_scopes(rotation, [HOSTED], unread, ())
+    assert not uncovered_scopes(replace(rotation, kind="generic"), [], unread, ())
+    (found,) = uncovered_scopes(rotation, [], ScopesReading((ALONE,)), ())
     assert found.text.endswith(f"on db1 ({FIRST})")
 
 
 def test_a_client_without_hosts_has_no_verified_member():
     client = with_recorded_servers(replace(HOSTED, delivery=None))
-    (found,) = unverified(client, {}, ScopesReading((ALONE,)), Successor.LOGIN)
+    (found,) = all_obstacles(client, {}, ScopesReading((ALONE,)), Successor.LOGIN)
     assert (found.server, found.reason) == ("db1", Reason.UNLISTED)
     assert found.text.endswith("that the `hosts` of pg lack")
 

@@ -15,9 +15,9 @@ def test_no_user_is_removed_by_the_update_that_takes_the_destroy_back():
     gone = {"etcd-adoption-finished", "etcd-access", "etcd-1-rollout"}
     record = record_of(state_after(recorded(model), without=lambda each: each.name in gone))
     assert record.under_way == {Operation.ADOPTION, Operation.DESTROY}
-    assert not [*conflicts.must_wait(plan_of(record, model))]
+    assert not [*conflicts.refuse_conflicts(plan_of(record, model))]
 
     with_user = replace(record, declared={**record.declared, "users": {"app": []}})
-    (found,) = conflicts.must_wait(plan_of(with_user, model))
+    (found,) = conflicts.refuse_conflicts(plan_of(with_user, model))
     assert found == Code("access-during-destroy")
     assert found == Code("operation-denied", names="user app", operation=Operation.REMOVE_ACCESS)

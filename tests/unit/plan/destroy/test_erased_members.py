@@ -119,7 +119,7 @@ def test_inspect_and_an_adoption_do_not_advise_to_start_erased_members(monkeypat
     assert (inventory, findings.count("\n")) == ("", 1)
     monkeypatch.setattr(adoption, "inspect", lambda *_: answers)
     with pytest.raises(InvalidInventory) as refused:
-        adoption.inspected(plan_of(ClusterRecord("etcd"), declared()), {})
+        adoption.inspect_cluster(plan_of(ClusterRecord("etcd"), declared()), {})
     for text in (findings, str(refused.value)):
         assert "has erased 2 of 3 members (etcd-1 and etcd-2)" in text
         assert "etcd-2-20261221T074109Z-r7.db" in text

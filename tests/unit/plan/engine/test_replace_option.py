@@ -65,7 +65,7 @@ def state(*more: dict[str, Any]) -> LastUpdate:
     ],
 )
 def test_an_unsafe_replacement_is_refused_with_a_fix(pattern: str, problem: Code) -> None:
-    (error,) = replace_option.unsafe(in_run(stack_plan_of(state()), replaced=[pattern]))
+    (error,) = replace_option.refuse_unsafe(in_run(stack_plan_of(state()), replaced=[pattern]))
     assert error == problem
     assert error.remedy.steps
 
@@ -97,7 +97,7 @@ WORDS = {
 
 @pytest.mark.parametrize("pattern", WORDS)
 def test_the_words_of_each_refusal(pattern: str) -> None:
-    (error,) = replace_option.unsafe(in_run(stack_plan_of(state()), replaced=[pattern]))
+    (error,) = replace_option.refuse_unsafe(in_run(stack_plan_of(state()), replaced=[pattern]))
     assert str(error) == WORDS[pattern]
 
 
@@ -116,11 +116,11 @@ def test_the_words_of_each_refusal(pattern: str) -> None:
     ],
 )
 def test_a_safe_replacement_is_not_refused(pattern: str) -> None:
-    assert replace_option.unsafe(in_run(stack_plan_of(state()), replaced=[pattern])) == ()
+    assert replace_option.refuse_unsafe(in_run(stack_plan_of(state()), replaced=[pattern])) == ()
 
 
 def test_a_tainted_resource_is_refused_without_a_replace_option() -> None:
-    (error,) = replace_option.unsafe(
+    (error,) = replace_option.refuse_unsafe(
         in_run(stack_plan_of(state(resource(f"{INSTANCE}etcd-4-node", taint=True))), replaced=[])
     )
     assert error.place == "`taint` of etcd-4-node"
@@ -128,7 +128,7 @@ def test_a_tainted_resource_is_refused_without_a_replace_option() -> None:
 
 def test_the_urn_of_a_tainted_key_is_not_taken_for_a_secret() -> None:
     urn = f"{CA}/privateKey:PrivateKey::etcd-ca"
-    errors = replace_option.unsafe(
+    errors = replace_option.refuse_unsafe(
         in_run(stack_plan_of(state(resource(urn, taint=True))), replaced=[])
     )
     assert f"run `pulumi state untaint '{urn}'`" in str(

@@ -8,7 +8,7 @@ import re
 
 from etcd_component.model import resource_types
 from etcd_component.remote_agent import mock_run
-from etcd_component.state.values import revealed
+from etcd_component.state.values import reveal
 from tests.unit.helpers.state.half_done import is_step
 from tests.unit.plan.histories.inventories import hosts, trusted
 
@@ -20,11 +20,11 @@ def scripts(update):
     lines = {}
     for key, each in update.changed.items():
         if is_step(each):
-            inputs = revealed(each["inputs"])
+            inputs = reveal(each["inputs"])
             lines[key[1]] = (key in update.old and inputs.get("update")) or inputs.get("create")
     for (_, name), each in update.deleted.items():
         if is_step(each) and not each.get("retainOnDelete"):
-            lines[name] = revealed(each["inputs"]).get("delete")
+            lines[name] = reveal(each["inputs"]).get("delete")
     return {name: line for name, line in lines.items() if line}
 
 
@@ -79,7 +79,7 @@ def _root_password(resources):
     """Return the password that was last set in etcd; empty if none was."""
     for (_, name), each in resources.items():
         if name == "etcd-access":
-            return json.loads(revealed(each["inputs"]["stdin"]).splitlines()[0])["password"]
+            return json.loads(reveal(each["inputs"]["stdin"]).splitlines()[0])["password"]
     return ""
 
 
@@ -94,7 +94,7 @@ def _irreplaceable(update, inventory, members):
     stashes = ["etcd-owner", root, *(["etcd-bootstrap"] if members else [])]
     if _root_password(update.old) != _root_password(update.new):
         stashed = update.old.get((resource_types.STASH, newer), {}).get("inputs", {})
-        if revealed(stashed).get("input", {}).get("password") == _root_password(update.old):
+        if reveal(stashed).get("input", {}).get("password") == _root_password(update.old):
             stashes.append(newer)
     return {
         *((resource_types.STASH, name) for name in stashes),

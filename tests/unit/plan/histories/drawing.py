@@ -7,7 +7,7 @@ edits, and prefers one with a refusal that the histories before it have seldom m
 import random
 from collections import Counter
 
-from etcd_component.plan.checks import PREFLIGHT, checked
+from etcd_component.plan.checks import PREFLIGHT, run_stages
 from etcd_component.state.last_update import parse
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.state.exported import stack_of
@@ -65,7 +65,7 @@ class _Drawing:
             names = self._edit([*EDITS])
             model = program.model(stack.transport, stack.edited(names))
             try:
-                refusals = checked(stack_plan_of(record, model), *PREFLIGHT).refusals
+                refusals = run_stages(stack_plan_of(record, model), *PREFLIGHT).refusals
             except Exception:  # noqa: BLE001 - as a word of the history, the crash replays
                 return names
             if any(self._chance.random() < 5 ** -met[each.code] for each in refusals):

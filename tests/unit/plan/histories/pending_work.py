@@ -5,8 +5,8 @@ records, because the product's reading of the state is under test.
 """
 
 from etcd_component.remote_agent import mock_run
-from etcd_component.shared.protocol.sections import sections
-from etcd_component.state.values import revealed
+from etcd_component.shared.protocol.sections import split_sections
+from etcd_component.state.values import reveal
 from tests.unit.plan.histories import deletions, program
 from tests.unit.plan.histories.inventories import hosts
 
@@ -29,7 +29,7 @@ class Rollouts:
         saved, lines = program.resources(state), deletions.scripts(update)
         for key, step in update.changed.items():
             if key[1] in lines and saved.get(key) is step and (run := mock_run.read(lines[key[1]])):
-                self._observe_step(deletions.instance_of(key[1]), run, revealed(step["inputs"]))
+                self._observe_step(deletions.instance_of(key[1]), run, reveal(step["inputs"]))
 
     def _observe_step(self, member, run, inputs):
         if run.word == "rollout":
@@ -54,7 +54,7 @@ def _read_at_start(run, inputs):
     if run.word == "binary":
         return {"etcd": run.options.version}
     if run.word in {"config", "tls"}:
-        files = sections(inputs["stdin"])
+        files = split_sections(inputs["stdin"])
         return {name: text for name, text in files.items() if name not in _RELOADED}
     return {}
 

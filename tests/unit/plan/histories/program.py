@@ -21,7 +21,7 @@ from etcd_component.resources.messages import display
 from etcd_component.resources.review.reporter import Reporter
 from etcd_component.resources.testing import mock_outputs
 from etcd_component.state.last_update import parse
-from etcd_component.state.values import as_secret, replace_secrets, revealed
+from etcd_component.state.values import as_secret, replace_secrets, reveal
 from etcd_component.testing import EtcdMocks
 from tests.unit.helpers.program.recording import SECRET, Recording, record
 from tests.unit.helpers.state import destroying, half_done
@@ -74,7 +74,7 @@ class Preview:
 
 def preview(transport, inventory, state):
     """Run the review with which `pulumi up` begins. The plan has its refusals."""
-    plans, summaries, report = [], [], Reporter.problems
+    plans, summaries, report = [], [], Reporter.show_problems
 
     def problems(reporter, plan, stage):
         plans.append(plan)
@@ -89,7 +89,7 @@ def preview(transport, inventory, state):
 
     with (
         _configured(transport, inventory),
-        mock.patch.object(Reporter, "problems", problems),
+        mock.patch.object(Reporter, "show_problems", problems),
         mock.patch.object(display, "show", lambda e: e.is_summary and summaries.append(str(e))),
     ):
         record(program=review, preview=True, before=parse(state), now=time.time())
@@ -109,7 +109,7 @@ class _Provider(EtcdMocks):
             self._recording.resources[key], self._old.get(key)
         )
         return answer["id"], replace_secrets(
-            answer["outputs"], lambda each: {SECRET: each[SECRET], "value": revealed(each)}
+            answer["outputs"], lambda each: {SECRET: each[SECRET], "value": reveal(each)}
         )
 
     def _answer(self, registered, old):
@@ -118,7 +118,7 @@ class _Provider(EtcdMocks):
         if old:
             inputs = {name: each for name, each in inputs.items() if name not in ignored}
             inputs |= {name: each for name, each in old["inputs"].items() if name in ignored}
-            if "*" in ignored or revealed(inputs) == revealed(old["inputs"]):
+            if "*" in ignored or reveal(inputs) == reveal(old["inputs"]):
                 return {name: old[name] for name in ("id", "inputs", "outputs")}
         outputs = _outputs(registered.type, inputs, old["outputs"] if old else {})
         id_ = outputs.pop("id", registered.name)
@@ -128,12 +128,12 @@ class _Provider(EtcdMocks):
 def _outputs(kind, inputs, former):
     if kind == resource_types.STASH:
         return {"output": inputs["input"]}
-    plain = revealed(inputs)
+    plain = reveal(inputs)
     if former and half_done.is_step({"type": kind, "inputs": inputs}):
         runs = "update" in plain or "create" in plain
         return {"stdout": mock_run.output(plain) if runs else former["stdout"], "stderr": ""}
     if kind != resource_types.LOCAL_COMMAND or "interpreter" in plain:
-        return mock_outputs.of_resource(kind, plain, is_preview=False)
+        return mock_outputs.for_resource(kind, plain, is_preview=False)
     if "environment" in plain:  # The clock must not print one time twice.
         return {"stdout": str(max(int(time.time()), int(former.get("stdout", 0)) + 1))}
     serials = former.get("stdout", ""), plain.get("create", "").removeprefix("echo ")

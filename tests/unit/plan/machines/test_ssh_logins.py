@@ -6,7 +6,7 @@ import pytest
 
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.observe.connections import logins, outdated_logins
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.plan.observations import HostingMachine
 from etcd_component.plan.types import UndeclaredMember, UnfinishedDestroy
 from etcd_component.ssh.connections.probe import Answer
@@ -24,7 +24,9 @@ MODEL = cluster(1)
 
 
 def problem_of(stage, **seen):
-    plan = checked(having_seen(in_run(stack_plan_of(None, MODEL), is_preview=True), **seen), stage)
+    plan = run_stages(
+        having_seen(in_run(stack_plan_of(None, MODEL), is_preview=True), **seen), stage
+    )
     (problem,) = (*plan.refusals, *plan.warnings)
     return problem
 
@@ -56,12 +58,12 @@ def test_a_refused_login_hides_a_secret_and_keeps_its_remedy(kind):
 def test_a_denied_key_is_certain_to_fail_only_the_steps_that_use_the_same_ssh(model, code):
     failed = failure("Permission denied", by_hand(Action.OTHER, "mend it"), Kind.DENIED)
     plan = in_run(stack_plan_of(None, model), is_preview=True, needs_all_steps=True)
-    plan = checked(having_seen(plan, refused_logins={"etcd-1": failed}), CheckStage.LOGINS)
+    plan = run_stages(having_seen(plan, refused_logins={"etcd-1": failed}), CheckStage.LOGINS)
     assert [*plan.refusals, *plan.warnings] == [Code(code)]
 
 
 def test_members_of_two_clusters_that_leave_one_machine_are_both_named(monkeypatch):
-    monkeypatch.setattr(logins, "outdated", lambda *_: "Permission denied")
+    monkeypatch.setattr(logins, "explain_outdated", lambda *_: "Permission denied")
     stack = stack_plan_of(None, MODEL, cluster(1, "other"))
     plans = tuple(
         replace(
@@ -73,7 +75,7 @@ def test_members_of_two_clusters_that_leave_one_machine_are_both_named(monkeypat
         )
         for plan in stack.clusters
     )
-    outdated = outdated_logins.of_leaving_members(replace(stack, clusters=plans))
+    outdated = outdated_logins.find_for_leaving_members(replace(stack, clusters=plans))
     found = problem_of(CheckStage.UNDO_DESTROY, outdated_logins=outdated)
     assert found == Code("recorded-login-fails", names="etcd-2 and other-2")
     assert found.text == (

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.model import resource_names
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.plan.machines import unreachable
 from etcd_component.plan.pki import ca_rotation
 from etcd_component.plan.types import names_of
@@ -23,15 +23,20 @@ def previous():
 
 
 def test_machines_are_asked_for_a_higher_quota_only(previous):
-    assert len(unreachable.to_ask(plan_of(previous, RAISED))) == 5
+    assert len(unreachable.instances_to_probe(plan_of(previous, RAISED))) == 5
     assert (
-        unreachable.to_ask(plan_of(previous, cluster(5, quota_bytes=LOW, log_level="warn"))) == []
+        unreachable.instances_to_probe(
+            plan_of(previous, cluster(5, quota_bytes=LOW, log_level="warn"))
+        )
+        == []
     )
 
 
 def test_one_of_five_is_left_out_also_when_the_others_have_the_quota(previous):
     for quota in (LOW, HIGH):
-        model = unreachable.left_out(plan_of(previous, RAISED), ["etcd-2"], members(2, quota=quota))
+        model = unreachable.leave_out_silent(
+            plan_of(previous, RAISED), ["etcd-2"], members(2, quota=quota)
+        )
         assert marked(model) == ["etcd-2"]
     assert names_of(plan_of(previous, model).restarting) == [
         "etcd-1",
@@ -39,7 +44,7 @@ def test_one_of_five_is_left_out_also_when_the_others_have_the_quota(previous):
         "etcd-4",
         "etcd-5",
     ]
-    (warning,) = unreachable.skipped_members(plan_of(previous, model))
+    (warning,) = unreachable.warn_of_skipped_members(plan_of(previous, model))
     assert warning == Code("absent-members-skipped", names="etcd-2")
     assert warning.text == (
         "this update leaves out etcd-2, because a higher etcd_quota or the removal of a client must"
@@ -49,18 +54,22 @@ def test_one_of_five_is_left_out_also_when_the_others_have_the_quota(previous):
 
 
 def test_a_member_that_runs_or_whose_machine_answers_is_not_left_out(previous):
-    assert marked(unreachable.left_out(plan_of(previous, RAISED), ["etcd-2"], members())) == []
-    assert marked(unreachable.left_out(plan_of(previous, RAISED), [], members(2))) == []
+    assert (
+        marked(unreachable.leave_out_silent(plan_of(previous, RAISED), ["etcd-2"], members())) == []
+    )
+    assert marked(unreachable.leave_out_silent(plan_of(previous, RAISED), [], members(2))) == []
 
 
 def test_no_other_restart_leaves_a_machine_out(previous):
     other = cluster(5, quota_bytes=LOW, log_level="warn")
-    assert marked(unreachable.left_out(plan_of(previous, other), ["etcd-2"], members(2))) == []
+    assert (
+        marked(unreachable.leave_out_silent(plan_of(previous, other), ["etcd-2"], members(2))) == []
+    )
 
 
 def test_a_quorum_without_a_spare_voter_is_refused_with_the_ways_out(previous):
     plan = having_seen(stack_plan_of(previous, RAISED), beside_absent={"etcd": members(2, 3)})
-    (refusal,) = checked(plan, CheckStage.ABSENT).refusals
+    (refusal,) = run_stages(plan, CheckStage.ABSENT).refusals
     assert refusal == Code("quota-restart-without-spare-voter")
     assert str(refusal) == (
         "cluster etcd: no member can restart with a higher etcd_quota while a voter is down, and"
@@ -72,7 +81,7 @@ def test_a_quorum_without_a_spare_voter_is_refused_with_the_ways_out(previous):
 
 def test_nothing_runs_on_an_absent_machine_and_no_rotation_is_recorded_without_it(previous):
     rotating = replace(RAISED, settings=replace(RAISED.settings, ca_trusted=(1, 2)))
-    model = unreachable.left_out(plan_of(previous, rotating), ["etcd-2"], members(2))
+    model = unreachable.leave_out_silent(plan_of(previous, rotating), ["etcd-2"], members(2))
     run = record(model, before=previous)
     remote = [each for each in run.resources.values() if each.type.startswith("command:remote")]
     frozen = {each.name for each in remote if "*" in each.ignore_changes}

@@ -46,7 +46,7 @@ def advertised(plan, name="etcd-4"):
 
 
 def sentences(plan):
-    return [str(each) for each in instances.changed(plan)]
+    return [str(each) for each in instances.describe_changes(plan)]
 
 
 def test_only_a_learner_beside_a_client_of_kind_patroni_is_hidden():
@@ -105,7 +105,7 @@ def test_an_interrupted_raise_of_the_quota_does_not_wait_for_the_learner_either(
         lambda model: with_instance(model, 2, rejoin=1),
         lambda model: with_instance(model, 2, repair=1),
         lambda model: with_instance(model, 2, lost=True),
-        lambda model: unreachable.without(model, [model.instances[1]]),
+        lambda model: unreachable.mark_absent(model, [model.instances[1]]),
         lambda model: with_instance(model, 2, node=node("10.10.10.77")),
         lambda _: with_learner(defrag=Defrag()),
     ],

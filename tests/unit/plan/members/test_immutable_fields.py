@@ -8,7 +8,7 @@ import pytest
 
 from etcd_component.model import Cluster
 from etcd_component.plan.members.immutable_fields import refusal
-from etcd_component.plan.members.removals import unsafe
+from etcd_component.plan.members.removals import refuse_unsafe
 from etcd_component.state.last_update import parse
 from etcd_component.state.records.stack import UNAVAILABLE
 from tests.unit.helpers.codes import Code
@@ -80,14 +80,14 @@ def test_new_addresses_are_left_to_the_machines() -> None:
         third,
     )
     for model in (moved, lost, dataclasses.replace(moved, instances=exchanged)):
-        assert unsafe(stack_plan_of(readable, model)) == []
-    assert unsafe(stack_plan_of(UNAVAILABLE, moved)) == []
+        assert refuse_unsafe(stack_plan_of(readable, model)) == []
+    assert refuse_unsafe(stack_plan_of(UNAVAILABLE, moved)) == []
 
 
 @pytest.mark.parametrize("edit", [{"data_dir": "/data/other"}, {"seq": 9}])
 @pytest.mark.parametrize("size", [1, 3])
 def test_the_only_voter_is_told_to_add_another_before_it_leaves(edit: dict, size: int) -> None:
     state = parse(export(recorded(cluster(size)), revealed=True))
-    (error,) = unsafe(stack_plan_of(state, with_first(cluster(size), **edit)))
+    (error,) = refuse_unsafe(stack_plan_of(state, with_first(cluster(size), **edit)))
     first, _ = str(error).split("delete the line")
     assert ("add a voter on another machine" in first) == (size == 1)

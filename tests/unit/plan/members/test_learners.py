@@ -7,7 +7,7 @@ from etcd_component.etcd_api.members import Member
 from etcd_component.model.resource_types import INSTANCE
 from etcd_component.observe import edit
 from etcd_component.observe.nodes import unreachable
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.state.last_update import parse
 from tests.unit.helpers.codes import Code
@@ -25,7 +25,7 @@ ROOM_FOR_TWO = setting(options={"max-learners": 2})
 
 
 def refusals(after, before=WITH_LEARNER):
-    return [*checked(stack_plan_of(after_update_to(before), after), CheckStage.EDIT).refusals]
+    return [*run_stages(stack_plan_of(after_update_to(before), after), CheckStage.EDIT).refusals]
 
 
 def test_a_rejoin_is_refused_with_the_edit_that_makes_room():
@@ -42,7 +42,7 @@ def replacing_a_voter(model):
 
 
 def test_the_replacement_of_a_voter_is_refused():
-    assert [*checked(replacing_a_voter(WITH_LEARNER), CheckStage.EDIT).refusals] == [NO_ROOM]
+    assert [*run_stages(replacing_a_voter(WITH_LEARNER), CheckStage.EDIT).refusals] == [NO_ROOM]
 
 
 @pytest.mark.parametrize(
@@ -55,9 +55,9 @@ def test_the_replacement_of_a_voter_is_refused():
     ids=["started", "never-started", "higher-limit"],
 )
 def test_a_learner_that_the_state_lacks_blocks_a_replacement(monkeypatch, model, name, result):
-    learner = ObservedMember.of(Member(4, name, ("https://a:2380",), (), is_learner=True))
-    monkeypatch.setattr(unreachable, "_members", lambda *_: [learner])
-    found = [*checked(edit.observe(replacing_a_voter(model)), CheckStage.EDIT).refusals]
+    learner = ObservedMember.from_entry(Member(4, name, ("https://a:2380",), (), is_learner=True))
+    monkeypatch.setattr(unreachable, "_query_members", lambda *_: [learner])
+    found = [*run_stages(edit.observe(replacing_a_voter(model)), CheckStage.EDIT).refusals]
     assert found == result
     assert all("`etcdctl member remove 4`" in str(each) for each in found)
 

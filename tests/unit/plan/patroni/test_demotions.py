@@ -6,12 +6,12 @@ from dataclasses import replace
 import pytest
 import yaml
 
-from etcd_component.advice.text import in_argument_terms
+from etcd_component.advice.text import render_for_arguments
 from etcd_component.model import Permission, Restore
 from etcd_component.model.resource_types import CLUSTER, INSTANCE
 from etcd_component.observe import edit
 from etcd_component.observe.clients import scopes
-from etcd_component.plan.checks import PREFLIGHT, CheckStage, checked
+from etcd_component.plan.checks import PREFLIGHT, CheckStage, run_stages
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import demotions
 from etcd_component.preview.changes.clients import notices
@@ -51,13 +51,13 @@ ONE, TWO = client(password="one"), client(password="two")
 
 @pytest.mark.parametrize("is_preview", [True, False])
 def test_preview_and_update_refuse_and_warn_alike(is_preview):
-    (refusal,) = checked(
+    (refusal,) = run_stages(
         in_run(planned(used(), ROTATED), is_preview=is_preview), *PREFLIGHT
     ).refusals
     assert str(refusal).endswith('set etcd_accept_demotion: ["main"]')
-    assert in_argument_terms(str(refusal)).endswith('set `accept_demotion=["main"]`')
+    assert render_for_arguments(str(refusal)).endswith('set `accept_demotion=["main"]`')
     slow = in_run(planned(used(), used(election_timeout=15000)), is_preview=is_preview)
-    assert checked(slow, CheckStage.ADVICE).warnings[-1] == Code("demotion-possible")
+    assert run_stages(slow, CheckStage.ADVICE).warnings[-1] == Code("demotion-possible")
 
 
 def test_a_paused_scope_passes_with_the_steps_before_resume():
@@ -80,7 +80,9 @@ def test_every_live_member_must_show_the_pause():
 def test_only_the_named_scopes_are_accepted():
     accepting = setting(accept_demotion=("main",))(NEW_PORT)
     assert verdict(planned(used(), accepting)) == POSSIBLE
-    (refusal,) = demotions.certain(planned(used(), accepting, scope(), scope("a"), scope("b")))
+    (refusal,) = demotions.refuse_certain(
+        planned(used(), accepting, scope(), scope("a"), scope("b"))
+    )
     assert refusal == Code("demotion-certain")
     assert refusal == Code("scopes-at-risk", noun="scopes", names="a and b")
     setting_for_all = 'etcd_accept_demotion: ["main", "a", "b"]'
@@ -106,7 +108,7 @@ def test_without_live_members_or_a_quorum_the_general_warning_stays(after, seen,
 
 def test_unreadable_keys_are_named_and_refuse_nothing():
     seen = {"etcd": PatroniView(ScopesReading(error="no answer"))}
-    stack = checked(
+    stack = run_stages(
         having_seen(planned(used(), ROTATED), patroni=seen), CheckStage.EDIT, CheckStage.ADVICE
     )
     assert not stack.refusals
@@ -116,9 +118,9 @@ def test_unreadable_keys_are_named_and_refuse_nothing():
 @pytest.mark.parametrize("state", [NEW, None])
 def test_without_keys_an_election_is_compared_with_the_default_times(state):
     state = state or after_update_to(used())
-    (warning,) = demotions.unjudged(stack_plan_of(state, used(election_timeout=15000)))
+    (warning,) = demotions.warn_of_unjudged(stack_plan_of(state, used(election_timeout=15000)))
     assert warning == Code("demotion-with-default-times")
-    assert not [*demotions.unjudged(stack_plan_of(state, used(election_timeout=2000)))]
+    assert not [*demotions.warn_of_unjudged(stack_plan_of(state, used(election_timeout=2000)))]
 
 
 def test_a_release_that_was_read_is_not_left_to_the_reader():
@@ -255,7 +257,9 @@ def test_a_cluster_with_a_live_scope_is_not_deleted(model, seen, is_refused):
     stack = stack_plan_of(after_update_to(model))
     stack = having_seen(stack, patroni={"etcd": PatroniView(ScopesReading((seen,)))})
     for stage in (CheckStage.EDIT, CheckStage.DROPPED):
-        assert [*checked(stack, stage).refusals] == [Code("deletion-demotes-primary")] * is_refused
+        assert [*run_stages(stack, stage).refusals] == [
+            Code("deletion-demotes-primary")
+        ] * is_refused
 
 
 def test_a_retained_cluster_keeps_running_and_may_be_dropped():
@@ -266,7 +270,9 @@ def test_a_retained_cluster_keeps_running_and_may_be_dropped():
 
 
 def test_keys_are_read_only_where_they_can_matter(monkeypatch):
-    monkeypatch.setattr(scopes, "view", lambda *_, **__: PatroniView(ScopesReading(error="down")))
+    monkeypatch.setattr(
+        scopes, "read_view", lambda *_, **__: PatroniView(ScopesReading(error="down"))
+    )
 
     def reads(before, after, unknown=(), **options):
         stack = in_run(stack_plan_of(after_update_to(before), after), is_preview=True)

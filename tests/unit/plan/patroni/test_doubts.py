@@ -4,7 +4,7 @@ import pytest
 
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import demotions
-from etcd_component.preview.changes.clients import connection_resets
+from etcd_component.preview.changes.clients import announce_connection_resets
 from etcd_component.shared.patroni.scope import ScopesReading
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.model.models import with_all
@@ -24,7 +24,7 @@ SKIPPED, STALE = {"skipped": ("/app/",)}, {"is_stale": True}
 def test_a_doubtful_reading_is_named_and_keeps_the_general_warning(before, reading, code):
     stack = planned(before, with_all(before, client_port=2389), scope(paused=True), **reading)
     assert not demotions.is_judged(stack, *stack.clusters)
-    (warning,) = demotions.unjudged(stack)
+    (warning,) = demotions.warn_of_unjudged(stack)
     assert warning == Code(code, doubt=ScopesReading(**reading).doubt)
 
 
@@ -39,7 +39,7 @@ def test_a_scope_that_was_found_is_guarded_after_a_skip():
 def test_a_deletion_that_was_not_judged_is_warned_of(reading, reason):
     stack = stack_plan_of(after_update_to(used()))
     seen = {"etcd": PatroniView(ScopesReading(**reading))}
-    (problem,) = demotions.by_deletion(having_seen(stack, patroni=seen))
+    (problem,) = demotions.refuse_deletion_in_use(having_seen(stack, patroni=seen))
     assert problem.is_warning
     assert problem == Code("deletion-may-demote-primary")
     assert problem.text.endswith(reason)
@@ -56,4 +56,6 @@ def test_a_deletion_that_was_not_judged_is_warned_of(reading, reason):
 )
 def test_resets_of_connections_are_announced(edit, reading, is_announced):
     (plan,) = planned(used(), used(**edit)).clusters
-    assert ("resets the TCP" in connection_resets(plan, PatroniView(reading))) == is_announced
+    assert (
+        "resets the TCP" in announce_connection_resets(plan, PatroniView(reading))
+    ) == is_announced

@@ -38,7 +38,9 @@ def with_prefix(prefix, name="pg"):
 
 def noticed(stack, seen=None):
     (plan,) = stack.clusters
-    shown = notices(plan, is_preview=True, seen=seen, commands=ClientCommands.of(stack, plan))
+    shown = notices(
+        plan, is_preview=True, seen=seen, commands=ClientCommands.from_plan(stack, plan)
+    )
     return "\n".join(each.text for each in shown)
 
 
@@ -143,10 +145,12 @@ def test_a_restore_advises_a_pause_only_where_it_helps(seen, pauses):
 
 def test_a_stopped_rotation_names_the_client_of_the_scope():
     (plan,) = planned(used(), used(clients=(with_prefix("/pg/other/", "other"), PG))).clusters
-    advice = StopError([scope()], "", None).new_files(plan, "prod", is_shared=False)
+    advice = StopError([scope()], "", None).advise_on_new_files(plan, "prod", is_shared=False)
     assert "`etcd-cluster client prod pg ./pg " in advice
     assert "vip-manager" not in advice
-    assert "`cacert`, `cert` and `key`" in ClientCommands("prod").renew(plan, [scope("foreign")])
+    assert "`cacert`, `cert` and `key`" in ClientCommands("prod").renewal_advice(
+        plan, [scope("foreign")]
+    )
 
 
 def test_a_half_done_restore_advises_no_pause_while_etcd_is_stopped():

@@ -28,7 +28,7 @@ def announced(after, *, founders=1, reading=MAIN, second=YOUNG, third=YOUNG):
         patroni={"etcd": PatroniView(reading)},
         endpoints={"etcd": seen},
     )
-    return [*known_members.announced(stack)]
+    return [*known_members.warn_of_waits(stack)]
 
 
 def waits(**values):

@@ -6,7 +6,7 @@ import pytest
 
 from etcd_component.etcd_api.members import Member
 from etcd_component.observe.clients import patroni, scopes, stored_logins
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.types import MemberAction, MovePlan, Removal
 from etcd_component.resources.review import observation
@@ -34,7 +34,7 @@ def with_learner(fields=None, **settings):
 
 
 def running(entry, **fields):
-    return replace(ObservedMember.of(entry), **{"error": "", "version": "3.6.16"} | fields)
+    return replace(ObservedMember.from_entry(entry), **{"error": "", "version": "3.6.16"} | fields)
 
 
 FOURTH = cluster(4).instances[3]
@@ -58,7 +58,7 @@ def with_member(stack, name, **fields):
 def warnings(stack, *learners, keys=KEYS):
     if not stack.observed.patroni:
         stack = having_seen(stack, patroni={"etcd": PatroniView(keys, learners=learners)})
-    found = checked(stack, CheckStage.ADVICE).warnings
+    found = run_stages(stack, CheckStage.ADVICE).warnings
     return [each for each in found if each == Code("patroni-can-pick-learner")]
 
 
@@ -184,7 +184,7 @@ def _etcd_lists_a_learner(monkeypatch):
     def view(*_, with_learners=False, **__):
         return PatroniView(KEYS, learners=(BY_HAND,) if with_learners else ())
 
-    monkeypatch.setattr(scopes, "view", view)
+    monkeypatch.setattr(scopes, "read_view", view)
 
 
 @pytest.mark.usefixtures("_etcd_lists_a_learner")
@@ -206,9 +206,9 @@ def test_the_learners_are_queried_if_a_voter_stops(before, after, is_preview):
 def test_an_update_without_a_change_asks_only_if_a_node_shows_a_restart(monkeypatch):
     stack = update(cluster(3, **PATRONI), cluster(3, **PATRONI))
     assert patroni.observe(stack) == {}
-    monkeypatch.setattr(stored_logins, "restart_pending", lambda _: ["etcd-1"])
+    monkeypatch.setattr(stored_logins, "find_pending_restarts", lambda _: ["etcd-1"])
     monkeypatch.setattr(stored_logins, "observe", lambda _: {})
-    assert warnings(observation.patroni_logins(stack)) == warning_of("etcd-1", "by-hand")
+    assert warnings(observation.try_patroni_logins(stack)) == warning_of("etcd-1", "by-hand")
 
 
 @pytest.mark.parametrize(
@@ -223,7 +223,7 @@ def test_an_adoption_finds_the_learner_on_its_node(monkeypatch, version, clients
     stack = update(with_learner(), with_learner(**clients))
     for name in stack.clusters[0].members:
         stack = with_member(stack, name, action=MemberAction.ADOPT)
-    seen = patroni.before_adoption(with_learner(), {"etcd-4": found})
+    seen = patroni.read_before_adoption(with_learner(), {"etcd-4": found})
     assert warnings(having_seen(stack, patroni={"etcd": seen})) == warning_of(ALL_VOTERS) * count
 
 

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from etcd_component.model.resource_types import CLUSTER, STASH
-from etcd_component.plan.pki.ca_rotation import skipped_steps
+from etcd_component.plan.pki.ca_rotation import refuse_skipped_steps
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.records.stack import UNAVAILABLE
 from tests.unit.helpers.codes import Code
@@ -19,7 +19,7 @@ from tests.unit.helpers.state.exported import stack_of
 def refusals(before, **desired):
     stashes = {(STASH, f"etcd-{name}"): {"output": "an earlier run"} for name in before}
     previous = stack_of(LastUpdate(outputs={(CLUSTER, "etcd"): {}, **stashes}))
-    return [*skipped_steps(plan_of(previous, cluster(1, **desired)))]
+    return [*refuse_skipped_steps(plan_of(previous, cluster(1, **desired)))]
 
 
 @pytest.mark.parametrize(
@@ -68,4 +68,4 @@ def test_the_words_for_a_signer_that_comes_too_early() -> None:
 
 
 def test_without_a_state_a_preview_refuses_no_ca_rotation_step() -> None:
-    assert [*skipped_steps(plan_of(UNAVAILABLE, cluster(1, ca_trusted=(2,))))] == []
+    assert [*refuse_skipped_steps(plan_of(UNAVAILABLE, cluster(1, ca_trusted=(2,))))] == []

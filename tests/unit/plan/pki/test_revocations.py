@@ -157,7 +157,7 @@ def test_the_serial_numbers_cannot_be_replaced():
     kind = resource_types.LOCAL_COMMAND
     urn = f"urn:pulumi:s::p::{resource_types.CLIENT}${kind}::etcd:tool:serials-1"
     previous = LastUpdate(resources=(Resource(urn, kind, tainted=False),))
-    (error,) = replace_option.unsafe(in_run(stack_plan_of(previous), replaced=[urn]))
+    (error,) = replace_option.refuse_unsafe(in_run(stack_plan_of(previous), replaced=[urn]))
     assert error == Code("replacement-forgets-certificates")
     assert (
         error.text

@@ -8,7 +8,7 @@ import pytest
 
 from dev.authority import Authority
 from etcd_component.advice.remedy import UP, Edit, EditKind, steps
-from etcd_component.advice.text import in_argument_terms
+from etcd_component.advice.text import render_for_arguments
 from etcd_component.plan.checks import CheckStage
 from etcd_component.plan.pki import ca_rotation
 from etcd_component.state.records.cluster import ClusterRecord
@@ -61,7 +61,7 @@ def half(before, edit, *, is_recorded=True):
 
 
 def problems(record, edit):
-    return [*ca_rotation.skipped_steps(plan_of(record, cluster(2, **edit)))]
+    return [*ca_rotation.refuse_skipped_steps(plan_of(record, cluster(2, **edit)))]
 
 
 def updates(fix, edit):
@@ -109,7 +109,7 @@ def test_reverting_the_second_step_takes_two_updates():
         " their files; then repeat this edit, without etcd_ca_trusted and etcd_ca_signing, and run"
         " `pulumi up`"
     )
-    assert "`ca_trusted=[1, 2]`" in in_argument_terms(found.remedy)
+    assert "`ca_trusted=[1, 2]`" in render_for_arguments(found.remedy)
 
 
 def test_lines_that_are_deleted_after_a_rotation_are_to_be_kept():

@@ -35,7 +35,7 @@ def declared(*hosts):
 
 def returning(previous, model, restored):
     record = replace(record_of(previous), restored=restored)
-    return fencing.return_with_former_data(plan_of(record, model))
+    return fencing.refuse_return_with_former_data(plan_of(record, model))
 
 
 def test_a_reverted_edit_is_refused_with_the_lines_that_work(previous):

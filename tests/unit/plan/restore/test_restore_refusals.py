@@ -11,7 +11,7 @@ from etcd_component.advice.remedy import Edit
 from etcd_component.model import Backup, Cluster, Restore
 from etcd_component.observe import edit
 from etcd_component.observe.restore.restore_source import locate
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.helpers.codes import Code
@@ -26,7 +26,7 @@ LATEST = Restore(1, backup="latest")
 
 def of_restore(previous, model):
     plan = edit.observe(stack_plan_of(previous, model), may_connect=False)
-    return checked(plan, CheckStage.EDIT).refusals
+    return run_stages(plan, CheckStage.EDIT).refusals
 
 
 @pytest.fixture(scope="module")

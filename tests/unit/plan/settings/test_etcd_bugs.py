@@ -165,4 +165,4 @@ def test_an_adoption_keeps_such_a_release_but_does_not_upgrade_to_it(site):
     assert refusal == Code("release-locks-out-patroni", users="the users that Pigsty creates")
     assert LISTS not in warnings(site, advised_version(refusal))
     mixed = [running(1, version=each) for each in ("3.6.8", "3.6.9")]
-    assert running_release.proposed(mixed) == advised_version(refusal)
+    assert running_release.propose(mixed) == advised_version(refusal)

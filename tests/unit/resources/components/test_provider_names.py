@@ -9,7 +9,7 @@ from etcd_component.inventory.arguments.table import CLUSTER, MONITOR, SHAPES
 from etcd_component.resources.components.provider_names import (
     camel_case,
     in_schema_terms,
-    python_arguments,
+    to_python_arguments,
 )
 
 
@@ -23,7 +23,7 @@ def test_fields_are_renamed_and_the_keys_of_maps_are_not():
         "restore": {"from": "latest"},
         "archiveSha256": "0",
     }
-    assert python_arguments(given, CLUSTER) == {
+    assert to_python_arguments(given, CLUSTER) == {
         "nodes": [{"host_key": "hostKey", "hostKye": 1}],
         "clients": {"certGeneration": {"cert_generation": 2}},
         "roles": {"rmData": [{"prefix": "/"}]},

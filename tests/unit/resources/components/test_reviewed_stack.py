@@ -24,7 +24,7 @@ UNTIL_THE_STATE_IS_READ = """
 import runpy, sys
 from etcd_component.resources.engine import run
 
-run.reading_state = lambda: sys.exit(print(*sys.modules))
+run.read_state_in_background = lambda: sys.exit(print(*sys.modules))
 runpy.run_path("__main__.py")
 """
 

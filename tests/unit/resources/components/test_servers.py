@@ -8,7 +8,7 @@ from etcd_component.inventory.arguments.loading import load_arguments
 from etcd_component.inventory.arguments.table import CLUSTER
 from etcd_component.inventory.arguments.tree import UNKNOWN
 from etcd_component.model import Delivery, Login, Node, resource_types, stored_servers
-from etcd_component.resources.components.provider_names import python_arguments
+from etcd_component.resources.components.provider_names import to_python_arguments
 from etcd_component.ssh import client
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.stack import StackRecord
@@ -37,7 +37,7 @@ def output(result, name="etcd"):
 def recorded(result, name="etcd"):
     secret = output(result, name)
     assert recording.SECRET in secret
-    servers = stored_servers.decoded(secret["value"])["pg"].servers
+    servers = stored_servers.decode(secret["value"])["pg"].servers
     return [f"{each.login.user}@{each.address}" for each in servers]
 
 
@@ -96,7 +96,7 @@ def test_a_review_assumes_the_recorded_servers_for_outputs():
     last = Delivery((Node(A, Login(A, 22, "former")), Node(B, Login(B, 22, "former"))))
     previous = StackRecord(clusters={"etcd": ClusterRecord("etcd", deliveries={"pg": last})})
     pg = {"kind": "patroni", "prefix": "/pg/", "hosts": [{"address": A, "sshUser": "a"}, UNKNOWN]}
-    values = python_arguments(nodes(ADDRESS, clients={"pg": pg}), CLUSTER)
+    values = to_python_arguments(nodes(ADDRESS, clients={"pg": pg}), CLUSTER)
     loaded = load_arguments("etcd", values, {}, previous=previous, offline=True)
     assert [each.login.user for each in loaded.servers] == ["a", "former"]
     assert loaded.unknown == ()

@@ -10,7 +10,7 @@ import pytest
 
 from etcd_component.model import User
 from etcd_component.observe.clients import stored_logins as observer
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.plan.delivery import stored_logins
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.types import MemberAction
@@ -79,7 +79,7 @@ def half_done(stack):
 
 
 def deferral(stack):
-    return correct_logins(observation.patroni_logins(stack)).clusters[0].deferral
+    return correct_logins(observation.try_patroni_logins(stack)).clusters[0].deferral
 
 
 class Servers(World):
@@ -124,7 +124,7 @@ def world(monkeypatch):
     monkeypatch.setattr(observer, "visit", made.visit)
     # The mocks export no private keys.
     monkeypatch.setattr(CertificateRecord, "identity", property(lambda own: (own.pem, own.pem)))
-    monkeypatch.setattr(observer.scopes, "view", lambda *_, **__: made.keys)
+    monkeypatch.setattr(observer.scopes, "read_view", lambda *_, **__: made.keys)
     monkeypatch.setattr(observer, "ScopeReader", made.reader)
     monkeypatch.setattr(nodes, "inspect", lambda *_, **__: "no answer")
     for name in ("progress", "summary"):
@@ -134,9 +134,9 @@ def world(monkeypatch):
 
 def review(stack):
     """Return the refusals, or else the warnings."""
-    stack = checked(observation.patroni_logins(stack), CheckStage.STORED_LOGINS)
+    stack = run_stages(observation.try_patroni_logins(stack), CheckStage.STORED_LOGINS)
     if not stack.refusals:
-        stack = checked(correct_logins(stack), CheckStage.CORRECTED_LOGINS)
+        stack = run_stages(correct_logins(stack), CheckStage.CORRECTED_LOGINS)
     return [*stack.refusals] or [*stored_logins.warnings(stack)]
 
 

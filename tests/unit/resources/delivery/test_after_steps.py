@@ -97,7 +97,7 @@ def test_an_unexpected_error_fails_no_update(world):
     assert "a secret" not in str(world.warnings)
 
 
-@pytest.mark.parametrize("part", ["Procedure._release", "closing_lines.achievements"])
+@pytest.mark.parametrize("part", ["Procedure._release", "closing_lines.describe_changes"])
 def test_a_crash_keeps_the_other_warnings(world, monkeypatch, part):
     world.machines[REPLICA].is_down = True
     monkeypatch.setattr(f"{after_steps.__name__}.{part}", lambda _: 1 / 0)
@@ -125,7 +125,7 @@ def test_a_member_leaves_while_the_servers_get_the_new_endpoints(world, monkeypa
 @pytest.fixture
 def resolve_late(monkeypatch):
     """Let `hosts` resolve to the deliveries in this dict, once the passwords are known."""
-    deliveries, passwords, accepted = {}, [], after_steps.Deliveries.accepted
+    deliveries, passwords, accepted = {}, [], after_steps.Deliveries.accepted_password
 
     def noting(*arguments):
         passwords.append(accepted(*arguments))
@@ -140,8 +140,8 @@ def resolve_late(monkeypatch):
     def install(**by_client):
         deliveries.update(by_client)
         monkeypatch.setattr(after_steps, "_OUTPUTS_SECONDS", 0)
-        monkeypatch.setattr(after_steps.Deliveries, "accepted", noting)
-        monkeypatch.setattr(Servers, "resolved", resolved)
+        monkeypatch.setattr(after_steps.Deliveries, "accepted_password", noting)
+        monkeypatch.setattr(Servers, "await_deliveries", resolved)
 
     return install
 
@@ -163,7 +163,7 @@ def test_without_a_new_password_late_servers_are_awaited_and_visited_once(world,
     recorded(model())
     world.visits.clear()
     monkeypatch.setattr(after_steps, "_OUTPUTS_SECONDS", 0)
-    monkeypatch.setattr(Servers, "resolved", resolved)
+    monkeypatch.setattr(Servers, "await_deliveries", resolved)
     update(model(delivery=Delivery(HOSTS.servers[:1], is_complete=False)))
     assert (sorted(world.visits), world.warnings) == ([each.address for each in HOSTS.servers], [])
 

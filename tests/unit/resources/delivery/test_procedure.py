@@ -67,7 +67,7 @@ def test_an_update_without_a_change_logs_in_once_and_says_nothing():
     world = World()
     done = world.update()
     assert (sorted(world.visits), world.changes) == ([PRIMARY, REPLICA], [])
-    assert ([*closing_lines.achievements(done)], warned(done)) == ([], "")
+    assert ([*closing_lines.describe_changes(done)], warned(done)) == ([], "")
 
 
 def test_each_server_with_the_same_problem_is_named():
@@ -83,7 +83,7 @@ def test_a_password_changes_by_way_of_an_interim_user():
     done = world.update(PASSWORD, password="new")
     assert world.changes == STEPS
     assert_finished(world, done, "main", "new")
-    (line,) = closing_lines.achievements(done)
+    (line,) = closing_lines.describe_changes(done)
     assert line.endswith(f"{REPLICA}; reloaded Patroni there; the old password no longer works.")
 
 
@@ -308,7 +308,7 @@ def test_the_end_of_a_rotation_is_reported_only_for_its_successor():
     done = World().update(PASSWORD, password="new")
     plan = replace(done.goal.plan, clients=(replace(MAIN, name="other"),))
     done.goal = replace(done.goal, plan=plan)
-    assert not [*closing_lines.achievements(done)]
+    assert not [*closing_lines.describe_changes(done)]
 
 
 @pytest.mark.parametrize(("rotations", "certificate"), [((), "a2"), ((REVOCATION,), "a1")])

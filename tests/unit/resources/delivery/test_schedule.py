@@ -49,7 +49,7 @@ class Engine:
             "run.keeps_connections": lambda: self.keeps_connections,
             "pulumi.runtime.is_dry_run": lambda: self.is_preview,
             "pulumi.runtime.get_root_resource": lambda: self.root,
-            "ordering.unfinished": lambda _: known(["a step"] if self.has_failed else []),
+            "ordering.find_unfinished": lambda _: known(["a step"] if self.has_failed else []),
             "rerun_triggers.has_run": lambda _: asyncio.sleep(0, self.has_run),
             "sdk": self.sdk,
             "interceptor": self.interceptor,
@@ -89,7 +89,7 @@ class Engine:
             context, [mock.Mock()], self._servers, lambda: bundles, {"main": password}, ()
         )
         await deliveries.done.future()
-        accepted = await deliveries.accepted("main", password).future()
+        accepted = await deliveries.accepted_password("main", password).future()
         # The SDK would report a cancelled Output at the end of a later test's program.
         await asyncio.gather(*asyncio.all_tasks() - {asyncio.current_task()})
         return accepted

@@ -43,7 +43,7 @@ __all__ = ["world"]
 def test_a_preview_announces_it_and_changes_nothing(world):
     stack = in_run(edit(**RESTART), is_preview=True)
     assert (review(stack), world.changes) == ([], [])
-    (text,) = login_corrections(observation.patroni_logins(stack))
+    (text,) = login_corrections(observation.try_patroni_logins(stack))
     assert f"Patroni on {PRIMARY} fails (wrong password). Before the cluster changes," in text
 
 
@@ -129,7 +129,7 @@ def test_a_timeout_excuses_no_file_that_was_not_loaded(world):
 
 
 def test_a_timeout_after_the_mend_does_not_take_back_a_rejection(world):
-    stack = observation.patroni_logins(edit(**RESTART))
+    stack = observation.try_patroni_logins(edit(**RESTART))
     world.login = {"error": "no answer in time", "is_rejected": False}
     assert [*stored_logins.refusals(correct_logins(stack))] == REFUSED
 
@@ -260,7 +260,7 @@ def test_silence_after_the_reload_is_named(world, monkeypatch):
 
 
 def test_a_second_rejection_replaces_the_first(world):
-    stack = observation.patroni_logins(edit(**RESTART))
+    stack = observation.try_patroni_logins(edit(**RESTART))
     world.login = {"error": "certificate expired", "is_rejected": True}
     assert "certificate expired" in str(*stored_logins.refusals(correct_logins(stack)))
 

@@ -269,7 +269,7 @@ def test_an_interrupted_rollout_ends_no_alarm_if_the_members_have_their_quota(
     world.program, world.keys = {"is_foreign": True}, replace(world.keys, alarms=alarms)
     quota = model().settings.quota_bytes
     members = [ObservedMember("etcd-1", quota=quota - each) for each in lacking]
-    monkeypatch.setattr(unreachable, "_members", lambda *_: members)
+    monkeypatch.setattr(unreachable, "_query_members", lambda *_: members)
     assert review(with_rollout(edit(**RESTART), is_current=False)) == result
 
 
@@ -338,9 +338,9 @@ def test_a_member_that_joined_unrecorded_counts_if_it_restarts(world, monkeypatc
 
 def test_a_join_waits_for_the_logins_only_if_it_restarts_a_member():
     stack, _ = resumed_join()
-    assert "etcd-3" not in tokens.serving(stack, *stack.clusters, ())
+    assert "etcd-3" not in tokens.serving_voters(stack, *stack.clusters, ())
     stack = replace(stack, observed=replace(stack.observed, restart_pending=("etcd-3",)))
-    assert "etcd-3" in tokens.serving(stack, *stack.clusters, ())
+    assert "etcd-3" in tokens.serving_voters(stack, *stack.clusters, ())
 
 
 def test_no_node_is_asked_that_joins_for_the_first_time(world, monkeypatch):
@@ -363,7 +363,7 @@ def test_a_root_password_that_is_only_recorded_reruns_the_rollouts():
 def test_a_pending_restart_in_another_cluster_is_no_repair():
     stack = edit()
     stack = replace(stack, observed=replace(stack.observed, restart_pending=("etcd-3", "other-1")))
-    assert tokens.repairs(stack, *stack.clusters, {"etcd-3", "other-1"}) == ["etcd-3"]
+    assert tokens.repaired_members(stack, *stack.clusters, {"etcd-3", "other-1"}) == ["etcd-3"]
 
 
 def test_no_node_is_asked_if_no_rollout_reruns(world, monkeypatch):

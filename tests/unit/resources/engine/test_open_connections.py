@@ -41,7 +41,7 @@ def test_one_login_is_held_until_the_run_ends(master, monkeypatch):
 
     async def program():
         connections = OpenConnections()
-        await asyncio.gather(*(connections.first_attempt(FIRST) for _ in range(3)))
+        await asyncio.gather(*(connections.await_first_login(FIRST) for _ in range(3)))
         connections.hold(FIRST)
 
     loop = asyncio.new_event_loop()
@@ -66,9 +66,9 @@ def test_a_failed_login_fails_no_step_and_is_made_up_for(master, monkeypatch):
 
     async def program():
         connections = OpenConnections()
-        await connections.first_attempt(FIRST)
+        await connections.await_first_login(FIRST)
         attempts[0].join()
-        await connections.first_attempt(FIRST)
+        await connections.await_first_login(FIRST)
         assert len(attempts) == 1
         connections.hold(FIRST)
 
@@ -88,7 +88,7 @@ def test_only_steps_that_run_wait_for_their_machine(monkeypatch):
 
     monkeypatch.setattr(run, "keeps_connections", lambda: True)
     monkeypatch.setattr(OpenConnections, "hold", lambda _, login: held.add(login))
-    monkeypatch.setattr(OpenConnections, "first_attempt", first_attempt)
+    monkeypatch.setattr(OpenConnections, "await_first_login", first_attempt)
     record(MODEL, before=before)
     assert (held, awaited) == ({FIRST, SECOND}, set())
     repaired = replace(MODEL.instances[1], repair=1)

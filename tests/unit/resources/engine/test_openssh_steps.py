@@ -28,7 +28,7 @@ from etcd_component.ssh import launcher, launcher_stub
 from etcd_component.state import editing, steps
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.last_update import parse
-from etcd_component.state.values import revealed
+from etcd_component.state.values import reveal
 from etcd_component.testing import EtcdMocks
 from tests.unit.helpers.program.recording import cluster, node, record, recorded
 from tests.unit.helpers.state.transports import (
@@ -70,7 +70,7 @@ def test_a_step_differs_from_a_builtin_one_only_in_its_way():
 def test_the_state_has_no_key_and_no_local_path(tmp_path):
     (archive := tmp_path / "etcd.tar.gz").write_bytes(b"an archive")
     state = updated(with_openssh(cluster(install="upload", archive_file=str(archive))))
-    text = json.dumps(revealed(state))
+    text = json.dumps(reveal(state))
     assert "OPENSSH PRIVATE" not in text
     assert str(tmp_path) not in text
     assert agent_file.PATH not in text
@@ -196,13 +196,13 @@ def test_a_new_host_key_replaces_a_ca_in_every_step_and_nothing_else():
 def test_servers_keep_their_transport_and_no_path():
     opened = openssh_login(LOGIN, key_file="~/.ssh/ops")
     blocked = Node("db2", opened).with_obstacle("no key in /home/me/.ssh/known_hosts", "add it")
-    text = stored_servers.encoded({"pg": Delivery((Node("db1", opened), blocked))})
-    first, second = stored_servers.decoded(text)["pg"].servers
+    text = stored_servers.encode({"pg": Delivery((Node("db1", opened), blocked))})
+    first, second = stored_servers.decode(text)["pg"].servers
     assert first.login == opened
     assert first.login.uses_openssh
     assert second.login.obstacle
     assert "/home/me" not in text
-    former = stored_servers.encoded({"pg": Delivery((node("db1"),))})
+    former = stored_servers.encode({"pg": Delivery((node("db1"),))})
     assert not any(name in former for name in ("transport", "key_file", "principal"))
 
 

@@ -14,7 +14,7 @@ from tests.unit.helpers.state.states import created
 def reader(value):
     def program():
         source = pulumi.Stash("source", input=value())
-        pulumi.Stash("reader", input=ordering.awaited(source.output))
+        pulumi.Stash("reader", input=ordering.without_dependencies(source.output))
 
     return record(program=program).stash("reader")
 
@@ -31,7 +31,7 @@ def test_an_unknown_value_is_a_failure_only_in_an_update(preview, needed):
     def program():
         source = pulumi.Stash("source", input="a")
         vars(source)["output"] = source.output.apply(lambda _: pulumi.UNKNOWN)
-        pulumi.Stash("reader", input=ordering.awaited(source.output))
+        pulumi.Stash("reader", input=ordering.without_dependencies(source.output))
 
     stash = record(program=program, preview=preview).stash("reader")
     assert (stash.inputs, stash.depends_on) == ({"input": UNKNOWN}, needed)

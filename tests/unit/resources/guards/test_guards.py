@@ -135,7 +135,7 @@ def test_new_parent_is_accepted_with_an_alias(alias):
 @pytest.mark.parametrize("keeps", [True, False])
 def test_destroy_announces_its_final_snapshot(keeps):
     recording = recorded(cluster(final_snapshot=keeps))
-    (sentence,) = removals.leaving(stack_of(state_after(recording)))
+    (sentence,) = removals.describe_leaving(stack_of(state_after(recording)))
     assert ("stays in /var/backups/etcd/final" in sentence) is keeps
     assert ("no final snapshot" in sentence) is not keeps
     assert any("/var/backups/etcd/final" in name for _, name in recording.resources) is keeps

@@ -39,7 +39,7 @@ def update(monkeypatch):
             registered.append({name for _, name in [*recording.resources]})
 
         before = grown(1)
-        ask = partial(observed.wait_now, plan_of(before, model), reading)
+        ask = partial(observed.find_wait, plan_of(before, model), reading)
 
         def program():
             current = known_members.run.current()
@@ -49,7 +49,7 @@ def update(monkeypatch):
             current.failed.extend(failed)
 
         monkeypatch.setattr(primaries, "report", Mock())  # It would connect to the members.
-        monkeypatch.setattr(known_members, "sit_out", sit_out)
+        monkeypatch.setattr(known_members, "wait_with_progress", sit_out)
         answer_calls(monkeypatch, agent)
         record(model, before=before, recording=recording, program=program)
         return registered[0] if registered else None, agent.call_count

@@ -58,7 +58,7 @@ class Update(FirewalledWorld):
         monkeypatch.setattr(scopes, "ScopeReader", lambda *_: reader)
         monkeypatch.setattr(servers, "visit", self.visit)
         monkeypatch.setattr(observer, "ask_members", self.asked_nodes)
-        monkeypatch.setattr(known_members, "sit_out", self._sit_out)
+        monkeypatch.setattr(known_members, "wait_with_progress", self._sit_out)
         monkeypatch.setattr(interceptor, "around_deletions", self.managers.append)
         monkeypatch.setattr(display, "show", self.messages.append)
         monkeypatch.setattr(primaries, "report", Mock())

@@ -60,7 +60,7 @@ def waits(world, monkeypatch):
         monkeypatch.setattr(primaries.scopes, "ScopeReader", lambda *_: nullcontext(reader))
         reader = SimpleNamespace(read=lambda _: world.read())
         awaited = Mock(return_value=(reading.result(), set()))
-        monkeypatch.setattr(primaries.renewals, "awaited", awaited)
+        monkeypatch.setattr(primaries.renewals, "wait_for_leaders", awaited)
 
         def program():
             patroni = PatroniBaseline(reading, required_wait=lambda _: None)
@@ -86,7 +86,7 @@ def test_pinned_logins_begin_early_unless_an_operation_runs(waits, monkeypatch, 
     pinned, builtin = MAIN.delivery.servers
     login = replace(pinned.login, transport=Transport.OPENSSH, host_key="ssh-ed25519 AAAA")
     servers = {"main": Delivery((replace(pinned, login=login), builtin))}
-    monkeypatch.setattr(Servers, "resolved", AsyncMock(return_value=servers))
+    monkeypatch.setattr(Servers, "await_deliveries", AsyncMock(return_value=servers))
     monkeypatch.setattr(run, "keeps_connections", lambda: True)
     monkeypatch.setattr(run.OpenConnections, "hold", hold := Mock())
     waits(replace(MODEL, instances=(replace(MODEL.instances[0], repair=repair),)))
@@ -170,7 +170,7 @@ def test_it_waits_after_a_replacement(waits, monkeypatch):
 
 @pytest.mark.parametrize("outcome", ["", "etcd-1", InspectionError("no answer")])
 def test_it_waits_if_the_leader_of_etcd_may_have_moved(waits, monkeypatch, outcome):
-    monkeypatch.setattr(leader_zone, "_place", Mock(side_effect=[outcome]))
+    monkeypatch.setattr(leader_zone, "_transfer_leader", Mock(side_effect=[outcome]))
     assert waits(ZONED, ZONED) == bool(outcome)
 
 
@@ -182,5 +182,5 @@ def test_a_package_for_another_language_waits_after_a_slow_leader_transfer(waits
     runtime = SimpleNamespace(get_root_resource=lambda: None, is_dry_run=lambda: False)
     package = SimpleNamespace(runtime=runtime, Output=primaries.pulumi.Output)
     monkeypatch.setattr(primaries, "pulumi", package)
-    monkeypatch.setattr(leader_zone, "_place_and_report", transfer)
+    monkeypatch.setattr(leader_zone, "_transfer_and_report", transfer)
     assert waits(ZONED, ZONED)

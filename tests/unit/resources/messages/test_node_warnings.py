@@ -31,7 +31,7 @@ def test_each_is_shown_once_with_its_origin(shown):
 def test_an_update_that_kept_the_output_has_none(shown, before, count):
     step = SimpleNamespace(name="a", old_outputs=before, new_outputs={"stdout": OUTPUT})
     with asyncio.Runner(loop_factory=asyncio.new_event_loop) as runner:
-        runner.run(node_warnings._ran(EngineRun(), step))
+        runner.run(node_warnings._show_new_warnings(EngineRun(), step))
     assert len(shown) == count
 
 
@@ -42,9 +42,9 @@ def test_only_machines_with_deletions_are_followed_and_a_failure_stops_none(monk
         asked.append(login.host)
         raise client.InspectionError("`ssh` is not installed")
 
-    monkeypatch.setattr(client, "prepared", fail)
+    monkeypatch.setattr(client, "open_temporary", fail)
     deletions = tuple(Deletion(name, "etcd", node(name).login) for name in ("stays", "leaves"))
     current = EngineRun(StackRecord(deletions=deletions))
     current.state(RegisteredSteps).names.add("stays")
-    with node_warnings._following(current):
+    with node_warnings._follow_journals(current):
         assert asked == ["leaves"]

@@ -44,28 +44,28 @@ REFUSES, SILENT = ConnectionRefusedError(), TimeoutError()
 
 def test_a_timeout_is_reported_if_other_members_answer(answers: Answers) -> None:
     answers({"10.10.10.11": SILENT})
-    assert list(reachability.silent(cluster(3))) == ["etcd-2"]
+    assert list(reachability.find_unreachable(cluster(3))) == ["etcd-2"]
 
 
 def test_timeouts_are_ignored_if_no_member_answers(answers: Answers) -> None:
     answers(dict.fromkeys(("10.10.10.10", "10.10.10.11", "10.10.10.12"), SILENT))
-    assert reachability.silent(cluster(3)) == {}
+    assert reachability.find_unreachable(cluster(3)) == {}
 
 
 def test_a_refused_connection_is_always_reported(answers: Answers) -> None:
     answers({"10.10.10.10": REFUSES})
-    (warning,) = map(str, reachability.silent(cluster(1)).values())
+    (warning,) = map(str, reachability.find_unreachable(cluster(1)).values())
     assert warning.startswith("etcd-1 does not answer at 10.10.10.10:2379 (connection refused)")
     assert "`etcd-cluster status`" in warning
 
 
 def test_members_that_answer_are_not_reported(answers: Answers) -> None:
     answers({})
-    assert reachability.silent(cluster(5)) == {}
+    assert reachability.find_unreachable(cluster(5)) == {}
 
 
 def test_a_preview_asks_at_the_port_that_members_have_now() -> None:
-    asked = reachability.before_update(
+    asked = reachability.with_previous_ports(
         record_of(state_after(recorded(cluster(2)))), with_all(cluster(3), client_port=2389)
     )
     assert [each.client_port for each in asked.instances] == [2379, 2379, 2389]
@@ -75,7 +75,7 @@ def test_a_preview_asks_at_the_port_that_members_have_now() -> None:
 def test_a_member_behind_a_firewall_is_not_reported(answers, monkeypatch, error):
     answers({"10.10.10.11": error})
     monkeypatch.setattr(relay, "dial", lambda *_: _Socket())
-    assert reachability.silent(cluster(3)) == {}
+    assert reachability.find_unreachable(cluster(3)) == {}
 
 
 @pytest.mark.parametrize(
@@ -90,5 +90,5 @@ def test_behind_a_persons_proxy_only_the_nodes_count(answers, monkeypatch, seen,
             return None
         return seen if address == "10.10.10.11" else ""
 
-    monkeypatch.setattr(reachability.signs_of_life, "obstacle", obstacle)
-    assert list(reachability.silent(cluster(3))) == warned
+    monkeypatch.setattr(reachability.signs_of_life, "connect_error", obstacle)
+    assert list(reachability.find_unreachable(cluster(3))) == warned

@@ -47,7 +47,7 @@ def preview(previous, **settings):
 def warnings(previous, days=0, **settings):
     model = adopted_cluster.from_record(record_of(previous), cluster(2, **settings))
     plan = plan_of(previous, model, (NOW + timedelta(days=days)).timestamp())
-    checks = adopted_settings.authentication_is_off, adopted_settings.expiring_certificates
+    checks = adopted_settings.warn_if_auth_is_off, adopted_settings.warn_of_expiring_certificates
     return " ".join(str(each) for check in checks for each in check(plan))
 
 

@@ -94,8 +94,8 @@ def test_repair_and_rejoin_wait_for_a_valid_ca(counter):
     model = cluster(3, **EXPIRED)
     raised = tuple(replace(instance, **{counter: 1}) for instance in model.instances)
     model = replace(model, instances=raised)
-    assert [*conflicts.must_wait_for_valid_ca(plan_of(after(**EXPIRED), model))]
-    assert not [*conflicts.must_wait_for_valid_ca(plan_of(state_after(recorded(model)), model))]
+    assert [*conflicts.refuse_while_ca_is_expired(plan_of(after(**EXPIRED), model))]
+    assert not [*conflicts.refuse_while_ca_is_expired(plan_of(state_after(recorded(model)), model))]
 
 
 def inventory(settings):

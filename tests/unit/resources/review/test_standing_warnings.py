@@ -7,7 +7,7 @@ import pytest
 from etcd_component.advice.message import Rank
 from etcd_component.inventory.checks import client_advice
 from etcd_component.model import Client, Permission, Restore
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.messages import display
 from etcd_component.resources.review.reporter import Reporter
@@ -27,7 +27,7 @@ def test_the_advice_to_upgrade_waits_until_a_restore_is_over(monkeypatch, is_res
     restored = cluster(3, clients=CLIENTS, restore=Restore(1, file="a"))
     before = cluster(3, clients=CLIENTS) if is_restoring else restored
     plan = stack_plan_of(state_after(recorded(before)), restored)
-    Reporter(EngineRun()).problems(checked(plan, CheckStage.ADVICE), CheckStage.ADVICE)
+    Reporter(EngineRun()).show_problems(run_stages(plan, CheckStage.ADVICE), CheckStage.ADVICE)
     assert ("lets a user read all keys" in " ".join(shown)) != is_restoring
 
 
@@ -37,5 +37,5 @@ def test_an_accepted_demotion_is_urgent_unlike_other_advice_on_the_inventory(mon
     plan = stack_plan_of(state_after(recorded(model)), model)
     advice = ("cluster etcd: " + each for each in client_advice.warnings(model.settings))
     configuration = replace(plan.configuration, warnings=(*advice, "it does not demote"))
-    Reporter(EngineRun()).configuration(replace(plan, configuration=configuration))
+    Reporter(EngineRun()).show_settings_warnings(replace(plan, configuration=configuration))
     assert [each.rank for each in shown] == [Rank.URGENT, Rank.MINOR]

@@ -289,8 +289,8 @@ def test_the_agent_is_uploaded_to_a_private_directory_before_it_claims_the_node(
         assert f"claim {path} {agent_file.sha256()} --cluster etcd " in node.inputs[name]
     # The script in the state has no checksum, so it does not depend on the agent's version.
     assert f"uninstall {path} /etc/etcd/etcd/claim --cluster etcd " in node.inputs["delete"]
-    assert login.inputs["stdin"] == command_line.log_in("etcd-node")
-    assert node.inputs["stdin"] == command_line.start("etcd-node")
+    assert login.inputs["stdin"] == command_line.login_script("etcd-node")
+    assert node.inputs["stdin"] == command_line.start_script("etcd-node")
     assert all(resource.hide_diffs == ("stdin",) for resource in (login, node))
     # The state contains this text once per node, so it must be short.
     assert all(len(resource.inputs["stdin"]) < 4000 for resource in (login, node))

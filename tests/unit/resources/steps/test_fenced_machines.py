@@ -53,7 +53,7 @@ def tidied(restored):
 
 
 def said(previous, model):
-    return " ".join(map(str, fence_warnings.weakened_fence(plan_of(previous, model))))
+    return " ".join(map(str, fence_warnings.warn_if_weakened(plan_of(previous, model))))
 
 
 def test_members_that_never_saw_the_lost_machines_learn_of_them(tidied):
@@ -79,7 +79,7 @@ def test_an_edit_that_weakens_the_fence_names_the_machines(tidied, edited, effec
 
 
 def test_the_risk_of_a_second_cluster_is_urgent(tidied):
-    (warning,) = fence_warnings.weakened_fence(plan_of(state_after(tidied), MOVED))
+    (warning,) = fence_warnings.warn_if_weakened(plan_of(state_after(tidied), MOVED))
     assert warning.rank is Rank.URGENT
 
 
@@ -90,7 +90,7 @@ def test_a_restore_on_new_machines_warns_too(whole):
 
 def test_deleted_lines_and_a_destroy_name_the_machines(restored, tidied):
     assert "the stack remembers them" in said(restored, hosts(3))
-    assert NAMED in [*removals.leaving(stack_of(state_after(tidied)))][-1]
+    assert NAMED in [*removals.describe_leaving(stack_of(state_after(tidied)))][-1]
 
 
 def test_other_edits_and_other_clusters_get_no_warning(whole, tidied):

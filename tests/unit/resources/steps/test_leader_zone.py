@@ -109,6 +109,6 @@ def test_which_updates_end_with_a_leader_transfer(monkeypatch, option, has_run, 
         state["etcd-1-rollout"]["stdout"] = "again\n" + state["etcd-1-rollout"]["stdout"]
     monkeypatch.setenv(f"PULUMI_OPTION_{option}", "true")
     monkeypatch.setattr(leader_zone, "sdk", SimpleNamespace(is_mocked=lambda: False))
-    monkeypatch.setattr(leader_zone, "_place", lambda *arguments: calls.append(arguments))
+    monkeypatch.setattr(leader_zone, "_transfer_leader", lambda *arguments: calls.append(arguments))
     record(model, before=before, state=state)
     assert bool(calls) is transfers

@@ -30,8 +30,8 @@ def monitored() -> Recording:
     ("name", "monitor"), [("etcd-monitor", ON_LOOPBACK), ("etcd-monitor-open", ON_NETWORK)]
 )
 def test_systemd_units_match_the_golden_files(name: str, monitor: Monitor) -> None:
-    check(name + ".service", units.store(monitor))
-    check(name + "-alerts.service", units.alerts(monitor))
+    check(name + ".service", units.store_unit(monitor))
+    check(name + "-alerts.service", units.alerts_unit(monitor))
 
 
 def test_resource_names_have_no_colons() -> None:

@@ -6,7 +6,7 @@ import pytest
 
 from etcd_component.model import Monitor
 from etcd_component.observe.nodes import machines
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.preview.changes import instances
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.ssh.connections.probe import Answer
@@ -68,7 +68,7 @@ def test_the_next_update_changes_nothing(move):
 def test_an_interrupted_move_is_continued(move):
     after = state(move, without=lambda each: each.name == "etcd-1-move")
     assert "etcd-1 (to 10.10.10.99) moves with its data" in next(
-        instances.moving(plan_of(after, moved()))
+        instances.describe_moves(plan_of(after, moved()))
     )
 
 
@@ -155,10 +155,10 @@ def test_a_learner_can_return_from_half_a_change_of_its_peer_url(edit):
 )
 def test_the_data_must_be_at_the_new_address(before, output, problem, error):
     plan = stack_plan_of(before, moved())
-    (asked,) = machines.to_ask(plan)
+    (asked,) = machines.list_to_ask(plan)
     owner = before.stashed("etcd-owner")
     answer = Answer(asked.node.login, f"cluster=etcd\n{output}\n".format(owner=owner), problem)
-    found = checked(having_seen(plan, machines={asked: answer}), CheckStage.MACHINES)
+    found = run_stages(having_seen(plan, machines={asked: answer}), CheckStage.MACHINES)
     errors = "".join(map(str, found.refusals))
     assert error in errors if error else not errors
 
@@ -166,7 +166,9 @@ def test_the_data_must_be_at_the_new_address(before, output, problem, error):
 def test_a_monitor_on_the_same_machine_is_renamed():
     previous = state(recorded(cluster(1), monitor=Monitor(node("10.10.10.20"))))
     monitor = Monitor(node(NEW))
-    monitor = replace(monitor, former_address=stack_of(previous).monitor.displaced_by(monitor))
+    monitor = replace(
+        monitor, former_address=stack_of(previous).monitor.address_displaced_by(monitor)
+    )
     claim = recorded(cluster(1), monitor=monitor, before=previous).command(f"monitor-{NEW}-node")
     assert claim.aliases == {"monitor-10.10.10.20-node"}
     assert claim.inputs["triggers"] == ["10.10.10.20"]

@@ -71,19 +71,19 @@ def test_further_voters_keep_a_backup_before_an_upgrade_but_not_before_a_repair(
 def test_further_voters_of_release_0_5_connect_only_for_an_edit_and_if_they_are_there():
     before = state_after(created(), without=lambda each: each.name in FURTHER)
     assert FURTHER.isdisjoint(recorded(MODEL, before=before).node_commands)
-    update = recorded(unreachable.without(UPGRADED, UPGRADED.instances[2:]), before=before)
+    update = recorded(unreachable.mark_absent(UPGRADED, UPGRADED.instances[2:]), before=before)
     assert FURTHER & update.node_commands.keys() == {"etcd-2-backup-first"}
 
 
 def test_preview_says_that_the_backups_of_a_removed_voter_go_with_it():
-    assert [*timers.lost_backups(plan_of(state(), cluster(2, backup=Backup())))] == [
+    assert [*timers.describe_lost_backups(plan_of(state(), cluster(2, backup=Backup())))] == [
         "Backups on the disks of etcd-3 are no longer available for a restore."
     ]
 
 
 def test_preview_announces_the_first_backup():
-    assert [*timers.backup_first(plan_of(state(), UPGRADED))] == ["a backup is taken first"]
-    assert not [*timers.backup_first(plan_of(state(), MODEL))]
+    assert [*timers.announce_backup(plan_of(state(), UPGRADED))] == ["a backup is taken first"]
+    assert not [*timers.announce_backup(plan_of(state(), MODEL))]
 
 
 def test_first_backup_must_prove_its_run_unless_the_engine_left_it_out():
@@ -94,7 +94,9 @@ def test_first_backup_must_prove_its_run_unless_the_engine_left_it_out():
 
 
 def test_deferred_backup_may_be_replaced():
-    assert not replace_option.unsafe(in_run(stack_plan_of(state()), replaced=[f"**::{BACKUP}"]))
+    assert not replace_option.refuse_unsafe(
+        in_run(stack_plan_of(state()), replaced=[f"**::{BACKUP}"])
+    )
 
 
 def test_cluster_that_may_have_members_is_not_new():

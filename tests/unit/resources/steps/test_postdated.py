@@ -8,7 +8,7 @@ import pytest
 from dev.authority import Authority
 from etcd_component.model import Client, Monitor, Permission
 from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE
-from etcd_component.plan.pki.wrong_clock import valid_on_nodes
+from etcd_component.plan.pki.wrong_clock import refuse_if_valid_on_nodes
 from etcd_component.preview.changes.summary import summarize
 from tests.support.certificates.expiry import redated
 from tests.unit.helpers.pki.external_cas import after, refusal
@@ -106,4 +106,4 @@ def test_a_ca_that_is_valid_on_the_nodes_is_not_cured(days_ahead, is_refused):
     previous = with_pem(former, CA_CERTIFICATE, "etcd-ca", POSTDATED, has_signed=True)
     clocks = {} if days_ahead is None else {"etcd-1": time.time() + days_ahead * 86400}
     plan = having_seen(stack_plan_of(previous, MODEL), clocks=clocks)
-    assert bool([*valid_on_nodes(plan)]) is is_refused
+    assert bool([*refuse_if_valid_on_nodes(plan)]) is is_refused

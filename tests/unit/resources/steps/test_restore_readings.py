@@ -10,10 +10,10 @@ import pytest
 
 from etcd_component.model import Restore
 from etcd_component.observe.restore.restore_scopes import with_scopes
-from etcd_component.preview.changes.restore import replacement
+from etcd_component.preview.changes.restore import describe_replacement
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import ordering
-from etcd_component.resources.steps.restore_readings import passed_on, transfer
+from etcd_component.resources.steps.restore_readings import pass_to_seed, transfer
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.helpers.agent_calls import answer_calls
@@ -60,11 +60,11 @@ def test_keys_are_passed_on_only_after_all_stops_and_with_a_known_owner(
     """A member that has not stopped still takes writes, so its keys would not be the last."""
     monkeypatch.setattr("pulumi.runtime.is_dry_run", lambda: False)
     monkeypatch.setattr(sdk, "is_mocked", lambda: False)
-    monkeypatch.setattr(ordering, "unfinished", lambda _: pulumi.Output.from_input(failed))
+    monkeypatch.setattr(ordering, "find_unfinished", lambda _: pulumi.Output.from_input(failed))
 
     async def update():
         context = SimpleNamespace(cluster=cluster(2), owner=pulumi.Output.from_input(owner))
-        await passed_on(context, context.cluster.instances[0], 1, []).future()
+        await pass_to_seed(context, context.cluster.instances[0], 1, []).future()
 
     with asyncio.Runner(loop_factory=asyncio.new_event_loop) as runner:
         runner.run(update())
@@ -89,4 +89,4 @@ def test_the_preview_names_the_scopes_of_the_nodes_and_of_the_source(tmp_path):
 
 
 def previewed(plan):
-    return replacement(plan, plan.restore, [])
+    return describe_replacement(plan, plan.restore, [])

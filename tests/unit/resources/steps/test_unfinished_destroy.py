@@ -6,9 +6,9 @@ import pytest
 
 from etcd_component.model import Instance, Restore, User
 from etcd_component.observe.connections import logins
-from etcd_component.plan.checks import CheckStage, checked
+from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.plan.members import removals
-from etcd_component.preview.removals import leaving
+from etcd_component.preview.removals import describe_leaving
 from etcd_component.resources.review import observation
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.ssh.diagnosis.failures import Kind, failure
@@ -99,7 +99,7 @@ def test_a_new_address_moves_the_member_and_uninstalls_nothing(states, deleted):
     ],
 )
 def test_edits_that_would_erase_a_member_are_refused_as_ever(failed, edited, error):
-    assert error in str(removals.unsafe(stack_plan_of(failed, edited))[0])
+    assert error in str(removals.refuse_unsafe(stack_plan_of(failed, edited))[0])
 
 
 def test_a_member_whose_line_is_deleted_leaves_before_it_is_uninstalled(failed):
@@ -111,7 +111,7 @@ def test_a_member_whose_line_is_deleted_leaves_before_it_is_uninstalled(failed):
     assert {"etcd-2-member", "etcd-3-member"} <= leave.depends_on
     # That step ends the unfinished destroy, after which no update would make the member leave.
     assert "etcd-1-leave" in update.command("etcd-access").depends_on
-    assert next(leaving(stack_of(failed), [plan_of(failed, two)])).startswith(
+    assert next(describe_leaving(stack_of(failed), [plan_of(failed, two)])).startswith(
         f"etcd-1 ({OLD}) leaves cluster etcd"
     )
 
@@ -178,9 +178,9 @@ def test_the_preview_says_what_becomes_of_uninstalled_members(states, deleted, s
 
 
 def test_a_second_destroy_says_that_it_keeps_a_final_snapshot(states):
-    assert "a final snapshot stays" in next(leaving(stack_of(states["etcd-3-guard"])))
+    assert "a final snapshot stays" in next(describe_leaving(stack_of(states["etcd-3-guard"])))
     without = destroying.stopped_anywhere(created(cluster(1, final_snapshot=False)))
-    assert "no final snapshot is taken" in next(leaving(stack_of(without["etcd-1-guard"])))
+    assert "no final snapshot is taken" in next(describe_leaving(stack_of(without["etcd-1-guard"])))
 
 
 def test_an_earlier_move_is_not_announced_again():
@@ -269,7 +269,7 @@ def test_a_machine_that_keeps_a_released_agent_gets_no_removal_check():
 
 
 def refusal_to_leave(state, model):
-    plan = checked(
-        observation.leaving_members(stack_plan_of(state, model)), CheckStage.UNDO_DESTROY
+    plan = run_stages(
+        observation.try_leaving_logins(stack_plan_of(state, model)), CheckStage.UNDO_DESTROY
     )
     return "".join(map(str, plan.refusals))

@@ -8,7 +8,7 @@ import pytest
 
 from dev.authority import unlocked
 from etcd_component.etcd_api.members import Member
-from etcd_component.plan.adoption.wanted_member import wanted
+from etcd_component.plan.adoption.wanted_member import from_instance
 from etcd_component.shared.access.permissions import RangePermission
 from etcd_component.shared.adoption import adoption
 from etcd_component.shared.adoption.adoption import choose, mismatches, obstacles
@@ -53,7 +53,7 @@ def user(roles=("app",), **fields):
 
 def compared(running, variables):
     cluster = declared(**variables)
-    return mismatches(running, wanted(cluster, cluster.instances[0]))
+    return mismatches(running, from_instance(cluster, cluster.instances[0]))
 
 
 @pytest.mark.parametrize(

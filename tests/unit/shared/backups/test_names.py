@@ -8,7 +8,7 @@ import pytest
 
 from etcd_component.shared.backups.backup_names import BackupName, StoredBackup, listing
 from etcd_component.shared.backups.manifest import Manifest
-from etcd_component.shared.backups.table import table
+from etcd_component.shared.backups.table import format_table
 
 TAKEN = 1_797_602_700  # 2026-12-18 14:05:00 UTC
 NAME = BackupName(TAKEN, 81234, "etcd", "0123abcd")
@@ -87,12 +87,12 @@ def test_backup_table_shows_the_newest_first() -> None:
     files = {f"{old}.db.age": 3 * 1024**2, f"{old}.json": 1, f"{old}.tested.json": 1}
     result = listing("etcd", {**files, f"{NAME}.db": 20481, f"{NAME}.json": 1})
     assert (result.newest, result.newest_restorable) == (result.backups[1], result.backups[0])
-    assert [*table(result, TAKEN + 150.0)] == [
+    assert [*format_table(result, TAKEN + 150.0)] == [
         "  name                                     age     size  verified           encrypted",
         "  etcd-20261218T140500Z-r81234-0123abcd  2 min   21 KiB  no                 no",
         "  etcd-20261218T120500Z-r9-0123abcd        2 h  3.0 MiB  before encryption  yes",
     ]
-    assert [*table(listing("etcd", {}), TAKEN)] == ["  no backup"]
+    assert [*format_table(listing("etcd", {}), TAKEN)] == ["  no backup"]
 
 
 def test_manifest_is_parsed_from_its_text() -> None:

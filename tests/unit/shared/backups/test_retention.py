@@ -9,9 +9,9 @@ from hypothesis import strategies as st
 from etcd_component.shared.backups.backup import (
     VERIFIED_KEPT,
     Keep,
+    find_outdated,
     is_due,
     is_first_due,
-    outdated,
     patience,
 )
 from etcd_component.shared.backups.backup_names import BackupName, StoredBackup
@@ -30,7 +30,7 @@ def backups(*taken: int, verified: tuple[int, ...] = ()) -> list[StoredBackup]:
 def pruned_times(stored: list[StoredBackup], **keep: int) -> list[int]:
     """The times of the backups that are pruned."""
     rules = {"last": 0, "hourly": 0, "daily": 0, "weekly": 0, **keep}
-    return [backup.name.taken for backup in outdated(stored, Keep(**rules))]
+    return [backup.name.taken for backup in find_outdated(stored, Keep(**rules))]
 
 
 @pytest.mark.parametrize(
@@ -96,11 +96,11 @@ def test_pruning_keeps_newest_and_newest_verified_backups(
     taken: dict[int, bool], keep: Keep
 ) -> None:
     stored = backups(*taken, verified=tuple(time for time, verified in taken.items() if verified))
-    outdated_backups = outdated(stored, keep)
+    outdated_backups = find_outdated(stored, keep)
     remaining = sorted({*stored} - {*outdated_backups})
     verified = sorted(backup for backup in stored if backup.is_verified)
     assert len(remaining) >= min(len(stored), max(keep.last, 1))
     assert not stored or remaining[-1] == max(stored)
     assert {*verified[-VERIFIED_KEPT:]} <= {*remaining}
     # Pruning again removes nothing more.
-    assert outdated(remaining, keep) == []
+    assert find_outdated(remaining, keep) == []

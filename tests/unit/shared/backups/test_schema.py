@@ -23,7 +23,7 @@ def test_backup_of_another_schema_is_refused_and_survives_pruning(schema, tmp_pa
 
     assert [backup.name.taken for backup in store.listing.backups] == [1, 3]
     with pytest.raises(StoreError, match="this release reads only 1"):
-        target.manifest_of(store.listing.backups[0], tmp_path)
+        target.fetch_manifest(store.listing.backups[0], tmp_path)
 
 
 def test_backup_stays_until_its_manifest_can_be_fetched(monkeypatch, capsys):

@@ -9,8 +9,8 @@ import pytest
 from etcd_component.shared.backups.stores import s3
 from etcd_component.shared.backups.stores.s3.signature import (
     S3Credentials,
-    encoded_query,
-    signed,
+    encode_query,
+    sign_headers,
 )
 
 CREDENTIALS = S3Credentials("AKIAIOSFODNN7EXAMPLE", "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY")
@@ -74,10 +74,10 @@ def test_signature_matches_examples_of_amazon(
         style="virtual",
     )
     host, encoded_path = store.bucket._address(path.removeprefix("/"))
-    signed_headers = signed(
+    signed_headers = sign_headers(
         CREDENTIALS,
         "us-east-1",
-        (method, encoded_path, encoded_query(query)),
+        (method, encoded_path, encode_query(query)),
         {"Host": host, **headers},
         hashlib.sha256(body).hexdigest(),
         NOW,
@@ -87,7 +87,7 @@ def test_signature_matches_examples_of_amazon(
 
 def test_secret_key_is_never_shown() -> None:
     assert CREDENTIALS.secret_key not in repr(CREDENTIALS)
-    signed_headers = signed(
+    signed_headers = sign_headers(
         CREDENTIALS,
         "us-east-1",
         ("GET", "/", ""),

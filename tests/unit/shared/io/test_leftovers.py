@@ -32,7 +32,7 @@ def test_two_writes_at_once_both_succeed(tmp_path):
 
 
 def test_a_directory_that_another_write_has_just_deleted_is_no_error(tmp_path, monkeypatch):
-    monkeypatch.setattr(files, "matching", lambda *_: [tmp_path / "file.original"])
+    monkeypatch.setattr(files, "list_matching", lambda *_: [tmp_path / "file.original"])
     files.atomic_write_among_others(tmp_path / "file", "text")
     assert (tmp_path / "file").read_text() == "text"
 

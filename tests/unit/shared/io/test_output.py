@@ -7,7 +7,7 @@ import pytest
 from etcd_component.advice.text import Text
 from etcd_component.remote_agent import command_line
 from etcd_component.shared.io import output
-from etcd_component.shared.machine.finding import MachineFinding, listed
+from etcd_component.shared.machine.finding import MachineFinding, format_list
 
 
 @pytest.mark.parametrize(
@@ -26,7 +26,7 @@ def test_completion_marker_follows_last_line_of_output(
     output.prove("etcd-monitor", "serve")
     printed = capsys.readouterr().out
     assert printed.endswith(f"{last_line} [etcd-monitor serve done]\n")
-    assert command_line.proves(printed)
+    assert command_line.has_proof(printed)
 
 
 @pytest.mark.parametrize(
@@ -40,7 +40,7 @@ def test_all_output_is_in_the_terms_of_the_run(monkeypatch, capsys, terms, fix):
     output.warn(text)
     output.print_json({"errors": [text]})
     with pytest.raises(output.Refusal) as refusal, output.refusing(ValueError, "a", text):
-        raise ValueError(listed([MachineFinding("b", text)]))
+        raise ValueError(format_list([MachineFinding("b", text)]))
     output.conclude(str(refusal.value))
     printed, expected = capsys.readouterr(), f"etcd_backup: {fix}"
     assert printed.out == f'warning: {expected}\n{{"errors": ["{expected}"]}}\n'

@@ -101,7 +101,7 @@ def test_gate_passes_for_single_member_that_is_leader() -> None:
         ),
         # Another member was not observed.
         (
-            {"others": (ObservedMember.of(member(2)), THREE)},
+            {"others": (ObservedMember.from_entry(member(2)), THREE)},
             Code(
                 "member-unreachable",
                 name="etcd-2",
@@ -110,7 +110,7 @@ def test_gate_passes_for_single_member_that_is_leader() -> None:
             ),
         ),
         (
-            {"others": (TWO, ObservedMember.of(member(3)))},
+            {"others": (TWO, ObservedMember.from_entry(member(3)))},
             Code(
                 "member-unreachable",
                 name="etcd-3",

@@ -22,14 +22,14 @@ def peers(*hosts):
 def test_updates_never_give_two_members_one_url_and_can_be_interrupted(hosts):
     members = {seq: member(seq, host) for seq, host in enumerate("abc", 1)}
     for _ in range(6):
-        for update in moving.updates([*members.values()], peers(*hosts))[:1]:
+        for update in moving.list_url_updates([*members.values()], peers(*hosts))[:1]:
             members[update.id] = update
         assert len({each.peer_url for each in members.values()}) == 3
     assert [Peer(each.name, each.peer_url) for each in members.values()] == peers(*hosts)
 
 
 def test_members_that_stay_are_not_updated():
-    (update,) = moving.updates([member(1, "a"), member(2, "b")], peers("x"))
+    (update,) = moving.list_url_updates([member(1, "a"), member(2, "b")], peers("x"))
     assert (update.id, update.peer_urls) == (1, ("https://x:2380",))
 
 

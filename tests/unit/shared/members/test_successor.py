@@ -49,4 +49,4 @@ def test_an_unfit_member_of_the_zone_is_passed_over(fault):
 
 def test_a_defragmentation_takes_the_smallest_file_among_the_candidates():
     members = [answering(f"etcd-{number}", number, size=number) for number in (2, 3, 4)]
-    assert defrag.successor(members, {3, 4}).id == 3
+    assert defrag.choose_successor(members, {3, 4}).id == 3

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from etcd_component.etcd_api.versions import minor_of, older
+from etcd_component.etcd_api.versions import is_older, minor_of
 from etcd_component.shared.io.output import Refusal
-from etcd_component.shared.machine.finding import in_sentences
+from etcd_component.shared.machine.finding import format_sentences
 from etcd_component.shared.members.version import (
     Survey,
     VersionChange,
@@ -14,8 +14,8 @@ from etcd_component.shared.members.version import (
     follows,
     is_change,
     join_objection,
+    list_silent,
     objection,
-    silent,
     skip_objection,
     survey_fault,
 )
@@ -52,11 +52,11 @@ def test_minor_version_is_parsed(version: str, minor: str) -> None:
 
 
 def test_versions_are_compared_numerically() -> None:
-    assert older("3.6.9", "3.6.16")
-    assert not older("3.6.16", "3.6.9")
-    assert not older("3.6.16", "3.6.16")
-    assert older("3.9", "3.10")
-    assert not older("3.10", "3.9")
+    assert is_older("3.6.9", "3.6.16")
+    assert not is_older("3.6.16", "3.6.9")
+    assert not is_older("3.6.16", "3.6.16")
+    assert is_older("3.9", "3.10")
+    assert not is_older("3.10", "3.9")
 
 
 @pytest.mark.parametrize(
@@ -96,7 +96,7 @@ def test_version_change_requires_a_different_minor_version() -> None:
     ],
 )
 def test_skipping_a_minor_version_is_refused(begin: str, desired: str, step: str) -> None:
-    output = in_sentences(skip_objection(begin, desired))
+    output = format_sentences(skip_objection(begin, desired))
     words = (
         f"etcd changes by one minor version at a time. Set etcd_version to a {step} release first"
     )
@@ -166,7 +166,7 @@ def test_survey_requires_all_voters_to_answer_and_be_healthy(
 def test_a_voter_that_is_down_can_be_cured_once_the_change_has_begun(first: str) -> None:
     half = survey(surveyed(1, first), surveyed(2, ""), surveyed(3, "3.7.3"))
     assert survey_fault(half, "3.7.3") == ""
-    assert in_sentences(objection(VersionChange("etcd-2", "3.6.16", "3.7.3", half))) == ""
+    assert format_sentences(objection(VersionChange("etcd-2", "3.6.16", "3.7.3", half))) == ""
 
 
 def test_no_change_begins_while_a_voter_is_down() -> None:
@@ -196,14 +196,16 @@ def test_survey_lists_minor_versions_and_broken_learners() -> None:
 
 def test_upgrade_of_healthy_voters_is_allowed() -> None:
     assert (
-        in_sentences(objection(change("3.6.16", "3.7.3", surveyed(1), surveyed(2), surveyed(3))))
+        format_sentences(
+            objection(change("3.6.16", "3.7.3", surveyed(1), surveyed(2), surveyed(3)))
+        )
         == ""
     )
 
 
 def test_downgrade_is_allowed_from_any_patch_release() -> None:
     assert (
-        in_sentences(
+        format_sentences(
             objection(change("3.7.3", "3.6.1", surveyed(1, "3.7.0"), surveyed(2, "3.7.3")))
         )
         == ""
@@ -211,7 +213,7 @@ def test_downgrade_is_allowed_from_any_patch_release() -> None:
 
 
 def test_upgrade_is_refused_if_no_member_reports_its_version() -> None:
-    assert in_sentences(objection(change("3.6.16", "3.7.3"))) == Code(
+    assert format_sentences(objection(change("3.6.16", "3.7.3"))) == Code(
         "versions-not-reported"
     ).worded("the members do not report their versions")
 
@@ -228,7 +230,7 @@ def test_incomplete_version_change_must_be_finished_first(
     current: str, version: str, runs: tuple[str, str]
 ) -> None:
     minors = " and ".join(sorted(minor_of(run) for run in runs))
-    output = in_sentences(
+    output = format_sentences(
         objection(change(current, version, surveyed(1, runs[0]), surveyed(2, runs[1])))
     )
     assert output == Code("version-change-incomplete").worded(
@@ -240,8 +242,8 @@ def test_incomplete_version_change_must_be_finished_first(
 
 def test_incomplete_version_change_may_continue_or_be_reverted() -> None:
     mixed = surveyed(1, "3.7.3"), surveyed(2, "3.6.16")
-    assert in_sentences(objection(change("3.6.16", "3.7.3", *mixed))) == ""
-    assert in_sentences(objection(change("3.7.3", "3.6.16", *mixed))) == ""
+    assert format_sentences(objection(change("3.6.16", "3.7.3", *mixed))) == ""
+    assert format_sentences(objection(change("3.7.3", "3.6.16", *mixed))) == ""
 
 
 @pytest.mark.parametrize(("desired", "floor"), [("3.6", "3.5.32"), ("3.7", "3.6.11")])
@@ -250,10 +252,10 @@ def test_upgrade_requires_a_minimum_patch_release(desired: str, floor: str) -> N
     minor, _, patch = floor.rpartition(".")
     below = f"{minor}.{int(patch) - 1}"
     assert (
-        in_sentences(objection(change(floor, version, surveyed(1, floor), surveyed(2, floor))))
+        format_sentences(objection(change(floor, version, surveyed(1, floor), surveyed(2, floor))))
         == ""
     )
-    assert in_sentences(
+    assert format_sentences(
         objection(change(floor, version, surveyed(1, floor), surveyed(2, below)))
     ) == Code("below-upgrade-floor").worded(
         f"etcd-2 runs etcd {below}, but an upgrade to {desired} requires {floor} or later. Set"
@@ -263,10 +265,10 @@ def test_upgrade_requires_a_minimum_patch_release(desired: str, floor: str) -> N
 
 def test_learners_block_a_version_change_until_it_has_started() -> None:
     learner, broken = surveyed(2, voter=False), surveyed(2, "", voter=False)
-    assert in_sentences(objection(change("3.6.16", "3.7.3", surveyed(1), learner))) == Code(
+    assert format_sentences(objection(change("3.6.16", "3.7.3", surveyed(1), learner))) == Code(
         "version-change-with-learner"
     ).worded("etcd-2 is a learner. Delete etcd_learner from its host, or delete its line, first")
-    assert in_sentences(objection(change("3.6.16", "3.7.3", surveyed(1), broken))) == Code(
+    assert format_sentences(objection(change("3.6.16", "3.7.3", surveyed(1), broken))) == Code(
         "version-change-learner-unreachable"
     ).worded(
         "a learner does not answer: etcd-2 at https://10.0.0.2:2380. Delete its line"
@@ -274,7 +276,7 @@ def test_learners_block_a_version_change_until_it_has_started() -> None:
     )
     for other in (learner, broken):
         started = change("3.6.16", "3.7.3", surveyed(1), other, surveyed(3, "3.7.3"))
-        assert in_sentences(objection(started)) == ""
+        assert format_sentences(objection(started)) == ""
 
 
 # ---- data format before a downgrade
@@ -322,7 +324,7 @@ def test_data_format_without_members_is_a_fault() -> None:
 
 def test_member_joins_voters_of_the_same_minor_version() -> None:
     assert join_objection("etcd-4", "3.6.16", [voter(1, "3.6.11"), voter(2, "")]) == ""
-    assert silent([voter(1, "3.6.11"), voter(2, "")]) == ["etcd-2 at https://10.0.0.2:2380"]
+    assert list_silent([voter(1, "3.6.11"), voter(2, "")]) == ["etcd-2 at https://10.0.0.2:2380"]
 
 
 def test_join_with_another_minor_version_is_refused() -> None:

@@ -35,7 +35,7 @@ def member(number: int, **changes: Any) -> Member:
 def observed(
     member: Member, status: MemberStatus | None = STATUS, **changes: Any
 ) -> ObservedMember:
-    seen = replace(ObservedMember.of(member), **{"healthy": True, **changes})
+    seen = replace(ObservedMember.from_entry(member), **{"healthy": True, **changes})
     return seen.with_status(status) if status else seen
 
 

@@ -62,7 +62,7 @@ ENDING = {Operation.CONTINUE, Operation.REVERT, Operation.DESTROY}
 def after(situation, way):
     """The situation once a remedy was followed, by what its first step is known to do."""
     first, *others = steps(way)
-    operation = table.asked_by(way)
+    operation = table.first_operation_of(way)
     cured = CURED_BY.get(first.action if isinstance(first, Manual) else operation, set())
     # One remedy removes a member by hand, and then gives the adoption up.
     gives_up = any("destroy" in getattr(step, "line", "") for step in others)
@@ -81,7 +81,7 @@ def assert_leads_to(asked, situation, seen):
     decision = table.decide(situation, asked)
     assert bool(decision.ways) == bool(decision.reason) == decision.is_refused, (situation, asked)
     for way in decision.ways:
-        operation = table.asked_by(way)
+        operation = table.first_operation_of(way)
         assert not (operation and table.decide(situation, operation).is_refused), (situation, way)
         # Nothing is ever added to a situation, so a change is progress.
         assert after(situation, way) != situation, (situation, asked, way)

@@ -6,7 +6,7 @@ import pytest
 
 from etcd_component.etcd_api.errors import Passing, PermissionDenied
 from etcd_component.shared.patroni.reader import read
-from etcd_component.shared.patroni.renewal import renewed
+from etcd_component.shared.patroni.renewal import find_renewed_members
 from tests.unit.helpers.clients.moving import MAIN, keys
 from tests.unit.shared.patroni.patroni_store import Store
 
@@ -84,7 +84,7 @@ def test_keys_are_stale_without_a_quorum_and_any_other_failure_is_an_error(error
 def test_neither_rounding_nor_a_new_leader_of_etcd_passes_for_a_renewal(age, term, names):
     earlier = replace(read(Store(keys("db-1"), {"db-1": 5})), ended=100)
     later = replace(read(Store(keys("db-1"), {"db-1": age})), began=104.9, term=term)
-    assert renewed(earlier, later, MAIN) == names
+    assert find_renewed_members(earlier, later, MAIN) == names
 
 
 @pytest.mark.parametrize(("folders", "count"), [(3, 400), (30, 600), (1, 19000)])
@@ -107,4 +107,4 @@ def test_every_skip_is_reported_and_spares_other_folders(pattern, count, skipped
 
 def test_a_member_in_stale_keys_has_not_renewed():
     stale = read(Store(keys("db-1 db-2")), has_quorum=False)
-    assert not renewed(read(Store(keys("db-1"))), stale, MAIN)
+    assert not find_renewed_members(read(Store(keys("db-1"))), stale, MAIN)

@@ -83,8 +83,8 @@ def test_expiry_dates_are_numbered_by_position_in_the_file(tmp_path: Path) -> No
     with_crlf = pem(second).replace("\n", "\r\n")
     file.write_text(f"# of the company\n{pem(first)}text\n{broken}{unfinished}{with_crlf}")
     ends = [(1, utc(2030, 1, 1).timestamp()), (3, utc(2060, 1, 1).timestamp())]
-    assert certificates.ends(file) == ends
-    assert certificates.ends(tmp_path / "missing") == []
+    assert certificates.read_expiry_dates(file) == ends
+    assert certificates.read_expiry_dates(tmp_path / "missing") == []
 
 
 def test_damaged_certificates_raise_no_error() -> None:

@@ -32,13 +32,13 @@ def test_a_record_that_exceeds_its_page_is_damage(tmp_path):
     file, wanted = tmp_path / "db", re.compile(b"/key")
     content = bytearray(database(keys={"/key1": "one", "/key2": "two"}))
     file.write_bytes(content)
-    assert database_file.keys(file, wanted) == {b"/key1": b"one", b"/key2": b"two"}
+    assert database_file.find_keys(file, wanted) == {b"/key1": b"one", b"/key2": b"two"}
     # The first of two elements: its flags, its distance, and the length of a revision.
     element = struct.pack("<3I", 0, 32, 17)
     struct.pack_into("<I", content, content.index(element) + len(element), PAGE)
     file.write_bytes(content)
     with pytest.raises(Damaged, match="it is damaged at byte"):
-        database_file.keys(file, wanted)
+        database_file.find_keys(file, wanted)
 
 
 @pytest.fixture
@@ -57,7 +57,7 @@ def busy(tmp_path, monkeypatch):
 
 def test_values_of_several_transactions_are_not_returned(busy):
     with pytest.raises(Damaged, match="changes while it is read"):
-        database_file.values(busy, b"meta")
+        database_file.read_values(busy, b"meta")
 
 
 def test_a_copy_of_several_transactions_is_no_snapshot(busy, tmp_path):

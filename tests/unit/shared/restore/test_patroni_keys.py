@@ -2,7 +2,12 @@
 
 import pytest
 
-from etcd_component.shared.restore.patroni_keys import changes, proven, read, scopes
+from etcd_component.shared.restore.patroni_keys import (
+    find_scopes,
+    list_changes,
+    read,
+    select_proven,
+)
 from tests.unit.helpers.etcd import databases
 
 MEMBER = '{"conn_url": "postgres://db/postgres", "state": "running"}'
@@ -25,7 +30,7 @@ def below(prefix, keys):
 @pytest.mark.parametrize("prefix", ["/main/", "/a/b/main/", "/service/citus/1/", "/pg/members/"])
 def test_a_scope_is_found_in_any_namespace_without_the_keys_of_others(prefix):
     others = {"note": "x", "app/leader": "x", "members/a/b": "x"}
-    assert scopes(below(prefix, ALL | others)) == {prefix: ALL}
+    assert find_scopes(below(prefix, ALL | others)) == {prefix: ALL}
 
 
 @pytest.mark.parametrize(
@@ -33,7 +38,9 @@ def test_a_scope_is_found_in_any_namespace_without_the_keys_of_others(prefix):
     ["initialize", "members/sync", "config sync", "status history", "failsafe optime/leader"],
 )
 def test_the_remains_of_a_scope_prove_it(names):
-    assert [*proven(scopes({f"/pg/{name}": ALL[name] for name in names.split()}))] == ["/pg/"]
+    assert [*select_proven(find_scopes({f"/pg/{name}": ALL[name] for name in names.split()}))] == [
+        "/pg/"
+    ]
 
 
 @pytest.mark.parametrize(
@@ -47,12 +54,12 @@ def test_the_remains_of_a_scope_prove_it(names):
     ],
 )
 def test_keys_that_are_only_named_alike_are_restored(keys):
-    assert changes(below("/app/", {"leader": "a", **keys}), {}) == []
+    assert list_changes(below("/app/", {"leader": "a", **keys}), {}) == []
 
 
 @pytest.mark.parametrize(("past", "deleted"), [(ALL, ("failover", "leader")), ({}, ())])
 def test_current_keys_stay_except_those_that_decide_an_election(past, deleted):
-    (change,) = changes(below("/pg/", dict.fromkeys(past, "old")), {"/pg/": ALL})
+    (change,) = list_changes(below("/pg/", dict.fromkeys(past, "old")), {"/pg/": ALL})
     assert (change.deleted, change.lasting) == (deleted, LASTING)
     assert (change.leased, change.ttl) == ({"members/sync": MEMBER}, 60)
 
@@ -60,7 +67,7 @@ def test_current_keys_stay_except_those_that_decide_an_election(past, deleted):
 def test_each_scope_is_decided_alone_and_no_old_key_returns():
     past = below("/pg/0/", ALL) | below("/pg/1/", ALL)
     current = {"config": "new", "initialize": LASTING["initialize"]}
-    known, unknown = changes(past, {"/pg/0/": current})
+    known, unknown = list_changes(past, {"/pg/0/": current})
     assert ({*known.deleted}, known.lasting) == ({*ALL} - {*current}, current)
     assert ({*unknown.deleted}, unknown.lasting) == ({*ALL} - {"initialize"}, {"initialize": ""})
 
@@ -70,7 +77,9 @@ def test_each_scope_is_decided_alone_and_no_old_key_returns():
 )
 def test_remains_stay_only_where_the_source_proves_the_scope(remains):
     past, today = below("/pg/", ALL), below("/pg/", remains) | below("/app/", remains)
-    (change,) = changes(past, proven(scopes(today), proven(scopes(past))))
+    (change,) = list_changes(
+        past, select_proven(find_scopes(today), select_proven(find_scopes(past)))
+    )
     assert (change.prefix, change.lasting) == ("/pg/", {**remains, "initialize": ""})
 
 

@@ -46,7 +46,7 @@ def attempt(ago, size, futile, compacted=5):
     ],
 )
 def test_a_window_includes_its_start_and_excludes_its_end(window, inside, outside):
-    assert [m for m in (*inside, *outside) if defrag.in_window(window, m)] == [*inside]
+    assert [m for m in (*inside, *outside) if defrag.is_in_window(window, m)] == [*inside]
 
 
 FULL = member(1000, 1000)
@@ -86,9 +86,9 @@ def test_the_timer_defragments(rule, own, more, expected):
 
 
 def test_history_is_dropped_only_if_asked_for_and_needed():
-    assert defrag.compacts(COMPACT, member(1000, 800))
-    assert not defrag.compacts(COMPACT, member(1000, 799))
-    assert not defrag.compacts(RULE, FULL)
+    assert defrag.should_compact(COMPACT, member(1000, 800))
+    assert not defrag.should_compact(COMPACT, member(1000, 799))
+    assert not defrag.should_compact(RULE, FULL)
 
 
 @pytest.mark.parametrize(
@@ -164,7 +164,10 @@ def test_the_timer_waits_for_an_update_but_not_for_a_failed_one(update, without_
     ],
 )
 def test_what_a_member_waits_for(other, busy, absent):
-    assert (defrag.busy([member(**other)]), defrag.absent([member(**other)])) == (busy, absent)
+    assert (
+        defrag.describe_busy_member([member(**other)]),
+        defrag.describe_absent_voter([member(**other)]),
+    ) == (busy, absent)
 
 
 @pytest.mark.parametrize(
@@ -173,7 +176,7 @@ def test_what_a_member_waits_for(other, busy, absent):
 )
 def test_the_gate_lets_nospace_pass_and_no_other_alarm(kinds, verdict):
     own, alarms = Member(1, "etcd-1", ("peer",), ("client",)), tuple(Alarm(1, k) for k in kinds)
-    seen = ObservedMember.of(own).with_status(MemberStatus(1, 1, 1))
+    seen = ObservedMember.from_entry(own).with_status(MemberStatus(1, 1, 1))
     view = gate.View("etcd-1", seen, seen, (), alarms)
     assert isinstance(gate.decide(view, Operation.DEFRAG), verdict)
     assert isinstance(gate.decide(replace(view, alarms=None), Operation.DEFRAG), Refuse)
@@ -186,9 +189,9 @@ def test_a_sweep_takes_followers_then_learners_and_the_present_leader_last():
     while chosen := defrag.next_member(members, done):
         done.append(chosen.id)
     assert done == [3, 4, 2, 1]
-    assert defrag.successor(members).id == 4
-    assert defrag.successor(members[:2]) is None
-    assert defrag.successor([*members, ObservedMember("etcd-5", 5, error="refused")]).id == 4
+    assert defrag.choose_successor(members).id == 4
+    assert defrag.choose_successor(members[:2]) is None
+    assert defrag.choose_successor([*members, ObservedMember("etcd-5", 5, error="refused")]).id == 4
 
 
 @pytest.mark.parametrize("away", [{"error": "refused"}, {"has_leader": False}])
@@ -200,10 +203,10 @@ def test_a_voter_may_be_away_if_the_quorum_can_spare_another(away, voters, is_re
 
 
 def test_a_member_that_has_missed_a_higher_quota_needs_the_update():
-    missed = defrag.missed_quota(member(1000), 2000 * MIB)
+    missed = defrag.explain_missed_quota(member(1000), 2000 * MIB)
     assert (missed, steps(missed)) == (Code("quota-not-rolled-out"), (UP,))
-    assert not defrag.missed_quota(member(1000), 1100 * MIB)
-    assert not defrag.missed_quota(member(850), 1000 * MIB)
+    assert not defrag.explain_missed_quota(member(1000), 1100 * MIB)
+    assert not defrag.explain_missed_quota(member(850), 1000 * MIB)
 
 
 @pytest.mark.parametrize(
@@ -218,9 +221,9 @@ def test_a_member_that_has_missed_a_higher_quota_needs_the_update():
     ],
 )
 def test_the_alarm_stays_until_each_member_is_below_its_own_quota(other, reason):
-    assert defrag.keeps_alarm([member(number=2), other]) == reason
+    assert defrag.describe_full_members([member(number=2), other]) == reason
 
 
 def test_a_full_member_that_is_cut_off_from_the_others_does_not_keep_the_alarm():
     cut_off = answering("etcd-5", 5, size=100, quota=100, has_leader=False)
-    assert defrag.keeps_alarm([member(number=2), cut_off]) == ""
+    assert defrag.describe_full_members([member(number=2), cut_off]) == ""

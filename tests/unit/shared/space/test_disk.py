@@ -9,13 +9,13 @@ from hypothesis import strategies as st
 
 from etcd_component.advice.remedy import UP, Action, steps
 from etcd_component.model.decoding import from_json
-from etcd_component.shared.backups.backup import Keep, outdated
+from etcd_component.shared.backups.backup import Keep, find_outdated
 from etcd_component.shared.backups.backup_names import BackupName, StoredBackup
 from etcd_component.shared.space.disk import (
     Disk,
-    copies,
-    floor,
-    make_room_for_backups,
+    advise_on_backup_space,
+    floor_bytes,
+    max_copies,
 )
 from tests.unit.helpers.nodes.disks import DEFAULT, GIB, MIB, disk
 
@@ -46,7 +46,7 @@ def test_the_reserve_does_not_shrink_as_backups_fill_the_disk(space, database, p
         disk(40 * GIB, space, database),
         disk(40 * GIB, space - stored, database, stored=stored),
     )
-    assert used.reserve == empty.reserve >= floor(empty.members) == 128 * MIB + database
+    assert used.reserve == empty.reserve >= floor_bytes(empty.members) == 128 * MIB + database
 
 
 @pytest.mark.parametrize("keep", [DEFAULT, Keep(1, 0, 0, 0), Keep(2, 0, 3, 1)])
@@ -57,14 +57,14 @@ def test_a_target_never_holds_more_copies_than_are_planned(keep):
             StoredBackup(BackupName(hour * 3600, hour, "etcd", "0"), is_verified=hour % 50 == 0)
         )
         most = max(most, len(held))
-        held = sorted({*held} - {*outdated(held, keep)})
-    assert copies(keep) - 4 <= most <= copies(keep)
+        held = sorted({*held} - {*find_outdated(held, keep)})
+    assert max_copies(keep) - 4 <= most <= max_copies(keep)
 
 
 @given(st.integers(0, 4 * GIB), st.integers(0, 4 * GIB), st.integers(MIB, GIB))
 def test_the_advised_retention_fits_and_is_advised_whenever_one_does(free, stored, database):
     tight = disk(8 * GIB, free, database, stored=stored)
-    first, *rest = steps(make_room_for_backups(tight))
+    first, *rest = steps(advise_on_backup_space(tight))
     if not 4 * database <= tight.backup_room < tight.backups.planned:
         assert first.action == Action.FREE_DISK
         return
@@ -77,7 +77,7 @@ def test_the_advised_retention_fits_and_is_advised_whenever_one_does(free, store
 def test_no_retention_is_advised_for_a_target_that_is_not_pruned():
     tight = disk(8 * GIB, 4 * GIB, 100 * MIB)
     tight = replace(tight, backups=replace(tight.backups, is_pruned=False))
-    assert [step.action for step in steps(make_room_for_backups(tight))] == [Action.FREE_DISK]
+    assert [step.action for step in steps(advise_on_backup_space(tight))] == [Action.FREE_DISK]
 
 
 @pytest.mark.parametrize(("is_running", "mib"), [(True, 64), (False, 128)])

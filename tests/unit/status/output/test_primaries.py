@@ -9,7 +9,12 @@ from etcd_component.model import Client, Permission, Restore
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.status.collect import renewals
-from etcd_component.status.output.primaries import compared, destroyed, protection, uncompared
+from etcd_component.status.output.primaries import (
+    advise_on_new_voters,
+    compare_primaries,
+    describe_planned_destroy,
+    describe_unchecked,
+)
 from tests.unit.helpers.model.models import with_instance
 from tests.unit.helpers.plan.plans import plan_of
 from tests.unit.helpers.program.recording import cluster, recorded
@@ -40,7 +45,7 @@ def scope(leader="a", name="main", **fields):
     ],
 )
 def test_each_outcome_has_its_sentence(old, new, words, warns):
-    text, is_warning = compared("etcd", ScopesReading((old,)), ScopesReading((new,)), ())
+    text, is_warning = compare_primaries("etcd", ScopesReading((old,)), ScopesReading((new,)), ())
     assert words in text
     assert is_warning == warns
 
@@ -58,7 +63,7 @@ def test_each_outcome_has_its_sentence(old, new, words, warns):
     ],
 )
 def test_without_the_wait_only_the_keys_are_reported(old, new, words, warns):
-    text, is_warning = compared("etcd", ScopesReading((old,)), ScopesReading((new,)), None)
+    text, is_warning = compare_primaries("etcd", ScopesReading((old,)), ScopesReading((new,)), None)
     assert words in text
     assert "same primary" not in text
     assert is_warning == warns
@@ -68,7 +73,7 @@ def test_without_the_wait_only_the_keys_are_reported(old, new, words, warns):
     "after", [ScopesReading(error="no answer"), ScopesReading((scope(),), is_stale=True)]
 )
 def test_unconfirmed_keys_are_not_compared(after):
-    assert "could not tell" in compared("etcd", ScopesReading((scope(),)), after, ())[0]
+    assert "could not tell" in compare_primaries("etcd", ScopesReading((scope(),)), after, ())[0]
 
 
 def test_an_update_after_an_outage_says_that_it_has_not_checked_a_declared_patroni():
@@ -78,42 +83,44 @@ def test_an_update_after_an_outage_says_that_it_has_not_checked_a_declared_patro
         state_after(recorded(used)),
         cluster(3, clients=clients, restore=Restore(1, file="a")),
     )
-    assert "has not checked" in uncompared(plan_of(state, used), unread)
-    assert "has not checked" in uncompared(plan_of(state, restored), ScopesReading())
-    assert not uncompared(plan_of(state, used), ScopesReading())
-    assert not uncompared(plan_of(LastUpdate(), used), unread)
-    assert not uncompared(plan_of(state, cluster(3)), unread)
+    assert "has not checked" in describe_unchecked(plan_of(state, used), unread)
+    assert "has not checked" in describe_unchecked(plan_of(state, restored), ScopesReading())
+    assert not describe_unchecked(plan_of(state, used), ScopesReading())
+    assert not describe_unchecked(plan_of(LastUpdate(), used), unread)
+    assert not describe_unchecked(plan_of(state, cluster(3)), unread)
 
 
 def test_a_restore_that_leaves_out_lost_members_says_how_patroni_finds_the_others():
     state, seen = state_after(recorded(cluster(3))), ScopesReading((scope(),), is_stale=True)
     restored = cluster(3, restore=Restore(1, file="a"))
     smaller = with_instance(restored, 1, lost=True)
-    assert "If Patroni is cut off, restart it" in uncompared(plan_of(state, smaller), seen)
-    assert "restart" not in uncompared(plan_of(state, restored), seen)
+    assert "If Patroni is cut off, restart it" in describe_unchecked(plan_of(state, smaller), seen)
+    assert "restart" not in describe_unchecked(plan_of(state, restored), seen)
 
 
 def test_a_growth_says_from_when_the_new_members_protect_patroni():
     state, used = state_after(recorded(cluster(1))), ScopesReading((scope(),))
     growth = plan_of(state, cluster(3))
     expected = "until 00:06:30 UTC (320 s from now). Patroni may not know etcd-2 and etcd-3"
-    assert expected in protection(growth, used, 60, 70)
-    assert not protection(growth, used, 60, 390)
-    assert not protection(growth, ScopesReading(), 60, 70)
-    assert not protection(plan_of(state, cluster(1)), used, 60, 70)
+    assert expected in advise_on_new_voters(growth, used, 60, 70)
+    assert not advise_on_new_voters(growth, used, 60, 390)
+    assert not advise_on_new_voters(growth, ScopesReading(), 60, 70)
+    assert not advise_on_new_voters(plan_of(state, cluster(1)), used, 60, 70)
 
 
 def test_many_scopes_take_few_lines():
     many = ScopesReading(tuple(scope(name=f"s{number}") for number in range(100)))
-    text, _ = compared("etcd", many, many, [each.prefix for each in many.scopes[2:]])
+    text, _ = compare_primaries("etcd", many, many, [each.prefix for each in many.scopes[2:]])
     assert text.count("could not tell") == 8
     assert "2 PostgreSQL clusters have the same primary and timeline as before." in text
-    assert "s7 and 92 more" in destroyed("etcd", many)
+    assert "s7 and 92 more" in describe_planned_destroy("etcd", many)
 
 
 def test_a_destroy_tells_unknown_from_unused():
-    assert "is unknown: no answer" in destroyed("etcd", ScopesReading(error="no answer"))
-    assert not destroyed("etcd", ScopesReading((scope(lease_age=25),)))
+    assert "is unknown: no answer" in describe_planned_destroy(
+        "etcd", ScopesReading(error="no answer")
+    )
+    assert not describe_planned_destroy("etcd", ScopesReading((scope(lease_age=25),)))
 
 
 @pytest.mark.parametrize(
@@ -139,7 +146,7 @@ def test_it_waits_for_a_renewal_after_the_last_change(
         reading = ScopesReading((scope(lease_age=age(now)),), began=now, ended=now)
         return replace(reading, term=2 + (now >= election))
 
-    _, stopped = renewals.awaited(read, ScopesReading((scope(leader_before),)))
+    _, stopped = renewals.wait_for_leaders(read, ScopesReading((scope(leader_before),)))
     assert (sum(slept), bool(stopped)) == (seconds, has_stopped)
 
 
@@ -149,15 +156,17 @@ def test_it_waits_for_a_renewal_after_the_last_change(
 )
 def test_stale_keys_do_not_name_the_former_primary(leader, words):
     before = ScopesReading((scope(),), is_stale=True)
-    text, is_warning = compared("etcd", before, ScopesReading((scope(leader),)), ())
+    text, is_warning = compare_primaries("etcd", before, ScopesReading((scope(leader),)), ())
     assert words in text
     assert is_warning == (not leader)
 
 
 def test_an_update_and_a_destroy_say_what_they_have_not_seen():
     part, nothing = ScopesReading((scope(),), skipped=("/app/",)), ScopesReading(skipped=("/app/",))
-    assert "below /app/" in compared("etcd", part, part, ())[0]
-    assert all("below /app/" in destroyed("etcd", each) for each in (part, nothing))
-    assert uncompared(plan_of(state_after(recorded(cluster(3))), cluster(3)), nothing)
-    assert "is unknown" in destroyed("etcd", ScopesReading(is_stale=True))
-    assert "may be outdated" in destroyed("etcd", ScopesReading((scope(),), is_stale=True))
+    assert "below /app/" in compare_primaries("etcd", part, part, ())[0]
+    assert all("below /app/" in describe_planned_destroy("etcd", each) for each in (part, nothing))
+    assert describe_unchecked(plan_of(state_after(recorded(cluster(3))), cluster(3)), nothing)
+    assert "is unknown" in describe_planned_destroy("etcd", ScopesReading(is_stale=True))
+    assert "may be outdated" in describe_planned_destroy(
+        "etcd", ScopesReading((scope(),), is_stale=True)
+    )

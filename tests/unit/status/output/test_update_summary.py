@@ -8,7 +8,7 @@ from etcd_component.model import Restore
 from etcd_component.shared.protocol.result import NOSPACE_ENDED, Result
 from etcd_component.state import results
 from etcd_component.state.last_update import LastUpdate, RecordedCommand
-from etcd_component.status.output.update_summary import done
+from etcd_component.status.output.update_summary import build
 from tests.unit.helpers.model.models import with_instance
 from tests.unit.helpers.plan.plans import plan_of
 from tests.unit.helpers.program.recording import cluster, recorded
@@ -24,7 +24,7 @@ def summary(outputs, before=None, model=None):
     state = state_after(recorded(cluster(3)))
     commands = {name: RecordedCommand(name, {}, stdout) for name, stdout in (before or {}).items()}
     previous = replace(state, commands={**state.commands, **commands})
-    return done(plan_of(previous, model or cluster(3)), outputs).removeprefix(
+    return build(plan_of(previous, model or cluster(3)), outputs).removeprefix(
         "Done in cluster etcd: "
     )
 
@@ -88,7 +88,7 @@ def test_a_resumed_rejoin_is_reported_but_not_a_member_that_only_runs():
 
 def test_the_promotion_of_a_declared_learner_is_reported():
     plan = plan_of(state_after(recorded(with_instance(cluster(4), 4, learner=True))), cluster(4))
-    assert done(plan, ran("member", 4, member="running", run="a")) == (
+    assert build(plan, ran("member", 4, member="running", run="a")) == (
         "Done in cluster etcd: etcd-4 became a voter."
     )
 
@@ -112,9 +112,9 @@ def test_the_end_of_nospace_leaves_the_result_as_older_releases_read_it():
 
 def test_a_new_cluster_is_reported():
     waiting = ran("member", 1, member="waiting")
-    assert done(plan_of(LastUpdate(), cluster(3)), waiting) == ""
+    assert build(plan_of(LastUpdate(), cluster(3)), waiting) == ""
     outputs = waiting | ran("member", 2, 3, member="running") | ran("rollout", 1, 2, 3, run="a")
-    assert done(plan_of(LastUpdate(), cluster(3)), outputs) == (
+    assert build(plan_of(LastUpdate(), cluster(3)), outputs) == (
         "Done in cluster etcd: etcd-1, etcd-2 and etcd-3 formed a new cluster."
     )
 
@@ -140,8 +140,8 @@ def test_a_continued_restore_is_reported_but_not_an_earlier_one():
 
 def test_a_removal_alone_is_reported_before_and_after_the_deletions():
     plan = plan_of(state_after(recorded(cluster(3))), cluster(2))
-    assert done(plan, {}) == "Done in cluster etcd: etcd-3 leaves at the end."
-    assert done(plan, {}, is_over=True) == "Done in cluster etcd: etcd-3 left."
+    assert build(plan, {}) == "Done in cluster etcd: etcd-3 leaves at the end."
+    assert build(plan, {}, is_over=True) == "Done in cluster etcd: etcd-3 left."
 
 
 def test_a_lost_member_is_reported_by_the_update_that_removes_it():
@@ -152,5 +152,5 @@ def test_a_lost_member_is_reported_by_the_update_that_removes_it():
 
 def test_a_renewal_is_reported_unless_the_update_may_have_skipped_it():
     plan = plan_of(state_after(recorded(cluster(3))), cluster(3, cert_generation=2))
-    assert done(plan, {}) == "Done in cluster etcd: renewed all certificates."
-    assert done(plan, {}, is_whole=False) == ""
+    assert build(plan, {}) == "Done in cluster etcd: renewed all certificates."
+    assert build(plan, {}, is_whole=False) == ""

@@ -132,7 +132,7 @@ def test_no_finding_advises_what_the_table_refuses(well, conditions, under_way):
     for finding in report.findings:
         first = finding.remedy
         situation = report.situation
-        if table.asked_by(first) is Operation.CONTINUE:
+        if table.first_operation_of(first) is Operation.CONTINUE:
             # An update may itself start the members that are down.
             situation = replace(situation, troubles=situation.troubles - OF_THE_QUORUM)
             if any(row.observed.quota == LOW_QUOTA for row in report.rows):

@@ -32,7 +32,7 @@ def test_only_the_connections_of_the_named_host_are_reset(node, sweep, monkeypat
             ends.remove(end)
         return True
 
-    monkeypatch.setattr(sockets, "established", lambda **_: [*ends])
+    monkeypatch.setattr(sockets, "list_established", lambda **_: [*ends])
     monkeypatch.setattr(sockets, "reset", reset)
     monkeypatch.setattr(os, "sched_setscheduler", lambda *_: None)
     (host.PROC / f"{PID}/fd").mkdir(parents=True, exist_ok=True)

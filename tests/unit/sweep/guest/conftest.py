@@ -44,5 +44,5 @@ def host(public_server, members, monkeypatch):
     monkeypatch.setattr(reloading, "SETTLE_SECONDS", 0)
     monkeypatch.setattr(delivery, "START_SECONDS", 0)
     monkeypatch.setattr(os, "fsync", id)
-    monkeypatch.setattr(yaml_edit, "_parsed", functools.cache(yaml_edit._parsed))
+    monkeypatch.setattr(yaml_edit, "_parse", functools.cache(yaml_edit._parse))
     return made

@@ -92,7 +92,7 @@ class S3Store:
         """Stream an object to `target`, and remove the partial file if the download fails."""
         request = S3Request("GET", "s3:GetObject", f"{self.prefix}{name}")
         try:
-            with stores.downloading(target) as stream:
+            with stores.open_download(target) as stream:
                 self.bucket.request(request, lambda response: _save(response, stream, target))
         except Rejected as error:
             if error.answer.code != "NoSuchKey":
@@ -156,7 +156,7 @@ class S3Store:
                 if _text(entry, "Key") != self.prefix
             }
         except ValueError:
-            raise self._is_not_s3() from None
+            raise self._not_s3_error() from None
         except Rejected as error:
             if error.answer.code != "NoSuchKey":
                 raise
@@ -172,7 +172,7 @@ class S3Store:
         """
         query = dict(request.query)
         while True:
-            page = self._document(replace(request, query=query))
+            page = self._request_xml(replace(request, query=query))
             yield page
             if _text(page, "IsTruncated") != "true":
                 return
@@ -181,16 +181,16 @@ class S3Store:
                 raise StoreError(f"{self.bucket.url} repeats one page of a list: update the server")
             query.update(position)
 
-    def _document(self, request: S3Request) -> ET.Element:
+    def _request_xml(self, request: S3Request) -> ET.Element:
         try:
             root = ET.fromstring(self.bucket.request(request).body)  # noqa: S314 - it has our backups
         except (ET.ParseError, LookupError, ValueError):
-            raise self._is_not_s3() from None
+            raise self._not_s3_error() from None
         if root.tag.rpartition("}")[2].lower() == "html":
-            raise self._is_not_s3()
+            raise self._not_s3_error()
         return root
 
-    def _is_not_s3(self) -> StoreError:
+    def _not_s3_error(self) -> StoreError:
         return StoreError(f"{self.bucket.url} does not answer as S3: correct the URL")
 
     def _head(self, key: str) -> Message | None:
@@ -221,10 +221,10 @@ class S3Store:
         size, patience = source.stat().st_size, self.bucket.patience
         for attempt in range(patience.retries + 1):
             try:
-                if size > self.largest_whole and (upload_id := self._begin(put)):
+                if size > self.largest_whole and (upload_id := self._begin_multipart(put)):
                     self._put_parts(put.key, source, size, upload_id)
                 else:
-                    self._create(replace(put, body=Body.of_file(source, 0, size)))
+                    self._create(replace(put, body=Body.from_file(source, 0, size)))
             except Rejected as error:  # noqa: PERF203
                 if error.answer.code != "ConditionalRequestConflict" or attempt == patience.retries:
                     raise
@@ -242,13 +242,13 @@ class S3Store:
                 raise
             self.bucket.request(request, seconds=seconds)
 
-    def _begin(self, put: S3Request) -> str:
+    def _begin_multipart(self, put: S3Request) -> str:
         """Begin a multipart upload and return its ID, or "" if the access key is not allowed to.
 
         In SeaweedFS, `s3:PutObject` does not cover multipart uploads.
         """
         try:
-            answer = self._document(replace(put, method="POST", query={"uploads": ""}))
+            answer = self._request_xml(replace(put, method="POST", query={"uploads": ""}))
         except Rejected as error:
             if not error.is_denied:
                 raise
@@ -260,12 +260,12 @@ class S3Store:
             parts = []
             for number, offset in enumerate(range(0, size, self.part_size), 1):
                 query = {"partNumber": str(number), "uploadId": upload_id}
-                body = Body.of_file(source, offset, self.part_size)
+                body = Body.from_file(source, offset, self.part_size)
                 part = S3Request("PUT", "s3:PutObject", key, query, body=body)
                 tag = self.bucket.request(part).headers["ETag"]
                 parts.append(f"<Part><PartNumber>{number}</PartNumber><ETag>{tag}</ETag></Part>")
             text = f"<CompleteMultipartUpload>{''.join(parts)}</CompleteMultipartUpload>".encode()
-            body = Body.of(lambda: (text,))
+            body = Body.from_chunks(lambda: (text,))
             end = S3Request("POST", "s3:PutObject", key, {"uploadId": upload_id}, body=body)
             self._create(end, self.bucket.patience.assembly)
         except BaseException:
@@ -284,16 +284,16 @@ class S3Store:
 
 
 def _save(response: http.client.HTTPResponse, stream: BinaryIO, target: Path) -> bytes:
-    with stores.failing(target):
+    with stores.blame_local_file(target):
         stream.seek(0)
         stream.truncate()
         writer = files.SteadyWriter(stream)
     while piece := response.read(_PIECE):
-        with stores.failing(target):
+        with stores.blame_local_file(target):
             writer.write(piece)
     if response.length:
         raise http.client.IncompleteRead(b"", response.length)
-    with stores.failing(target):
+    with stores.blame_local_file(target):
         writer.flush()
     return b""
 

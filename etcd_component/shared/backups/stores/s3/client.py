@@ -13,17 +13,21 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 from urllib.parse import quote, urlsplit
 
-from etcd_component.etcd_api.connection import dial, reason, whole
+from etcd_component.etcd_api.connection import dial, read_body, to_api_error
 from etcd_component.etcd_api.errors import ApiError, CertificateUntrusted, ConnectionLost
 from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.backups.stores.s3.errors import Addressee, Rejected, S3Answer
-from etcd_component.shared.backups.stores.s3.signature import S3Credentials, encoded_query, signed
+from etcd_component.shared.backups.stores.s3.signature import (
+    S3Credentials,
+    encode_query,
+    sign_headers,
+)
 from etcd_component.shared.backups.stores.s3.temporary import (
     NoRole,
     TemporaryCredentials,
     Unavailable,
 )
-from etcd_component.shared.io.https import trust
+from etcd_component.shared.io.https import tls_context
 from etcd_component.shared.io.proxy import Proxy, ProxyError
 
 if TYPE_CHECKING:
@@ -68,7 +72,7 @@ class Body:
     """A function that yields the content from its start at each call."""
 
     @classmethod
-    def of(cls, pieces: Callable[[], Iterable[bytes]]) -> Body:
+    def from_chunks(cls, pieces: Callable[[], Iterable[bytes]]) -> Body:
         """Build a body, reading the content once for its length and digests. Raises OSError."""
         length, sha256, md5 = 0, hashlib.sha256(), hashlib.md5(usedforsecurity=False)
         for piece in pieces():
@@ -78,7 +82,7 @@ class Body:
         return cls(length, sha256.hexdigest(), base64.b64encode(md5.digest()).decode(), pieces)
 
     @classmethod
-    def of_file(cls, path: Path, offset: int, length: int) -> Body:
+    def from_file(cls, path: Path, offset: int, length: int) -> Body:
         """Build a body from up to `length` bytes of a file at `offset`. Raises OSError."""
 
         def pieces() -> Iterable[bytes]:
@@ -89,10 +93,10 @@ class Body:
                     yield piece
                     left -= len(piece)
 
-        return cls.of(pieces)
+        return cls.from_chunks(pieces)
 
 
-NOTHING = Body.of(lambda: ())
+NOTHING = Body.from_chunks(lambda: ())
 
 
 @dataclass(frozen=True)
@@ -125,20 +129,20 @@ class Bucket(Addressee):
     def request(
         self,
         request: S3Request,
-        receive: Callable[[http.client.HTTPResponse], bytes] = whole,
+        receive: Callable[[http.client.HTTPResponse], bytes] = read_body,
         seconds: float = 0,
     ) -> S3Answer:
         """Send a request, and retry after transient failures. Raises Rejected, StoreError.
 
         `receive` reads the body of a successful answer. `seconds` overrides `patience.answer`.
         """
-        send = functools.partial(self._once, request, receive, seconds or self.patience.answer)
+        send = functools.partial(self._send_once, request, receive, seconds or self.patience.answer)
         pause = self.patience.pause
         for left in range(self.patience.retries, -1, -1):
             try:
                 if isinstance(self.credentials, S3Credentials):
                     return send(self.credentials)
-                return _once_valid(send, self.credentials, self.patience)
+                return _send_awaiting_role(send, self.credentials, self.patience)
             except Rejected as error:
                 is_renewed = isinstance(self.credentials, TemporaryCredentials)
                 if not left or not (error.may_pass or (is_renewed and error.blames_credentials)):
@@ -154,7 +158,7 @@ class Bucket(Addressee):
             pause *= 2
         raise AssertionError
 
-    def _once(
+    def _send_once(
         self,
         request: S3Request,
         receive: Callable[[http.client.HTTPResponse], bytes],
@@ -167,12 +171,14 @@ class Bucket(Addressee):
         if forwarder:
             # A proxy rewrites the Host header without the default port, and that header is signed.
             host = host.removesuffix(":80")
-        query = encoded_query(request.query)
+        query = encode_query(request.query)
         headers = {"Host": host, **request.headers}
         if request.body.length:
             headers["Content-MD5"] = request.body.md5
         target = (request.method, path, query)
-        sent = signed(credentials, self.region, target, headers, request.body.sha256, time.time())
+        sent = sign_headers(
+            credentials, self.region, target, headers, request.body.sha256, time.time()
+        )
         # Not signed, because proxies drop it where it is 0.
         sent["Content-Length"] = str(request.body.length)
         if forwarder:
@@ -184,13 +190,13 @@ class Bucket(Addressee):
             if forwarder:
                 forwarder.check(response, host)
             is_success = response.status in _SUCCESS
-            content = receive(response) if is_success else whole(response)
+            content = receive(response) if is_success else read_body(response)
         except UnicodeError:
             raise StoreError(
                 "access_key, region or storage_class is not ASCII text: type it again"
             ) from None
         except (OSError, http.client.HTTPException) as error:
-            raise reason(error, connected=True) from None
+            raise to_api_error(error, connected=True) from None
         finally:
             line.close()
         if credentials.session_token and not is_success:
@@ -223,23 +229,23 @@ class Bucket(Addressee):
             served = self.proxy.connect(self.patience.connect)
         try:
             if is_tls:
-                served = self._trust().wrap_socket(served, server_hostname=name)
+                served = self._tls_context().wrap_socket(served, server_hostname=name)
         except OSError as error:
             served.close()
-            raise reason(error, connected=True) from None
+            raise to_api_error(error, connected=True) from None
         served.settimeout(seconds)
         line = http.client.HTTPConnection(name, port)
         line.sock = served
         return line
 
-    def _trust(self) -> ssl.SSLContext:
+    def _tls_context(self) -> ssl.SSLContext:
         try:
-            return trust(self.ca_cert)
+            return tls_context(self.ca_cert)
         except (ssl.SSLError, ValueError):
             raise StoreError("ca_cert is no certificate in PEM format") from None
 
 
-def _once_valid(
+def _send_awaiting_role(
     send: Callable[[S3Credentials], S3Answer], source: TemporaryCredentials, patience: Patience
 ) -> S3Answer:
     """Send a request, and retry it while a new role may not be valid yet.
@@ -249,7 +255,7 @@ def _once_valid(
     deadline = time.monotonic() + (patience.new_role if source.may_be_new else 0)
     while True:
         try:
-            answer = _renewing(send, source)
+            answer = _send_with_renewal(send, source)
         except (NoRole, Rejected) as error:  # noqa: PERF203
             if isinstance(error, Rejected) and not (error.is_denied or error.blames_credentials):
                 raise
@@ -265,7 +271,9 @@ def _once_valid(
             return answer
 
 
-def _renewing(send: Callable[[S3Credentials], S3Answer], source: TemporaryCredentials) -> S3Answer:
+def _send_with_renewal(
+    send: Callable[[S3Credentials], S3Answer], source: TemporaryCredentials
+) -> S3Answer:
     """Send a request. If it is refused, fetch credentials again, and repeat it if they differ."""
     used = source.current()
     try:

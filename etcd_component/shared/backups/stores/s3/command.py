@@ -41,12 +41,12 @@ def fetch(command: str, *, on_node: bool = True, seconds: float = 30) -> S3Crede
     try:
         if on_node:
             with scratch.directory("etcd-credentials-") as home:
-                output = _output(argv, seconds, {"PATH": SEARCH_PATH, "HOME": home}, home)
+                output = _capture_output(argv, seconds, {"PATH": SEARCH_PATH, "HOME": home}, home)
         else:
-            output = _output(argv, seconds, None, None)
-        document = temporary.document_in(output)
+            output = _capture_output(argv, seconds, None, None)
+        document = temporary.parse_document(output)
         if document.get("Version") == 1:
-            return temporary.credentials_in(document, "SessionToken")
+            return temporary.extract_credentials(document, "SessionToken")
         problem = "prints no credentials (Version is not 1): correct it"
     except ValueError as error:
         problem = f"prints no credentials ({error}): correct it"
@@ -60,7 +60,7 @@ def fetch(command: str, *, on_node: bool = True, seconds: float = 30) -> S3Crede
 
 
 @logged("credential process")
-def _output(
+def _capture_output(
     argv: Sequence[str], seconds: float, env: Mapping[str, str] | None, cwd: str | None
 ) -> bytes:
     """Run the command and return its standard output.

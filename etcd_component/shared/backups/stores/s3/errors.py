@@ -13,12 +13,12 @@ from dataclasses import dataclass
 from email.utils import parsedate_to_datetime
 from typing import TYPE_CHECKING
 
-from etcd_component.etcd_api.connection import shortened
+from etcd_component.etcd_api.connection import excerpt
 from etcd_component.shared.backups import s3_endpoint
 from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.backups.stores.s3.temporary import TemporaryCredentials
 from etcd_component.shared.io.https import PASSING_STATUS
-from etcd_component.shared.values.parsing import captured
+from etcd_component.shared.values.parsing import first_group
 
 if TYPE_CHECKING:
     from email.message import Message
@@ -100,32 +100,32 @@ class S3Answer:
     @property
     def message(self) -> str:
         """The server's own words."""
-        return self._element("Message") or shortened(self.body)
+        return self._element("Message") or excerpt(self.body)
 
     @property
     def region(self) -> str:
         """The region in which the server looks for the bucket; empty if it says none."""
-        expected = captured(r"expecting '([\w-]+)'", self.message)
+        expected = first_group(r"expecting '([\w-]+)'", self.message)
         return self.headers.get("x-amz-bucket-region") or self._element("Region") or expected
 
     def _element(self, name: str) -> str:
         """Return the text of an element. No XML parser is used: a proxy may send other text."""
-        text = captured(rf"<{name}>([^<]*)</{name}>", self.body.decode(errors="replace"))
+        text = first_group(rf"<{name}>([^<]*)</{name}>", self.body.decode(errors="replace"))
         return html.unescape(text).strip()
 
 
 def _explanation(answer: S3Answer, to: Addressee, permission: str) -> str:
     code, message = answer.code, answer.message
     is_elsewhere = code in _WRONG_REGION or answer.status in _REDIRECTS
-    if is_elsewhere and answer.region and (advice := _wrong_region(answer.region, to)):
+    if is_elsewhere and answer.region and (advice := _explain_wrong_region(answer.region, to)):
         return advice
     if code == "RequestTimeTooSkewed":
-        return _wrong_clock(answer, to)
+        return _explain_wrong_clock(answer, to)
     if code in _FULL or answer.status == http.client.INSUFFICIENT_STORAGE:
         return f"bucket {to.name} is full or over its quota: delete files, or raise its quota"
     if code == "InvalidRequest" and _lacks_lock(message, permission):
         return f"bucket {to.name} has no object lock: create one with it, or unset lock_days"
-    holder, of_credentials = _about_credentials(to, code)
+    holder, of_credentials = _explain_credentials(to, code)
     known = {
         **of_credentials,
         "InvalidObjectState": (
@@ -144,7 +144,7 @@ def _explanation(answer: S3Answer, to: Addressee, permission: str) -> str:
     return f"{to.url} answers with status {answer.status}: {said}"
 
 
-def _about_credentials(to: Addressee, code: str) -> tuple[str, dict[str, str]]:
+def _explain_credentials(to: Addressee, code: str) -> tuple[str, dict[str, str]]:
     """Return who signed the request, and the explanations of invalid credentials by code."""
     if isinstance(to.credentials, TemporaryCredentials):
         holder = to.credentials.holder
@@ -173,7 +173,7 @@ def _lacks_lock(message: str, permission: str) -> bool:
     return "objectlock" in words or (words == "invalidrequest" and RETENTION in permission)
 
 
-def _wrong_region(region: str, to: Addressee) -> str:
+def _explain_wrong_region(region: str, to: Addressee) -> str:
     """Return how to reach the bucket's region, or "" if both the region and the URL match it."""
     amazon = s3_endpoint.parse(to.url)
     used, fixes = to.region, [] if to.region == region else [f"region {region}"]
@@ -189,7 +189,7 @@ def _wrong_region(region: str, to: Addressee) -> str:
     return f"bucket {to.name} is in region {region}, not in {used}: set {' and '.join(fixes)}"
 
 
-def _wrong_clock(answer: S3Answer, to: Addressee) -> str:
+def _explain_wrong_clock(answer: S3Answer, to: Addressee) -> str:
     try:
         difference = time.time() - parsedate_to_datetime(answer.headers["Date"]).timestamp()
     except (TypeError, ValueError):

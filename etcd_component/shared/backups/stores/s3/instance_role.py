@@ -12,7 +12,7 @@ import socket
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.etcd_api.connection import reason
+from etcd_component.etcd_api.connection import to_api_error
 from etcd_component.shared.backups.stores.s3 import temporary
 from etcd_component.shared.backups.stores.s3.temporary import NoRole, Unavailable
 
@@ -41,22 +41,24 @@ def fetch(url: str) -> S3Credentials:
     """
     try:
         token = _request(url, "PUT", "/latest/api/token", {f"{_TOKEN_HEADER}-ttl-seconds": "60"})
-        session = {_TOKEN_HEADER: _matching(rb"[!-~]+", token, "a session token")}
-        role = _matching(rb"[\w+=,.@-]+", _request(url, "GET", _ROLES, session), "a role's name")
-        document = temporary.document_in(_request(url, "GET", _ROLES + role, session))
+        session = {_TOKEN_HEADER: _decode_matching(rb"[!-~]+", token, "a session token")}
+        role = _decode_matching(
+            rb"[\w+=,.@-]+", _request(url, "GET", _ROLES, session), "a role's name"
+        )
+        document = temporary.parse_document(_request(url, "GET", _ROLES + role, session))
         if document.get("Code") != "Success":
             raise NoRole(
                 f"the metadata service {url} has no credentials for role {role}: let the role's"
                 " trust policy allow ec2.amazonaws.com"
             )
-        return temporary.credentials_in(document, "Token")
+        return temporary.extract_credentials(document, "Token")
     except ValueError as error:
         raise Unavailable(
             f"the answer of the metadata service {url} cannot be used ({error}): {_FIX}"
         ) from None
 
 
-def _matching(pattern: bytes, content: bytes, what: str) -> str:
+def _decode_matching(pattern: bytes, content: bytes, what: str) -> str:
     if not re.fullmatch(pattern, content.strip()):
         raise ValueError(f"it is not {what}")
     return content.strip().decode()
@@ -79,7 +81,7 @@ def _request(url: str, method: str, path: str, headers: Mapping[str, str]) -> by
         # The hop limit applies only to the answer with the token.
         if is_connected and method == "PUT" and isinstance(error, socket.timeout):
             raise Unavailable(f"{service} sends no session token: {_HOP_LIMIT}") from None
-        why = reason(error, connected=is_connected)
+        why = to_api_error(error, connected=is_connected)
         raise Unavailable(f"{service} cannot be reached ({why}): {_FIX}") from None
     except http.client.HTTPException:
         raise ValueError("it is incomplete, or not HTTP") from None

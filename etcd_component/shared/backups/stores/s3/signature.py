@@ -30,12 +30,12 @@ class S3Credentials:
     """Seconds since 1970."""
 
 
-def encoded_query(query: Mapping[str, str]) -> str:
+def encode_query(query: Mapping[str, str]) -> str:
     """Return the query string that is sent and signed: sorted, and each name with `=`."""
     return urlencode(sorted(query.items()), quote_via=quote)
 
 
-def signed(
+def sign_headers(
     credentials: S3Credentials,
     region: str,
     request: tuple[str, str, str],

@@ -73,7 +73,7 @@ class TemporaryCredentials:
         self._held = None
 
 
-def document_in(content: bytes) -> dict[str, Any]:
+def parse_document(content: bytes) -> dict[str, Any]:
     """Parse the JSON object from a source. Raises ValueError, which quotes none of the content."""
     if len(content) > LARGEST:
         raise ValueError(f"it has more than {LARGEST >> 10} KiB")
@@ -86,7 +86,7 @@ def document_in(content: bytes) -> dict[str, Any]:
     raise ValueError("it is not one JSON object")
 
 
-def credentials_in(document: Mapping[str, Any], token: str) -> S3Credentials:
+def extract_credentials(document: Mapping[str, Any], token: str) -> S3Credentials:
     """Extract the credentials from a document. Raises ValueError, which quotes no value.
 
     `token` is the key of the session token.

@@ -41,7 +41,7 @@ GOLDEN = Path(__file__).parents[3] / "golden"
 def test_stages(machine, stage, is_pending, awaits_switch):
     machine.configure(JOINED)
     machine.write(machine.paths.claim, "owner=us\nname=etcd-1\n")
-    markers.note_adoption(machine.paths, NodeAdoption("ab").at(stage))
+    markers.note_adoption(machine.paths, NodeAdoption("ab").with_stage(stage))
     assert node_state.read(machine.paths).awaits_switch == awaits_switch
     assert ("adoption has not finished" in refusal("leave")) == is_pending
 
@@ -69,7 +69,7 @@ def test_the_former_unit_is_not_started_without_data(machine):
 
 
 def test_the_drop_in_sets_only_what_our_unit_has():
-    lines = unit_pin.text_of(Paths("etcd"), "etcd.service").splitlines()[1:]
+    lines = unit_pin.render(Paths("etcd"), "etcd.service").splitlines()[1:]
     unit = (GOLDEN / "etcd.service").read_text().splitlines()
     assert [line for line in lines if line not in unit] == ["ExecStartPre=", "ExecStart="]
 

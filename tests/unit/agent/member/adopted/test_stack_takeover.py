@@ -45,7 +45,9 @@ def contents(paths):
 
 
 def owners(machine):
-    return claim_file.held(machine.paths).owner, data_owner.read(machine.root / "data")["owner"]
+    return claim_file.read_holder(machine.paths).owner, data_owner.read(machine.root / "data")[
+        "owner"
+    ]
 
 
 @pytest.mark.parametrize("declared", [0, 2, 3, 5])

@@ -7,7 +7,7 @@ import pytest
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.fence import record as fence_record
 from etcd_component.agent.member.checks import divergence
-from etcd_component.shared.members.divergence import DataHistory, evidence, overwritten
+from etcd_component.shared.members.divergence import DataHistory, evidence, find_overwritten_index
 from tests.unit.agent.fake_machine import machine
 from tests.unit.agent.fence.fake_peers import FOUNDED, member, network, serving, url
 from tests.unit.agent.wal_files import STATE, entry, frame, metadata, record
@@ -48,7 +48,7 @@ def test_evidence_of_lost_writes(theirs, shown):
 def test_entries_that_were_never_committed_do_not_count(tmp_path):
     (tmp_path / "member/wal").mkdir(parents=True)
     (tmp_path / "member/wal/0.wal").write_bytes(metadata() + entry(9) + STATE + entry(10))
-    assert wal.log(tmp_path) == wal.Log(last=10, committed=9, terms=((3, 9),))
+    assert wal.read_outline(tmp_path) == wal.Log(last=10, committed=9, terms=((3, 9),))
 
 
 @pytest.mark.parametrize(
@@ -56,8 +56,8 @@ def test_entries_that_were_never_committed_do_not_count(tmp_path):
     [([(2, 5)], 0), ([(3, 20), (4, 51)], 0), ([(3, 20), (4, 50)], 50), ([(4, 12), (5, 13)], 12)],
 )
 def test_a_later_term_must_begin_after_the_committed_entries(theirs, index):
-    assert overwritten(50, [(2, 5), (3, 20), (9, 51)], theirs) == index
-    assert overwritten(50, [], theirs) == 0
+    assert find_overwritten_index(50, [(2, 5), (3, 20), (9, 51)], theirs) == index
+    assert find_overwritten_index(50, [], theirs) == 0
 
 
 def test_a_member_that_stopped_after_it_received_a_snapshot_has_lost_nothing(tmp_path):
@@ -65,9 +65,9 @@ def test_a_member_that_stopped_after_it_received_a_snapshot_has_lost_nothing(tmp
     received = frame(record(5, b"\x08\x64\x10\x05")) + frame(record(3, b"\x08\x05\x18\x64"))
     (tmp_path / "member/wal").mkdir(parents=True)
     (tmp_path / "member/wal/0.wal").write_bytes(metadata() + entry(9) + received)
-    log = wal.log(tmp_path)
-    assert overwritten(log.committed, log.terms, [(3, 9), (5, 10)]) == 0
-    assert overwritten(log.committed, log.terms, [(6, 100)]) == 100
+    log = wal.read_outline(tmp_path)
+    assert find_overwritten_index(log.committed, log.terms, [(3, 9), (5, 10)]) == 0
+    assert find_overwritten_index(log.committed, log.terms, [(6, 100)]) == 100
 
 
 @pytest.mark.parametrize(

@@ -144,12 +144,12 @@ def test_preallocated_file_is_no_wal(member):
 )
 def test_only_what_lasts_counts(etcd, doomed, looks, lasting):
     doomed.side_effect = looks
-    assert next_start.in_data(etcd.instance) == lasting
+    assert next_start.find_data_obstacles(etcd.instance) == lasting
 
 
 def test_member_that_stops_meanwhile_has_no_obstacles(etcd, doomed):
     etcd.at(1, etcd.running.clear)
-    assert next_start.in_data(etcd.instance) == []
+    assert next_start.find_data_obstacles(etcd.instance) == []
 
 
 @pytest.fixture

@@ -22,7 +22,7 @@ __all__ = ["machine"]
     "path", ["/", "/home", "/var/lib", "/usr/local/etcd", "/etc/x", "/run/etcd", "/dev/shm/etcd"]
 )
 def test_system_directory_cannot_be_a_data_directory(path: str) -> None:
-    result = data_directory.system_directory(Path("/data"), Path(path))
+    result = data_directory.find_path_problem(Path("/data"), Path(path))
     assert result is not None
     assert result.problem == f"/data is the system directory {path}"
 
@@ -31,13 +31,13 @@ def test_system_directory_cannot_be_a_data_directory(path: str) -> None:
     "path", ["/data", "/data/etcd", "/var/lib/etcd", "/srv/etcd", "/opt/etcd2"]
 )
 def test_other_directories_can_be_data_directories(path: str) -> None:
-    assert data_directory.system_directory(Path(path), Path(path)) is None
+    assert data_directory.find_path_problem(Path(path), Path(path)) is None
 
 
 def test_path_with_a_link_loop_cannot_be_a_data_directory(tmp_path: Path) -> None:
     (tmp_path / "a").symlink_to(tmp_path / "b")
     (tmp_path / "b").symlink_to(tmp_path / "a")
-    result = data_directory.system_directory(Path("/data"), tmp_path / "a/etcd")
+    result = data_directory.find_path_problem(Path("/data"), tmp_path / "a/etcd")
     assert result is not None
     assert result.problem == f"/data cannot be resolved: the link {tmp_path}/a is broken"
 

@@ -48,7 +48,7 @@ def test_uninstall_keeps_and_reports_other_files(instance_paths: Paths) -> None:
         (instance_paths.etc / name).touch()
     own_files.remove_configuration(instance_paths)
     own_files.remove_claim(instance_paths)
-    message = own_files.kept_files([instance_paths.etc.parent])
+    message = own_files.describe_kept_files([instance_paths.etc.parent])
     assert message.startswith(" Other files were kept: ")
     assert sorted(message.partition("kept: ")[2].rstrip(".").split(", ")) == [
         f"{instance_paths.etc.parent}/{name}"
@@ -98,8 +98,8 @@ def test_uninstall_removes_software_directory_without_versions(
 def test_long_list_of_kept_files_is_shortened(tmp_path: Path) -> None:
     for number in range(7):
         (tmp_path / str(number)).touch()
-    assert own_files.kept_files([tmp_path]).endswith("4 and 2 more.")
-    assert own_files.kept_files([tmp_path / "missing"]) == ""
+    assert own_files.describe_kept_files([tmp_path]).endswith("4 and 2 more.")
+    assert own_files.describe_kept_files([tmp_path / "missing"]) == ""
 
 
 def test_uninstall_goes_on_if_the_configuration_is_gone(system):

@@ -146,9 +146,9 @@ def test_the_other_voters_write_an_entry_in_turn_for_a_member_that_stays_unready
     client = Peers()
     client.members = (*MEMBERS[:2], replace(MEMBERS[2], name="etcd-3", client_urls=("third",)))
     set_states(STARTING)
-    assert readiness.takes_part_within(instance, client, 3)  # type: ignore[arg-type]
+    assert readiness.wait_and_explain(instance, client, 3)  # type: ignore[arg-type]
     assert client.calls == []
-    assert readiness.takes_part_within(instance, client, 10)  # type: ignore[arg-type]
+    assert readiness.wait_and_explain(instance, client, 10)  # type: ignore[arg-type]
     assert client.calls == [("third", "auth/status"), (MEMBERS[1].client_url, "auth/status")]
 
 
@@ -300,12 +300,12 @@ def test_trial_with_existing_data_reports_why_member_fails(
 ) -> None:
     client: Any = Peers()
     set_states(STARTING, ACTIVE)
-    assert readiness.takes_part_within(instance, client, 10) == ""
+    assert readiness.wait_and_explain(instance, client, 10) == ""
     client.is_ready = False
     timeout = "no quorum within 10 s"
-    assert readiness.takes_part_within(instance, client, 10) == timeout
+    assert readiness.wait_and_explain(instance, client, 10) == timeout
     set_states(replace(RETRYING, restarts=0), replace(RETRYING, restarts=2))
-    assert readiness.takes_part_within(instance, client, 10) == readiness.FLAPS
+    assert readiness.wait_and_explain(instance, client, 10) == readiness.FLAPS
 
 
 # ---- founders that start later
@@ -519,15 +519,27 @@ def test_member_keeps_former_client_url_until_its_rollout(
     changed = replace(instance, client_url="https://10.0.0.1:3379")
     monkeypatch.setattr(systemd, "show", lambda _: ACTIVE)
     monkeypatch.setattr(readiness, "is_up_to_date", lambda *_: False)
-    assert readiness.as_it_runs(changed, node_state.read(changed.paths), client) == instance
+    assert (
+        readiness.with_running_client_url(changed, node_state.read(changed.paths), client)
+        == instance
+    )
     client.members = None
-    assert readiness.as_it_runs(changed, node_state.read(changed.paths), client) == changed
+    assert (
+        readiness.with_running_client_url(changed, node_state.read(changed.paths), client)
+        == changed
+    )
     client.members = MEMBERS
     monkeypatch.setattr(readiness, "is_up_to_date", lambda *_: True)
-    assert readiness.as_it_runs(changed, node_state.read(changed.paths), client) == changed
+    assert (
+        readiness.with_running_client_url(changed, node_state.read(changed.paths), client)
+        == changed
+    )
     monkeypatch.setattr(readiness, "is_up_to_date", lambda *_: False)
     monkeypatch.setattr(systemd, "show", lambda _: INACTIVE)
-    assert readiness.as_it_runs(changed, node_state.read(changed.paths), client) == changed
+    assert (
+        readiness.with_running_client_url(changed, node_state.read(changed.paths), client)
+        == changed
+    )
 
 
 # ---- what is recorded

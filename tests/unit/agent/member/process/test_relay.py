@@ -51,7 +51,7 @@ def test_anything_else_is_refused(peer, line):
 def test_only_the_expected_name_of_peers_changes():
     model = cluster(1)
     text = render.etcd_config(model, model.instances[0])
-    relayed = yaml.safe_load(relay.configuration(text, "007"))
+    relayed = yaml.safe_load(relay.adapt_configuration(text, "007"))
     assert relayed["PeerTLSInfo"].pop("ServerName") == "007"
     assert relayed == yaml.safe_load(text)
 
@@ -61,7 +61,7 @@ def test_only_the_expected_name_of_peers_changes():
 def test_the_next_program_can_read_the_configuration(monkeypatch, lacks_memfd):
     if lacks_memfd:
         monkeypatch.delattr(os, "memfd_create", raising=False)
-    descriptor = relay.unnamed_file("name: etcd-1\n")
+    descriptor = relay.open_anonymous_file("name: etcd-1\n")
     read = subprocess.check_output(["cat", f"/proc/self/fd/{descriptor}"], close_fds=False)
     os.close(descriptor)
     assert read == b"name: etcd-1\n"
@@ -82,7 +82,7 @@ def test_the_main_process_becomes_etcd_and_its_child_the_proxy(
     etcd, peer, monkeypatch, forked, role
 ):
     monkeypatch.setattr(socket, "create_server", lambda _: peer)
-    monkeypatch.setattr(relay, "unnamed_file", lambda _: 3)
+    monkeypatch.setattr(relay, "open_anonymous_file", lambda _: 3)
     monkeypatch.setattr(relay, "serve", Mock(side_effect=SystemExit("proxy")))
     monkeypatch.setattr(os, "execve", Mock(side_effect=SystemExit("etcd")))
     monkeypatch.setattr(os, "fork", lambda: forked)

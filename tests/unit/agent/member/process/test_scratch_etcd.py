@@ -18,7 +18,7 @@ import os, pathlib, signal, sys
 from etcd_component.agent.member.process import scratch_etcd
 program, work = map(pathlib.Path, sys.argv[1:])
 scratch_etcd.locking.descriptors = lambda: (os.dup(1),)
-with scratch_etcd.serving(program, work / "data", "etcd-1", work) as etcd:
+with scratch_etcd.serve(program, work / "data", "etcd-1", work) as etcd:
     etcd.require_running()
     signal.raise_signal(signal.SIGKILL)
 """
@@ -38,7 +38,7 @@ def test_it_ends_with_a_killed_agent(tmp_path):
 
 
 def status_of_true(work):
-    with scratch_etcd.serving(Path("/usr/bin/true"), work / "data", "etcd-1", work) as etcd:
+    with scratch_etcd.serve(Path("/usr/bin/true"), work / "data", "etcd-1", work) as etcd:
         return etcd.process.wait()
 
 

@@ -35,7 +35,7 @@ BOOTSTRAP = "initial-cluster-state: new\ninitial-cluster: etcd-1=https://10.0.0.
 
 @pytest.fixture(autouse=True)
 def own_data(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(wal, "data_of_another", lambda paths, data: False)
+    monkeypatch.setattr(wal, "is_data_of_another_member", lambda paths, data: False)
 
 
 def test_fingerprint_covers_settings_unit_and_certificates(machine: Machine) -> None:
@@ -78,7 +78,7 @@ def test_etcd_is_not_started_with_data_of_another_member(
 ) -> None:
     machine.configure(HAS_JOINED)
     machine.have_data()
-    monkeypatch.setattr(wal, "data_of_another", lambda paths, data: True)
+    monkeypatch.setattr(wal, "is_data_of_another_member", lambda paths, data: True)
     stamp(machine)
     assert machine.systemctl_calls == [("stop", "--no-block", ALONE, "etcd.service")]
     assert "belongs to another member of this cluster" in capsys.readouterr().out

@@ -45,15 +45,17 @@ if TYPE_CHECKING:
 
 
 def observe(client: FakeMembers, session: FakeSession) -> Any:
-    return gate.view_of(instance(), replace(session, client=client))  # type: ignore[arg-type]
+    return gate.observe_members(instance(), replace(session, client=client))  # type: ignore[arg-type]
 
 
 def seen(entry, **values):
-    return replace(ObservedMember.of(entry), **values)
+    return replace(ObservedMember.from_entry(entry), **values)
 
 
 def test_a_voter_that_is_known_to_be_down_is_not_queried_and_closes_the_gate():
-    view = gate.view_of(instance(), healthy_session(client=FakeMembers(ready=READY)), {TWO.id})
+    view = gate.observe_members(
+        instance(), healthy_session(client=FakeMembers(ready=READY)), {TWO.id}
+    )
     assert gate.decide(view).reason == "etcd-2 at https://m2:2379 does not answer: nothing"
 
 
@@ -204,7 +206,7 @@ def metrics_text(*lines: str) -> str:
 )
 def test_peer_connections_to_restarted_member_are_counted(text: str, expected: int | None) -> None:
     client = FakeMembers(texts={("https://m2:2379", "/metrics"): text})
-    assert gate._streams(client, TWO, 31) == expected  # type: ignore[arg-type]
+    assert gate._count_connections(client, TWO, 31) == expected  # type: ignore[arg-type]
 
 
 @pytest.mark.parametrize(
@@ -322,7 +324,9 @@ def test_survey_timeout_reports_the_fault() -> None:
 
 def test_versions_of_other_voters_are_queried() -> None:
     client: Any = FakeMembers(running={"https://m2:2380": VERSIONS})
-    versions = survey.ask_voters(client, (OWN, TWO, LEARNER, member(5)), ["https://one:2380"])
+    versions = survey.query_voter_versions(
+        client, (OWN, TWO, LEARNER, member(5)), ["https://one:2380"]
+    )
     assert versions == [
         seen(TWO, address="https://m2:2380").with_versions(VERSIONS),
         seen(member(5), address="https://m5:2380", error="no answer"),

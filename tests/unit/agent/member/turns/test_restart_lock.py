@@ -55,7 +55,7 @@ def runs(machine, monkeypatch):
     monkeypatch.setattr(
         restart_lock.parallel, "for_each", lambda function, items: [*map(function, items)]
     )
-    monkeypatch.setattr(Turn, "_keep", lambda _: None)
+    monkeypatch.setattr(Turn, "_renew_periodically", lambda _: None)
     return [Turn(replace(instance(), name=each.name), 0) for each in MEMBERS]
 
 

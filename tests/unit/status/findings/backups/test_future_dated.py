@@ -7,7 +7,7 @@ import pytest
 
 from etcd_component.advice.remedy import Action
 from etcd_component.shared.backups.backup_names import BackupName, listing
-from etcd_component.shared.backups.table import table
+from etcd_component.shared.backups.table import format_table
 from etcd_component.shared.diagnosis.machine_readings import Clock
 from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.protocol.facts import BackupFacts
@@ -47,7 +47,7 @@ def findings(observation, *views):
 
 
 def test_the_list_has_one_clock_and_so_advises_no_deletion():
-    _, row, _, *advice = table(listing("etcd", dict.fromkeys(FILES, 1)), NOW)
+    _, row, _, *advice = format_table(listing("etcd", dict.fromkeys(FILES, 1)), NOW)
     assert "3 d in the future" in row
     assert "This machine's clock" in advice[0]
     assert FUTURE not in "".join(advice)

@@ -76,11 +76,11 @@ def test_users_and_roles_are_compared_with_the_declared_ones(with_access: Observ
     assert "remove" not in analyze(with_actual_access(pigstys, actual)).findings[-1].message
     declared = with_access.cluster.access
     assert declared is not None
-    (other,) = access.differences(
+    (other,) = access.describe_differences(
         declared, access.UsersAndRoles(declared.users, {"app": frozenset()})
     )
     assert other == "role app has other permissions than declared"
-    (gone,) = access.differences(declared, access.UsersAndRoles({}, declared.roles))
+    (gone,) = access.describe_differences(declared, access.UsersAndRoles({}, declared.roles))
     assert gone == "user zoe is missing"
 
 

@@ -190,7 +190,9 @@ def test_preview_predicts_no_refusal_of_a_restart_that_is_over(
             observation, seq, settings=settings, readings=readings(seq, faults)
         )
     monkeypatch.setattr(reporter, "display", display := Mock())
-    reporter.Reporter(EngineRun()).drift(stack_plan_of(previous, RESTARTED), [analyze(observation)])
+    reporter.Reporter(EngineRun()).show_drift(
+        stack_plan_of(previous, RESTARTED), [analyze(observation)]
+    )
     warnings = str(display.show.call_args_list)
     assert "cannot reach etcd-3 on port 2380" in warnings
     assert ("would refuse" in warnings) is is_refused

@@ -25,7 +25,7 @@ def messages(recorded, spared):
     seen = healthy(replace(wanted, members=(replace(member, files=files),)))
     users = UsersAndRoles(dict.fromkeys(("pg", "pg+interim-1"), frozenset()), {"pg": frozenset()})
     seen = replace(seen, status=replace(seen.status, access=users))
-    in_use = base64.b64encode(certificates.sparing(crl, spared, b"")).decode()
+    in_use = base64.b64encode(certificates.without_serials(crl, spared, b"")).decode()
     findings = analyze(with_facts(seen, 1, hold=HOLD, revoked=in_use)).findings
     return "\n".join(each.message for each in findings)
 

@@ -34,9 +34,9 @@ class Contents:
             auth.roles[role] = {}
             for each in permissions:
                 auth.call("role/grant", {"name": role, "perm": each.as_json()})
-        found = database_file.keys(file, re.compile(b"/"))
+        found = database_file.find_keys(file, re.compile(b"/"))
         keys = {key.decode(): value.decode() for key, value in found.items()}
-        members = [*map(json.loads, database_file.values(file, b"members"))]
+        members = [*map(json.loads, database_file.read_values(file, b"members"))]
         return cls(database.revision, keys, auth, members, database.index)
 
     def database(self):

@@ -55,7 +55,7 @@ def node(node, monkeypatch):
         assert backups
         with tempfile.TemporaryDirectory() as work:
             for each in backups:
-                disk.fetch(each, disk.manifest_of(each, Path(work)), Path(work))
+                disk.fetch(each, disk.fetch_manifest(each, Path(work)), Path(work))
 
     def trial():
         node.run("backup-trial")

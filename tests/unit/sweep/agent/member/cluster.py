@@ -31,7 +31,7 @@ class MemberCluster(SweptCluster):
     def write_data(self):
         super().write_data()
         (self.data / "member/snap/db").write_bytes(KEYS)
-        files.chown_tree(self.data / "member", *files.ids("etcd", "etcd"))
+        files.chown_tree(self.data / "member", *files.resolve_ids("etcd", "etcd"))
 
     def start_member(self):
         text, version = (

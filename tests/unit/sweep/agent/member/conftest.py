@@ -16,7 +16,7 @@ from tests.unit.sweep.agent.member.cluster import MemberCluster
 from tests.unit.sweep.agent.member.node import MemberNode
 from tests.unit.sweep.agent.member.steps import Steps
 
-_IDS, _INSTALL_ETCDCTL, _STRFTIME = files.ids, etcdctl.install, time.strftime
+_IDS, _INSTALL_ETCDCTL, _STRFTIME = files.resolve_ids, etcdctl.install, time.strftime
 
 
 @pytest.fixture
@@ -52,7 +52,7 @@ def steps(node, etcd, monkeypatch):
     monkeypatch.setattr(etcdctl, "install", _INSTALL_ETCDCTL)
     monkeypatch.setattr(time, "strftime", _strftime)
     if os.getuid() == 0:
-        monkeypatch.setattr(files, "ids", _IDS)
+        monkeypatch.setattr(files, "resolve_ids", _IDS)
     made = Steps(node)
     monkeypatch.setattr(tcp, "source_for", lambda _: made.address)
     return made

@@ -36,5 +36,5 @@ def test_the_check_before_a_removal_changes_nothing(node, changes_nothing):
 
 @pytest.mark.sweeps("etcd-node archive-check")
 def test_the_trial_of_a_download_changes_nothing(node, changes_nothing, monkeypatch):
-    monkeypatch.setattr(archive, "first_bytes", lambda *_: b"\x1f\x8b")
+    monkeypatch.setattr(archive, "fetch_first_bytes", lambda *_: b"\x1f\x8b")
     changes_nothing(node, node.command("archive-check --version 3.7.3 --url https://127.0.0.1/a"))
